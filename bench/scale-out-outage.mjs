@@ -71,7 +71,7 @@ async function placement() {
   for (let attempt = 1; ; attempt++, await sleep(1000)) {
     const topology = await clients
       .get(cluster.nodes[0])
-      .request('GET', '/api/admin/topology')
+      .request('GET', '/api/admin/cluster')
       .catch(() => ({ nodes: [] }));
     const shards = topology.nodes.flatMap(({ id, shards = [] }) =>
       shards

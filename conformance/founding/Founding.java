@@ -7,7 +7,7 @@ import org.themisdb.ThemisClient;
 public class Founding {
   public static void main(String[] args) {
     String urn = "urn:themis:vector:embeddings:documents:f47ac10b-58cc-4372-a567-0e02b2c3d479";
-    try (ThemisClient server = new ThemisClient(System.getenv("THEMIS_URL"))) {
+    try (ThemisClient server = ThemisClient.connect(System.getenv("THEMIS_URL"))) {
       ThemisClient client = server.namespace("embeddings");
       float[] embedding = {0.1f, 0.2f, 0.3f};
       client.put(urn, Map.of("embedding", List.of(0.1, 0.2, 0.3)));
@@ -15,7 +15,7 @@ public class Founding {
       List<SearchHit> hits = client.vectorSearch(embedding, 10);
 
       if (hits.size() != 1 || !hits.get(0).urn().equals(urn)) throw new AssertionError(hits);
-      client.dropNamespace("embeddings");
+      client.collection("documents").drop();
     }
   }
 }

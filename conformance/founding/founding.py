@@ -72,4 +72,4 @@ assert client.delete("relational", "users", user_uuid) is True
 assert client.delete("relational", "users", user_uuid) is False
 
 for namespace in ("customer_a", "social"):
-    client.drop_namespace(namespace)
+    client.namespace(namespace).request("DELETE", f"/namespaces/{namespace}")

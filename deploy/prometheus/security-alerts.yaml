@@ -3,12 +3,12 @@ groups:
   - name: themisdb-security
     rules:
       - alert: CertificateExpiringSoon
-        expr: themis_certificate_expiry_days < 30
+        expr: min by (node) (themis_certificate_expiry_days) < 30
         labels: { severity: warning }
         annotations:
           summary: The certificate of node {{ $labels.node }} expires within 30 days. Renew it.
       - alert: CertificateAboutToExpire
-        expr: themis_certificate_expiry_days < 3
+        expr: min by (node) (themis_certificate_expiry_days) < 3
         labels: { severity: critical }
         annotations:
           summary: Node {{ $labels.node }} will be disconnected within three days unless its certificate is renewed.

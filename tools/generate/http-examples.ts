@@ -104,6 +104,7 @@ export const httpExamples: readonly HttpExample[] = [
   { route: 'DELETE /entity/{urn}', path: '/entity/films/alien' },
   { route: 'GET /readyz', path: '/readyz?verbose=true' },
   { route: 'GET /api/admin/topology', path: '/api/admin/topology' },
+  { route: 'GET /api/admin/cluster', path: '/api/admin/cluster' },
 ];
 
 /** Formats a route's example as a shell command for a server on the default port. */

@@ -49,7 +49,7 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
   }
 
   async function ownership(): Promise<unknown> {
-    const { shards } = await it.client.request<TopologyBody>('GET', '/api/admin/topology');
+    const { shards } = await it.client.request<TopologyBody>('GET', '/api/admin/cluster');
     return shards.map(({ ranges }) => ranges);
   }
 
@@ -96,7 +96,7 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
       retry: { attemptsMax: 1 },
     });
     const isLetIn = (): Promise<boolean> =>
-      holder.request('GET', '/api/admin/topology').then(
+      holder.request('GET', '/api/admin/cluster').then(
         () => true,
         () => false,
       );

@@ -151,7 +151,7 @@ async function untilInForce(cluster: StartedCluster, file: string): Promise<void
 async function revokeLeader(cluster: StartedCluster): Promise<string> {
   const { leader } = await cluster
     .admin()
-    .request<{ leader: number }>('GET', '/api/admin/topology');
+    .request<{ leader: number }>('GET', '/api/admin/cluster');
   const { serialNumber } = new X509Certificate(cluster.read(`shop/node${leader}/node.crt`));
   const others = cluster.urls.toSpliced(leader - 1, 1).map((url) => cluster.admin([url]));
   const begunMs = performance.now();
@@ -162,7 +162,7 @@ async function revokeLeader(cluster: StartedCluster): Promise<string> {
     until(async () => {
       const { nodes } = await admin.request<{ nodes: { is_reachable: boolean }[] }>(
         'GET',
-        '/api/admin/topology',
+        '/api/admin/cluster',
       );
       return !nodes[leader - 1]!.is_reachable;
     }),

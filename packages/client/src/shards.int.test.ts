@@ -67,7 +67,7 @@ test.each([
 ])('a %s and its idempotency key are committed by one shard', async (_, write) => {
   const applied = async (): Promise<number[]> => {
     type Nodes = { nodes: { shards: { applied_index: number }[] }[] };
-    const { nodes } = await client.request<Nodes>('GET', '/api/admin/topology');
+    const { nodes } = await client.request<Nodes>('GET', '/api/admin/cluster');
     return nodes[0]!.shards.map((shard) => shard.applied_index);
   };
   const before = await applied();

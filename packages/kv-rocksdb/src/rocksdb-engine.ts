@@ -216,6 +216,11 @@ class Engine implements KvEngine {
     };
   }
 
+  async isCompactionPending(): Promise<boolean> {
+    if (this.#stopped !== undefined) return false;
+    return (await this.#session.getProperty('rocksdb.compaction-pending')) === '1';
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -34,6 +34,8 @@ export interface KvEngine {
   /** Estimates the size of a range on disk, in bytes. */
   approximateSize(range: KvRange): Promise<number>;
   stats(): KvStats;
+  /** Whether files are waiting to be compacted. Absent in engines that do not compact. */
+  isCompactionPending?(): Promise<boolean>;
   close(): Promise<void>;
 }
 

@@ -151,7 +151,7 @@ export async function findShardLeader(
   nodes: readonly ServerProcess[],
   shard: number,
 ): Promise<number | undefined> {
-  const response = await fetch(`${nodes.find((node) => node.isRunning)!.url}/api/admin/topology`);
+  const response = await fetch(`${nodes.find((node) => node.isRunning)!.url}/api/admin/cluster`);
   const { shards } = (await response.json()) as { shards?: { leader_url?: string }[] };
   const index = nodes.findIndex(({ url }) => url === shards?.[shard - 1]?.leader_url);
   return index < 0 ? undefined : index;

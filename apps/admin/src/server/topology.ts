@@ -12,7 +12,7 @@ export interface MemberBody {
 
 export type Role = 'leader' | 'follower' | 'candidate' | 'learner' | 'failed';
 
-/** A node in GET /api/admin/topology. Only the first three fields are set if the node is unreachable. */
+/** A node in GET /api/admin/cluster. Only the first three fields are set if the node is unreachable. */
 export interface NodeBody {
   readonly id: number;
   readonly url?: string;
@@ -62,5 +62,5 @@ export interface TopologyBody {
 
 /** Polls the topology every few seconds while the page is visible. */
 export function useTopology(): UseQueryResult<TopologyBody> {
-  return useResponse('/api/admin/topology', { everyMs: 3_000, isQuiet: true });
+  return useResponse('/api/admin/cluster', { everyMs: 3_000, isQuiet: true });
 }

@@ -48,7 +48,7 @@ function membersIn(response: Response): readonly Member[] | undefined {
 
 /** Returns the members as known to the leader, or none if there is no leader. */
 async function membersOf(http: HttpClient): Promise<readonly Member[]> {
-  const response = await http.send('GET', '/api/admin/topology');
+  const response = await http.send('GET', '/api/admin/cluster');
   if (response.type !== 'response' || response.status !== 200) return [];
   const { leader, nodes } = response.body as {
     leader: number | null;

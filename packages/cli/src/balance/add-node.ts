@@ -83,7 +83,7 @@ export async function changeMembers(
 }
 
 export function topologyOf(client: ThemisClient): Promise<Topology> {
-  return client.request('GET', '/api/admin/topology');
+  return client.request('GET', '/api/admin/cluster');
 }
 
 async function askNode(url: string, terminal: Terminal): Promise<Topology['nodes'][number]> {

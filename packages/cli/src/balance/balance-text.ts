@@ -61,7 +61,7 @@ export function balanceText(
     );
   const [first] = ranges;
   if (first !== undefined && progress !== undefined)
-    parts.push(`${first.from} → ${first.to}: ${describe(progress)}\n`);
+    parts.push(`Shard ${numberOf(first.from)} → ${numberOf(first.to)}: ${describe(progress)}\n`);
   if (ranges.length > 0) parts.push(`Ranges still to move:\n${table(ranges)}`);
   if (replicas.length > 0) parts.push(`Replicas still to place:\n${replicaTable(replicas)}`);
   for (const { type, from, to, reason } of suggestions)
@@ -73,16 +73,32 @@ export function balanceText(
 
 function describe(progress: NonNullable<Balance['progress']>): string {
   const { done, bytes, entities, remaining_ms, bytes_per_second: rate, is_throttled } = progress;
+  // Entities are spread evenly over the tokens, so the moved fraction gives the total.
+  const total = done > 0 ? size(bytes / done) : 'unknown';
   const parts = [
-    `${Math.floor(done * 100)} % complete`,
-    `${entities.toLocaleString('en')} entities, ${(bytes / 1e6).toFixed(1)} MB moved`,
+    `${Math.floor(done * 100)}% complete (${size(bytes)} / ${total})`,
+    `${entities.toLocaleString('en')} entities`,
   ];
   if (rate !== undefined)
     parts.push(
       `${(rate / 1e6).toFixed(1)} MB/s${is_throttled === true ? ' (throttled because request latency has risen)' : ''}`,
     );
-  if (remaining_ms !== undefined) parts.push(`about ${Math.ceil(remaining_ms / 1000)} s left`);
-  return parts.join(', ');
+  return parts.join(', ') + (remaining_ms === undefined ? '' : `\nETA: ${duration(remaining_ms)}`);
+}
+
+function numberOf(shard: string): string {
+  return shard.replace('shard-', '');
+}
+
+function size(bytes: number): string {
+  const [unit, divisor] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
+  return `${Number((bytes / divisor).toFixed(1))}${unit}`;
+}
+
+function duration(ms: number): string {
+  const seconds = Math.ceil(ms / 1000);
+  if (seconds >= 120) return `${Math.round(seconds / 60)} minutes`;
+  return seconds === 1 ? '1 second' : `${seconds} seconds`;
 }
 
 function table(ranges: Balance['ranges']): string {

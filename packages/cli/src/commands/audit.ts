@@ -72,7 +72,7 @@ async function logsOfNodes(
     return client;
   };
   const any = open(flags.url);
-  const { nodes } = await any.request<Topology>('GET', '/api/admin/topology');
+  const { nodes } = await any.request<Topology>('GET', '/api/admin/cluster');
   const { heads } = await any.request<{ heads: Heads }>('GET', '/api/admin/audit/heads');
   return nodes.map(({ id, url }) => ({
     name: `node ${id}`,

@@ -142,7 +142,7 @@ function examples(urls: readonly string[]): string {
     curl -X POST ${first}/collections -H "$J" -d '{"name": "films"}'
     curl -X PUT ${second}/entity/films/alien -H "$J" -d '{"year": 1979}'    # write at one node
     curl ${last}/entity/films/alien                                      # read at another
-    curl ${first}/api/admin/topology                                     # who leads
+    curl ${first}/api/admin/cluster                                     # who leads
     npx themisdb shell --url ${urls.join(',')}`;
 }
 

@@ -81,7 +81,7 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
       await fill(client);
       const reachable = new Set<number>();
       await until(async () => {
-        const response = await fetch(`${server.url}/api/admin/topology`, {
+        const response = await fetch(`${server.url}/api/admin/cluster`, {
           headers: { connection: 'close' },
         });
         return reachable.add(((await response.json()) as { node: number }).node).size === 2;

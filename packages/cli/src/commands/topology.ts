@@ -36,7 +36,7 @@ async function topologyFrom(
 ): Promise<Topology> {
   const client = connect({ url: [url, ...others].join() }, terminal);
   try {
-    const topology = await client.request<Topology>('GET', '/api/admin/topology');
+    const topology = await client.request<Topology>('GET', '/api/admin/cluster');
     const hasLeader = topology.nodes.some(({ role }) => role === 'leader');
     return hasLeader || others.length === 0 ? topology : await topologyFrom(others, terminal);
   } finally {

@@ -34,7 +34,7 @@ that were read at the same log position, so concurrent writes can prevent a comp
     .action(async (flags: { readonly url?: string }) => {
       const first = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
-        const { nodes } = await first.request<Topology>('GET', '/api/admin/topology');
+        const { nodes } = await first.request<Topology>('GET', '/api/admin/cluster');
         const own = urlOf(flags, terminal).split(',')[0]!;
         const token = tokenFor([own], terminal);
         const results = await Promise.all(

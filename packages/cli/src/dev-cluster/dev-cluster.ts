@@ -100,7 +100,7 @@ export class DevCluster {
     for (const node of this.nodes) {
       if (!node.isRunning) continue;
       try {
-        const response = await node.ask('/api/admin/topology', 2000);
+        const response = await node.ask('/api/admin/cluster', 2000);
         return this.#print(rowsTable(JSON.parse(await response.text())));
       } catch {
         // Try the next node.

@@ -1,6 +1,6 @@
 import { alignColumns } from '../render/columns.ts';
 
-/** The displayed fields of the GET /api/admin/topology response. */
+/** The displayed fields of the GET /api/admin/cluster response. */
 export interface Topology {
   /** The node that served the request. */
   readonly node?: number;
@@ -31,7 +31,7 @@ export interface Topology {
   }[];
 }
 
-/** GET /api/admin/topology as lines of text. */
+/** GET /api/admin/cluster as lines of text. */
 export function rowsTable(response: unknown): string {
   const topology = response as Topology;
   return alignColumns(

@@ -223,6 +223,10 @@ class CachedEngine implements KvEngine {
     return this.#engine.approximateSize(range);
   }
 
+  async isCompactionPending(): Promise<boolean> {
+    return (await this.#engine.isCompactionPending?.()) ?? false;
+  }
+
   stats(): KvStats {
     return {
       ...this.#engine.stats(),

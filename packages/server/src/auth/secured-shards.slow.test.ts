@@ -75,7 +75,7 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   const { cluster, first, order } = await start(3, { 'cluster-shards': 3 }, new Map([[3, limits]]));
   const { nodes } = await until(
     first,
-    '/api/admin/topology',
+    '/api/admin/cluster',
     (json) => json.nodes[2].shards?.length === 2,
   );
   expect(nodes[2]).toMatchObject({
@@ -185,7 +185,7 @@ test('a shard, member or job injected into the cluster state waits for an operat
     );
     await must('/api/admin/metadata/restore');
   };
-  const topology = '/api/admin/topology';
+  const topology = '/api/admin/cluster';
 
   await forge({ shards: 3, initialVoters: [1, 2] });
   const refusing = await until(

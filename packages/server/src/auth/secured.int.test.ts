@@ -105,7 +105,7 @@ test('a revoked certificate is rejected, even on open connections', async () => 
   ]);
   const metrics = (await admin.send('GET', '/metrics')).text;
   expect(metrics).toContain('themis_certificates_revoked 1\n');
-  expect(metrics).toMatch(/themis_certificate_expiry_days\{node="1"\} 36[45]/);
+  expect(metrics).toMatch(/themis_certificate_expiry_days\{node="1",shard_id="shard-001"\} 36[45]/);
   const odd = { serial_number: 'the one of anna' };
   expect((await admin.send('POST', '/api/admin/revocations', { json: odd })).status).toBe(400);
 });

@@ -25,5 +25,5 @@ export interface NodeData extends DatabaseDeps {
   readonly coordinator: Coordinator;
   /** Whether a manager places the replicas and can add shards. */
   readonly isManaged: boolean;
-  readonly stats: { engine(): KvStats; wal(): WalStats };
+  readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }

@@ -93,7 +93,7 @@ test('a view-only operator sees no data, even through a browser', async () => {
   const session = await browser.send('POST', '/auth/session', { json: { code } });
   const headers = { cookie: session.headers['set-cookie']![0]!.split(';')[0]! };
   for (const client of [looker, browser]) {
-    expect((await client.send('GET', '/api/admin/topology', { headers })).status).toBe(200);
+    expect((await client.send('GET', '/api/admin/cluster', { headers })).status).toBe(200);
     for (const closed of ['/collections', '/api/admin/users', path]) {
       expect((await client.send('GET', closed, { headers })).code).toBe('PERMISSION_DENIED');
     }

@@ -51,15 +51,15 @@ export class MetricsRegistry {
       if (typeof value === 'number') out.push(`${name} ${number(value)}`);
       else if (value !== undefined)
         for (const [label, text, each] of value)
-          out.push(`${name}{${labelText([label], [text])}} ${number(each)}`);
+          out.push(`${name}{${labelText([label].flat(), [text].flat())}} ${number(each)}`);
     };
     this.#families.push({ name, help, type, write });
   }
 }
 
-/** One value, or one for each value of a label: `['shard', '2', 17]`. */
+/** One value, or one for each value of a label: `['shard', '2', 17]`. Several labels are given as arrays. */
 export type Reader = () =>
-  number | readonly (readonly [label: string, text: string, value: number])[] | undefined;
+  number | readonly (readonly [label: string | string[], text: string | string[], value: number])[] | undefined;
 
 interface Family {
   readonly name: string;

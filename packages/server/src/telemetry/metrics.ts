@@ -4,6 +4,7 @@ import type { Cluster, ShardAccess } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
 import type { CertificateFolder } from '../env/certificate-folder.ts';
+import { shardName } from '@themisdb/sharding';
 import { msOfTimestamp } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
 import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
@@ -31,11 +32,18 @@ export class ServerMetrics {
     durationBuckets,
     ['method', 'route'],
   );
+  readonly #queryDurations = this.registry.histogram(
+    'themis_query_duration_seconds',
+    'Time to answer a query, or a request for its next page.',
+    durationBuckets,
+  );
   readonly #errors = this.registry.counter('themis_errors_total', 'Error responses, by code.', [
     'code',
   ]);
   readonly #durationsByKind = byKind(() => new Set<HistogramSeries>());
   #errorCount = 0;
+  #askEngine: (() => Promise<boolean>) | undefined;
+  #isCompactionPending = false;
   inFlight = 0;
 
   constructor() {
@@ -50,6 +58,7 @@ export class ServerMetrics {
     const durations = this.#durations.series(method, route);
     const kind = kindOfRoute(method, route);
     if (kind !== undefined) this.#durationsByKind[kind].add(durations);
+    const ofQueries = kind === 'queries' ? this.#queryDurations.series() : undefined;
     const byStatus = new Map<number, { value: number }>();
     return {
       durations,
@@ -61,8 +70,15 @@ export class ServerMetrics {
         }
         series.value++;
         this.#durations.observe(durations, durationMs / 1000);
+        if (ofQueries !== undefined) this.#queryDurations.observe(ofQueries, durationMs / 1000);
       },
     };
+  }
+
+  /** All metrics in the Prometheus text format. */
+  async scrape(): Promise<string> {
+    this.#isCompactionPending = (await this.#askEngine?.()) ?? false;
+    return this.registry.text();
   }
 
   failed(code: string): void {
@@ -110,17 +126,24 @@ export class ServerMetrics {
     certificates,
     access,
     clock,
+    shards,
   }: {
     readonly certificates: CertificateFolder;
     readonly access: AuthState;
     readonly clock: Clock;
+    readonly shards: ReadonlyMap<number, unknown>;
   }): void {
     this.registry.gauge(
       'themis_certificate_expiry_days',
-      'Days until the certificate of this node expires.',
+      'Days until the certificate of this node expires, once for each of its shards.',
       () => {
         const { identity, expiresMs } = certificates.current;
-        return [['node', identity.name, (expiresMs - clock.nowMs()) / dayMs]];
+        const days = (expiresMs - clock.nowMs()) / dayMs;
+        return [...shards.keys()].map((shard) => [
+          ['node', 'shard_id'],
+          [identity.name, shardName(shard)],
+          days,
+        ]);
       },
     );
     this.registry.gauge(
@@ -181,6 +204,12 @@ export class ServerMetrics {
       'Keys written or removed.',
       () => stats.engine().operations,
     );
+    registry.gauge(
+      'themis_rocksdb_compaction_pending',
+      '1 if RocksDB is waiting to compact files, otherwise 0.',
+      () => Number(this.#isCompactionPending),
+    );
+    this.#askEngine = () => stats.isCompactionPending();
     watchCaches(registry, {
       entities: () => stats.engine().cache,
       results: () => queries.resultCache,

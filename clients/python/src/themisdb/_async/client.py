@@ -206,7 +206,9 @@ class AsyncThemisClient(AsyncScope):
         is_secure = any(origin.startswith("https:") for origin in nodes.origins)
         caller = AsyncCaller(
             endpoints=nodes,
-            retry=RetryPolicy(attempts_max=attempts_max if max_retries is None else max_retries + 1),
+            retry=RetryPolicy(
+                attempts_max=attempts_max if max_retries is None else max_retries + 1
+            ),
             timeout=timeout,
             consistency=consistency,
             session=session,

@@ -58,10 +58,26 @@ class AsyncScope:
         return AsyncCollection(self, name)
 
     @overload
-    async def get(self, reference: str, *, consistency: str | None = None, timeout: float | None = None) -> Document | None: ...
+    async def get(
+        self, reference: str, *, consistency: str | None = None, timeout: float | None = None
+    ) -> Document | None: ...
     @overload
-    async def get(self, model: str, collection: str, uuid: str, *, consistency: str | None = None, timeout: float | None = None) -> Document | None: ...
-    async def get(self, *args: Any, consistency: str | None = None, timeout: float | None = None, **kwargs: Any) -> Document | None:
+    async def get(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        *,
+        consistency: str | None = None,
+        timeout: float | None = None,
+    ) -> Document | None: ...
+    async def get(
+        self,
+        *args: Any,
+        consistency: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
+    ) -> Document | None:
         """Reads one entity.
 
         Args:
@@ -94,10 +110,38 @@ class AsyncScope:
             return None
 
     @overload
-    async def put(self, reference: str, document: Mapping[str, object], *, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> WriteResult: ...
+    async def put(
+        self,
+        reference: str,
+        document: Mapping[str, object],
+        *,
+        if_match: str | None = None,
+        if_none_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> WriteResult: ...
     @overload
-    async def put(self, model: str, collection: str, uuid: str, data: Mapping[str, object], *, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> bool: ...
-    async def put(self, *args: Any, if_match: str | None = None, if_none_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None, **kwargs: Any) -> WriteResult | bool:
+    async def put(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        data: Mapping[str, object],
+        *,
+        if_match: str | None = None,
+        if_none_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> bool: ...
+    async def put(
+        self,
+        *args: Any,
+        if_match: str | None = None,
+        if_none_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
+    ) -> WriteResult | bool:
         """Creates or replaces an entity.
 
         Args:
@@ -156,10 +200,33 @@ class AsyncScope:
         return await self._write("PATCH", reference, changes, headers, idempotency_key, timeout)
 
     @overload
-    async def delete(self, reference: str, *, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> WriteResult: ...
+    async def delete(
+        self,
+        reference: str,
+        *,
+        if_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> WriteResult: ...
     @overload
-    async def delete(self, model: str, collection: str, uuid: str, *, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> bool: ...
-    async def delete(self, *args: Any, if_match: str | None = None, idempotency_key: str | None = None, timeout: float | None = None, **kwargs: Any) -> WriteResult | bool:
+    async def delete(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        *,
+        if_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> bool: ...
+    async def delete(
+        self,
+        *args: Any,
+        if_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
+    ) -> WriteResult | bool:
         """Deletes an entity.
 
         Args:
@@ -185,10 +252,16 @@ class AsyncScope:
         return gone if len(name) == 1 else True
 
     @overload
-    async def batch_get(self, references: Sequence[str], *, consistency: str | None = None) -> list[Document | None]: ...
+    async def batch_get(
+        self, references: Sequence[str], *, consistency: str | None = None
+    ) -> list[Document | None]: ...
     @overload
-    async def batch_get(self, model: str, collection: str, uuids: Sequence[str], *, consistency: str | None = None) -> list[Document | None]: ...
-    async def batch_get(self, *args: Any, consistency: str | None = None, **kwargs: Any) -> list[Document | None]:
+    async def batch_get(
+        self, model: str, collection: str, uuids: Sequence[str], *, consistency: str | None = None
+    ) -> list[Document | None]: ...
+    async def batch_get(
+        self, *args: Any, consistency: str | None = None, **kwargs: Any
+    ) -> list[Document | None]:
         """Reads several entities in one request.
 
         Args:

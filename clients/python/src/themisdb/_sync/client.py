@@ -151,6 +151,7 @@ class ThemisClient(Scope):
         endpoints: str | Sequence[str] = "http://127.0.0.1:8080",
         namespace: str = "default",
         timeout: float = 30,
+        max_retries: int | None = None,
         *,
         token: str | Callable[[], str] | None = None,
         renew_token: Callable[[], str] | None = None,
@@ -174,6 +175,7 @@ class ThemisClient(Scope):
                 until it fails, then fails over to the next. Writes go to the leader.
             namespace: The namespace to use.
             timeout: The timeout of a call in seconds, including retries.
+            max_retries: The attempts after the first, instead of `attempts_max`.
             token: An API key or access token, or a function that supplies one for every request.
             renew_token: Returns a new access token when the server rejects the current one. The
                 call is retried with the new token, which is also used for later calls.
@@ -205,7 +207,9 @@ class ThemisClient(Scope):
         is_secure = any(origin.startswith("https:") for origin in nodes.origins)
         caller = Caller(
             endpoints=nodes,
-            retry=RetryPolicy(attempts_max=attempts_max),
+            retry=RetryPolicy(
+                attempts_max=attempts_max if max_retries is None else max_retries + 1
+            ),
             timeout=timeout,
             consistency=consistency,
             session=session,

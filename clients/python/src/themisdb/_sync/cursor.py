@@ -15,19 +15,20 @@ from .._call import Call
 from .._error import ThemisError
 from .._types import QueryOptions
 from ..errors import BadRequest
-from .runtime import Startable
+from .runtime import ListLike, Startable
 from .session import Session
 
 # Detects modifying queries. A false positive only sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
-class Cursor(Startable):
+class Cursor(Startable, ListLike):
     """The rows of one query, which can be read once.
 
     A read-only query is sent when the first row is requested, and pages are fetched on
     demand. Leaving the loop early or exiting a `with` block closes the server-side
-    cursor.
+    cursor. With `ThemisClient`, `len()`, indexing and `==` fetch all rows and keep them,
+    so that the cursor acts as a list.
     """
 
     def __init__(
@@ -119,7 +120,9 @@ class Cursor(Startable):
         self.close()
 
     def _begin_reading(self) -> None:
-        if self._is_read:
+        if self._kept is not None:
+            self._page = list(self._kept)
+        elif self._is_read:
             raise BadRequest(
                 "the rows of a cursor can only be read once; store them, or run the query again"
             )

@@ -2,11 +2,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Literal, cast
+from dataclasses import replace
+from typing import Any, Literal, cast, overload
 from urllib.parse import quote
 
 from typing_extensions import Unpack
 
+from .._arguments import bind
 from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
@@ -25,16 +27,22 @@ from .._types import (
     SeriesPutResult,
     WriteResult,
 )
-from ..errors import BadUtf8, EntityNotFound
+from ..errors import BadUtf8, CollectionNotFound, EntityNotFound, NamespaceNotFound
+from ..keys import parse_urn
 from .collection import Collection
 from .cursor import Cursor
 from .session import Session
+
+_BY_UUID = ("model", "collection", "uuid")
+_NO_COLLECTION = (CollectionNotFound, NamespaceNotFound)
 
 
 class Scope:
     """The operations shared by clients and transactions.
 
-    Entities are referenced by URN or `collection/key`.
+    Entities are referenced by URN or `collection/key`. `get`, `put`, `delete` and `batch_get` also
+    take a model, a collection and a UUID. In that form a missing collection counts as empty, `put`
+    creates it, and `put` and `delete` return whether they wrote.
     """
 
     def __init__(self, session: Session) -> None:
@@ -50,8 +58,26 @@ class Scope:
         """
         return Collection(self, name)
 
+    @overload
     def get(
         self, reference: str, *, consistency: str | None = None, timeout: float | None = None
+    ) -> Document | None: ...
+    @overload
+    def get(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        *,
+        consistency: str | None = None,
+        timeout: float | None = None,
+    ) -> Document | None: ...
+    def get(
+        self,
+        *args: Any,
+        consistency: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
     ) -> Document | None:
         """Reads one entity.
 
@@ -69,6 +95,8 @@ class Scope:
         Example:
             ada = client.get("users/ada")
         """
+        name = bind("get", args, kwargs, ("reference",), _BY_UUID)
+        reference = self._reference(*name)
         path = _path(reference)
         placement = self._session.placement_of(reference)
         try:
@@ -77,7 +105,12 @@ class Scope:
             )
         except EntityNotFound:
             return None
+        except _NO_COLLECTION:
+            if len(name) == 1:
+                raise
+            return None
 
+    @overload
     def put(
         self,
         reference: str,
@@ -87,7 +120,29 @@ class Scope:
         if_none_match: str | None = None,
         idempotency_key: str | None = None,
         timeout: float | None = None,
-    ) -> WriteResult:
+    ) -> WriteResult: ...
+    @overload
+    def put(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        data: Mapping[str, object],
+        *,
+        if_match: str | None = None,
+        if_none_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> bool: ...
+    def put(
+        self,
+        *args: Any,
+        if_match: str | None = None,
+        if_none_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
+    ) -> WriteResult | bool:
         """Creates or replaces an entity.
 
         Args:
@@ -110,8 +165,11 @@ class Scope:
             written = client.put("users/ada", {"name": "Ada"})
             client.put("users/ada", {"name": "Ada", "age": 36}, if_match=written["_rev"])
         """
+        *name, document = bind("put", args, kwargs, ("reference", "document"), (*_BY_UUID, "data"))
+        reference = self._reference(*name)
         headers = _conditions(if_match, if_none_match)
-        return self._write("PUT", reference, document, headers, idempotency_key, timeout)
+        written = self._write("PUT", reference, document, headers, idempotency_key, timeout)
+        return written if len(name) == 1 else True
 
     def patch(
         self,
@@ -142,6 +200,7 @@ class Scope:
         headers = _conditions(if_match, None)
         return self._write("PATCH", reference, changes, headers, idempotency_key, timeout)
 
+    @overload
     def delete(
         self,
         reference: str,
@@ -149,7 +208,26 @@ class Scope:
         if_match: str | None = None,
         idempotency_key: str | None = None,
         timeout: float | None = None,
-    ) -> WriteResult:
+    ) -> WriteResult: ...
+    @overload
+    def delete(
+        self,
+        model: str,
+        collection: str,
+        uuid: str,
+        *,
+        if_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+    ) -> bool: ...
+    def delete(
+        self,
+        *args: Any,
+        if_match: str | None = None,
+        idempotency_key: str | None = None,
+        timeout: float | None = None,
+        **kwargs: Any,
+    ) -> WriteResult | bool:
         """Deletes an entity.
 
         Args:
@@ -163,11 +241,27 @@ class Scope:
             EntityNotFound: If the entity does not exist.
             PreconditionFailed: If the entity does not have the expected revision.
         """
+        name = bind("delete", args, kwargs, ("reference",), _BY_UUID)
+        reference = self._reference(*name)
         headers = _conditions(if_match, None)
-        return self._write("DELETE", reference, None, headers, idempotency_key, timeout)
+        try:
+            gone = self._write("DELETE", reference, None, headers, idempotency_key, timeout)
+        except (EntityNotFound, *_NO_COLLECTION):
+            if len(name) == 1:
+                raise
+            return False
+        return gone if len(name) == 1 else True
 
+    @overload
     def batch_get(
         self, references: Sequence[str], *, consistency: str | None = None
+    ) -> list[Document | None]: ...
+    @overload
+    def batch_get(
+        self, model: str, collection: str, uuids: Sequence[str], *, consistency: str | None = None
+    ) -> list[Document | None]: ...
+    def batch_get(
+        self, *args: Any, consistency: str | None = None, **kwargs: Any
     ) -> list[Document | None]:
         """Reads several entities in one request.
 
@@ -181,15 +275,21 @@ class Scope:
         Raises:
             CollectionNotFound: If a collection does not exist.
         """
-        items = list(references)
+        *place, keys = bind("batch_get", args, kwargs, ("references",), (*_BY_UUID[:2], "uuids"))
+        items = [self._reference(*place, key) for key in keys]
         placement = self._session.placement_of(items[0]) if items else None
         response = self._session.read(
             "POST", "/batch/get", {"items": items}, placement=placement, consistency=consistency
         )
-        return [
-            result["entity"] if "entity" in result else _absent(result["error"])
-            for result in response["results"]
-        ]
+        try:
+            return [
+                result["entity"] if "entity" in result else _absent(result["error"])
+                for result in response["results"]
+            ]
+        except _NO_COLLECTION:
+            if not place:
+                raise
+            return [None] * len(items)
 
     def batch_put(
         self, items: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None
@@ -272,7 +372,7 @@ class Scope:
 
     def graph_traverse(
         self,
-        start: str,
+        start_node: str,
         max_depth: int = 3,
         edge_type: str | None = None,
         *,
@@ -284,7 +384,8 @@ class Scope:
         """Finds the vertices that are reachable from a start vertex.
 
         Args:
-            start: The URN or `collection/key` of the start vertex.
+            start_node: The URN or `collection/key` of the start vertex. Outside a transaction,
+                the traversal runs in the namespace of the URN.
             max_depth: The maximum number of edges from the start vertex.
             edge_type: An edge collection, or a value of the edges' `type` attribute.
             graph: Follows only the edges of this named graph.
@@ -296,8 +397,11 @@ class Scope:
             The URNs of the vertices, nearest first, excluding the start vertex.
         """
         scope = _graph_options(graph, edges, edge_type, direction)
-        body = {"start": start, "max_depth": max_depth, "limit": limit, **scope}
-        return (self._session.read("POST", "/graph/traverse", body))["nodes"]
+        body = {"start": start_node, "max_depth": max_depth, "limit": limit, **scope}
+        session = self._session
+        if session.transaction is None and start_node.lower().startswith("urn:"):
+            session = replace(session, namespace=parse_urn(start_node).namespace)
+        return (session.read("POST", "/graph/traverse", body))["nodes"]
 
     def shortest_path(
         self,
@@ -561,6 +665,13 @@ class Scope:
             "timezone": timezone,
         }
         return (self._session.read("POST", "/ts/aggregate", _given(body)))["series"]
+
+    def _reference(self, *name: str) -> str:
+        """Takes a reference, or a model, a collection and a UUID."""
+        if len(name) == 1:
+            return name[0]
+        model, collection, uuid = name
+        return f"urn:themis:{model}:{self._session.namespace}:{collection}:{uuid}"
 
     def _write(
         self,

@@ -17,6 +17,7 @@ import { entityRoutes } from './data/entity.ts';
 import { traversalRoutes } from './query/traversal.ts';
 import { graphRoutes } from './data/graphs.ts';
 import { scalingRoutes } from './admin/scaling.ts';
+import { shardRoutes } from './admin/shards.ts';
 import { jobRoutes } from './admin/jobs.ts';
 import { healthRoutes } from './admin/health.ts';
 import { hybridRoutes } from './query/hybrid.ts';
@@ -61,6 +62,7 @@ export const routes: readonly Route[] = [
   ...roleRoutes,
   ...revocationRoutes,
   ...clusterRoutes,
+  ...shardRoutes,
   ...clockRoutes,
   ...scalingRoutes,
   ...rebalanceRoutes,

@@ -303,7 +303,7 @@ describe('the operator endpoints', () => {
   test(
     'the topology',
     whileLed(async () => {
-      const response = await follower.send('GET', '/api/admin/topology');
+      const response = await follower.send('GET', '/api/admin/cluster');
       expect(response.json).toMatchObject({
         node: follower.id,
         role: 'follower',

@@ -32,7 +32,7 @@ interface Owner {
 }
 
 async function owners(): Promise<number[]> {
-  const { json } = await server.send('GET', '/api/admin/topology');
+  const { json } = await server.send('GET', '/api/admin/cluster');
   return (json.shards as Owner[]).map(({ ranges }) => ranges.length);
 }
 

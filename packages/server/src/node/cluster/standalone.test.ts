@@ -57,7 +57,7 @@ test('with several shards, a future timestamp is rejected and does not delay oth
 });
 
 test('one node is a topology of one, and has no members to change', async () => {
-  const { json } = await server.send('GET', '/api/admin/topology');
+  const { json } = await server.send('GET', '/api/admin/cluster');
   expect(json).toMatchObject({ node: 1, role: 'leader', leader: 1, leader_url: server.url });
   expect(json.nodes).toMatchObject([
     { id: 1, url: server.url, is_reachable: true, lag_entries: 0 },

@@ -44,7 +44,7 @@ interface Place {
 
 /** The state of each node, as `at` sees it. */
 async function topologyAt(at: TestNode): Promise<Map<number, NodeBody>> {
-  const { json } = await at.send('GET', '/api/admin/topology');
+  const { json } = await at.send('GET', '/api/admin/cluster');
   return new Map((json.nodes as NodeBody[]).map((node) => [node.id, node]));
 }
 

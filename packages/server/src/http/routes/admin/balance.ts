@@ -80,6 +80,7 @@ const suggestion = z
 
 const balance = z
   .object({
+    status: z.literal('rebalancing started').optional().meta({ description: 'In the response to a request that starts moves.' }),
     state: z.enum(['balanced', 'moving', 'paused', 'stuck']),
     ranges: z.array(rangeMove).meta({
       description: 'Token ranges that are moving between shards, starting with the current one.',
@@ -105,6 +106,15 @@ const balance = z
     metadata: z.object({ store: z.string(), is_usable: z.boolean() }).optional(),
   })
   .meta({ id: 'Balance' });
+
+/** The fields of a job that other routes read. */
+export interface JobBody {
+  readonly id: number;
+  readonly type: Job['type'];
+  readonly state: Job['state'] | 'paused' | 'stuck';
+  readonly ranges: readonly { readonly from: string; readonly to: string }[];
+  readonly progress: { readonly done: number; readonly entities: number };
+}
 
 type Balance = z.infer<typeof balance>;
 
@@ -146,11 +156,11 @@ export async function balanceOf({ cluster: { manager }, data }: Services): Promi
   } satisfies Balance;
 }
 
-export function jobBody(manager: Manager, given: Job): object {
+export function jobBody(manager: Manager, given: Job): JobBody {
   const { id, type, state, moves, createdMs, endedMs } = given;
   const isPaused = state === 'running' && manager.state?.isPaused === true;
   const problem = state === 'running' ? manager.jobs.task.problem : undefined;
-  return {
+  const body: z.infer<typeof job> = {
     id,
     type,
     state: isPaused ? 'paused' : problem === undefined ? state : 'stuck',
@@ -162,7 +172,8 @@ export function jobBody(manager: Manager, given: Job): object {
     ended: endedMs === undefined ? undefined : new Date(endedMs).toISOString(),
     progress: progressBody(manager, given),
     problem,
-  } satisfies z.infer<typeof job>;
+  };
+  return body;
 }
 
 function progressBody({ jobs }: Manager, given: Job): z.infer<typeof progress> {

@@ -132,7 +132,7 @@ export const clusterRoutes: readonly Route[] = [
   defineRoute({
     tag: 'cluster',
     method: 'GET',
-    path: '/api/admin/topology',
+    path: '/api/admin/cluster',
     permission: 'server:observe',
     runs: here,
     isAlwaysServed: true,

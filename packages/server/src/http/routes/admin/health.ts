@@ -61,10 +61,10 @@ export const healthRoutes: readonly Route[] = [
     permission: 'server:observe',
     summary: 'Metrics in the Prometheus text format.',
     responses: { 200: { description: 'All metrics.', mediaTypes: ['text/plain'] } },
-    handle: (ctx) => ({
+    handle: async (ctx) => ({
       status: 200,
       contentType: 'text/plain; version=0.0.4; charset=utf-8',
-      body: ctx.services.metrics.registry.text(),
+      body: await ctx.services.metrics.scrape(),
     }),
   }),
   defineRoute({

@@ -22,9 +22,44 @@ const point = z
   })
   .meta({ id: 'MetricsPoint' });
 
+const hourMs = 3_600_000;
 const span = z.coerce.number().int().min(sampleMs).max(historyMs);
 
+const chart = z.array(
+  z.object({ timestamp: z.int().meta({ description: 'Milliseconds since 1970.' }), value: z.number() }),
+);
+
 export const metricsHistoryRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'server',
+    method: 'GET',
+    path: '/api/admin/metrics',
+    permission: 'server:observe',
+    runs: here,
+    summary: 'Show the query latency and throughput of the responding node in the last hour.',
+    responses: {
+      200: {
+        description: 'One point for every 5 seconds, oldest first.',
+        schema: z.object({
+          query_latency_p95: chart.meta({ description: 'Milliseconds. Steps without queries are left out.' }),
+          throughput: chart.meta({ description: 'Reads, writes and queries per second.' }),
+        }),
+      },
+    },
+    errors: [],
+    handle({ services }) {
+      const points = services.metricsHistory.points(hourMs, sampleMs);
+      return json(200, {
+        query_latency_p95: points.flatMap(({ at, p95: { queries } }) =>
+          queries === undefined ? [] : [{ timestamp: at, value: queries }],
+        ),
+        throughput: points.map(({ at, rates: { reads, writes, queries } }) => ({
+          timestamp: at,
+          value: reads + writes + queries,
+        })),
+      });
+    },
+  }),
   defineRoute({
     tag: 'server',
     method: 'GET',
@@ -36,7 +71,7 @@ export const metricsHistoryRoutes: readonly Route[] = [
       'The node keeps this history in memory, so it starts empty after a restart. The resolution is 5 seconds for the last hour and one minute before that. Counts are per second.',
     query: z.strictObject({
       last_ms: span
-        .default(3_600_000)
+        .default(hourMs)
         .meta({ description: 'The length of the period, ending now.' }),
       step_ms: span.default(sampleMs).meta({ description: 'The time that one point covers.' }),
     }),

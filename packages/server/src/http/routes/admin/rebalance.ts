@@ -157,10 +157,10 @@ async function begin(
     },
     ctx.signedRequest && proofOf(ctx.signedRequest),
   );
-  return changed(ctx);
+  return changed(ctx, { status: 'rebalancing started' });
 }
 
 /** The change is already durable, so it must not be retried even if this node has since lost leadership. */
-async function changed({ services }: RequestContext): Promise<HttpResponse> {
-  return { ...json(200, await balanceOf(services)), isLeadershipConfirmed: true };
+async function changed({ services }: RequestContext, more: object = {}): Promise<HttpResponse> {
+  return { ...json(200, { ...more, ...(await balanceOf(services)) }), isLeadershipConfirmed: true };
 }

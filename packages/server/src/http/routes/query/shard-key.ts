@@ -4,7 +4,7 @@ import { clientMap } from '../../routing/client-map.ts';
 import { consistencyLevels } from '../../routing/consistency.ts';
 import { currentCatalog, here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { anyJson } from '../../routing/schemas.ts';
+import { anyJson, jsonObject } from '../../routing/schemas.ts';
 import { json } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { refreshShardMap } from '../admin/topology.ts';
@@ -13,10 +13,10 @@ import { placementOfQuery } from './query-placement.ts';
 import {
   queryErrors,
   queryOptions,
-  queryParams,
   queryText,
   requestOf,
   planBytes,
+  type QueryBody,
 } from './query-request.ts';
 import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
@@ -31,7 +31,10 @@ const request = z
   .strictObject({
     shard_key: shardKey,
     query: queryText,
-    params: queryParams,
+    params: z
+      .union([jsonObject, z.array(anyJson)])
+      .nullish()
+      .meta({ description: 'Bind parameters by name, or an array with the values of `@1`, `@2` and so on.' }),
     consistency: z
       .string()
       .max(100)
@@ -41,9 +44,17 @@ const request = z
       }),
     options: queryOptions
       .omit({ batchSize: true, consistency: true, fullCount: true, profile: true, shardKey: true })
-      .optional(),
+      .nullish(),
   })
   .meta({ id: 'ExecuteRequest' });
+
+/** Names positional parameters, and drops the nulls that Go writes for empty fields. */
+function queryBodyOf({ params, options, ...rest }: z.infer<typeof request>): QueryBody {
+  const named = Array.isArray(params)
+    ? Object.fromEntries(params.map((value, i) => [i + 1, value]))
+    : params;
+  return { ...rest, params: named ?? undefined, options: options ?? undefined };
+}
 
 const keyErrors = [
   'INVALID_KEY',
@@ -60,7 +71,7 @@ export const shardKeyRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/v1/execute',
-    runs: placementOfQuery,
+    runs: (ctx, input) => placementOfQuery(ctx, { ...input, body: queryBodyOf(input.body) }),
     summary: 'Run AQL on the shard that owns a key.',
     description:
       'Returns all rows in one response. It runs on the leader of the shard that owns the key, which the response names, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
@@ -92,7 +103,7 @@ export const shardKeyRoutes: readonly Route[] = [
         const { warnings } = run;
         return textOrTooLong(run, { shard_id, rows, row_count: rows.length, latency_ms, warnings });
       });
-      const written = await runQuery(ctx.session, requestOf(body), form);
+      const written = await runQuery(ctx.session, requestOf(queryBodyOf(body)), form);
       return responseToWrite(written, (response) => response);
     },
   }),

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ThemisClient, type ClientOptions } from './index.ts';
 
 test.each<[unknown, string]>([
-  [{ timeout: 5 }, 'no option timeout; did you mean timeoutMs?'],
-  [{ endpoints: ['db:8080'] }, 'no option endpoints; there are: url, urls,'],
+  [{ timeoutMS: 5 }, 'no option timeoutMS; did you mean timeoutMs?'],
+  [{ servers: ['db:8080'] }, 'no option servers; there are: url, urls,'],
   [{ retry: { attemptMax: 1 } }, 'did you mean retry.attemptsMax?'],
   [{ auth: { username: 'anna' } }, 'no option auth.username'],
   [{ tls: { rejectUnauthorized: false } }, 'there are: ca, cert, key'],

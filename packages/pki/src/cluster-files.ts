@@ -1,6 +1,6 @@
-import { X509Certificate } from 'node:crypto';
+import { X509Certificate, type KeyObject } from 'node:crypto';
 import type { Identity } from './identity.ts';
-import { decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified } from './issue.ts';
+import { certifyAuthority, decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified, type ExternalKey } from './issue.ts';
 import { nodeProfile, type Profile } from './profile.ts';
 
 /**
@@ -8,7 +8,10 @@ import { nodeProfile, type Profile } from './profile.ts';
  * share the root, so TLS accepts all their certificates on every port, and the kind must be checked by
  * issuer.
  */
-export type Authorities = Readonly<Record<'root' | Identity['kind'], Certified>>;
+export type Authorities = Readonly<Record<Identity['kind'], Certified>> & {
+  /** The key is absent if it is external. It is only needed to create the intermediates. */
+  readonly root: { readonly certificate: X509Certificate; readonly key?: KeyObject };
+};
 
 /** The base name of each authority's files. */
 export const authorityNames = {
@@ -28,15 +31,18 @@ const days = 365;
 /**
  * Creates the certificate authorities of a new cluster, valid for ten years from `nowMs`.
  *
+ * @param rootKey The root's key, if it is external. By default, one is generated.
  * @example
  * const authorities = makeAuthorities('shop', Date.now());
  * const files = nodeFiles(authorities, { cluster: 'shop', node: 1, hosts: ['db1'], nowMs: Date.now() });
  */
-export function makeAuthorities(cluster: string, nowMs: number): Authorities {
-  const root = makeAuthority(`${cluster} root`, nowMs);
+export function makeAuthorities(cluster: string, nowMs: number, rootKey?: ExternalKey): Authorities {
+  const name = `${cluster} root`;
+  const root = rootKey === undefined ? makeAuthority(name, nowMs) : { certificate: certifyAuthority(name, rootKey, nowMs), key: rootKey };
   const below = (kind: Identity['kind']): Certified =>
     makeAuthority(`${cluster} ${authorityNames[kind]}`, nowMs, root);
-  return { root, node: below('node'), operator: below('operator'), user: below('user') };
+  const { certificate, key } = root;
+  return { root: 'sign' in key ? { certificate } : { certificate, key }, node: below('node'), operator: below('operator'), user: below('user') };
 }
 
 /** Issues a node's files: its certificate and key, and the certificates of all authorities. */
@@ -81,21 +87,25 @@ export function clientFiles(authorities: Authorities, identity: Identity, nowMs:
 
 /** Serializes the authorities, encrypting their keys with the passphrase. */
 export function authorityFiles(authorities: Authorities, passphrase: string): Files {
-  const keys = kinds.map((kind) => [
-    `${authorityNames[kind]}.key`,
-    encryptKey(authorities[kind].key, passphrase),
-  ]);
+  const keys = kinds.flatMap((kind) => {
+    const { key } = authorities[kind];
+    return key === undefined ? [] : [[`${authorityNames[kind]}.key`, encryptKey(key, passphrase)]];
+  });
   return { ...certificateFiles(authorities), ...Object.fromEntries(keys) };
 }
 
-/** Reads the files written by `authorityFiles`. Returns undefined if the passphrase is wrong. */
+/** Reads the files written by `authorityFiles`, except the root's key. Returns undefined if the passphrase is wrong. */
 export function openAuthorities(files: Files, passphrase: string): Authorities | undefined {
-  const out: Partial<Record<keyof Authorities, Certified>> = {};
+  const out: Partial<Record<keyof Authorities, Authorities['root']>> = {};
   for (const kind of kinds) {
     const name = authorityNames[kind];
+    const certificate = new X509Certificate(files[`${name}.crt`]!);
+    out[kind] = { certificate };
+    // The root's key may be in an HSM, or offline.
+    if (kind === 'root') continue;
     const key = decryptKey(files[`${name}.key`]!, passphrase);
     if (key === undefined) return undefined;
-    out[kind] = { certificate: new X509Certificate(files[`${name}.crt`]!), key };
+    out[kind] = { certificate, key };
   }
   return out as Authorities;
 }

@@ -12,11 +12,13 @@ export { FieldCipher, type FieldLocation } from './field-cipher.ts';
 export { identityOf, isIdentityName, isIssuedBy, uriOf, type Identity } from './identity.ts';
 export {
   decryptKey,
+  derSignature,
   encryptKey,
   issue,
   keyText,
   makeAuthority,
   type Certified,
+  type ExternalKey,
   type IssueOptions,
 } from './issue.ts';
 export { RootKeys, splitKeys, withNewKey } from './root-keys.ts';

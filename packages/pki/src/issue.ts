@@ -19,6 +19,19 @@ export interface Certified {
   readonly key: KeyObject;
 }
 
+/** A private key that this process cannot read, such as one in an HSM. */
+export interface ExternalKey {
+  readonly publicKey: KeyObject;
+  /** Returns the ECDSA signature of the SHA-256 of `body`, as DER. */
+  sign(body: Uint8Array): Uint8Array;
+}
+
+/** A certificate authority, whose key may be external. */
+export interface Authority {
+  readonly certificate: X509Certificate;
+  readonly key: KeyObject | ExternalKey;
+}
+
 const dayMs = 86_400_000;
 /** Certificates are backdated by this much to tolerate clock skew. */
 const leewayMs = 5 * 60_000;
@@ -35,9 +48,14 @@ export interface IssueOptions {
 }
 
 /** Creates a certificate authority: an intermediate signed by `issuer`, or else a self-signed root. */
-export function makeAuthority(name: string, nowMs: number, issuer?: Certified): Certified {
+export function makeAuthority(name: string, nowMs: number, issuer?: Authority): Certified {
   const key = makeKey();
-  const signed = certify(issuer ?? { key, name }, {
+  return { certificate: certifyAuthority(name, key, nowMs, issuer), key };
+}
+
+/** Creates the certificate of an authority that already has a key. */
+export function certifyAuthority(name: string, key: Authority['key'], nowMs: number, issuer?: Authority): X509Certificate {
+  return certify(issuer ?? { key, name }, {
     name,
     key,
     nowMs,
@@ -49,7 +67,6 @@ export function makeAuthority(name: string, nowMs: number, issuer?: Certified): 
       extension('2.5.29.15', der.bits(Uint8Array.of(0b0000_0110), 1), true),
     ],
   });
-  return { certificate: signed, key };
 }
 
 /** Issues a certificate with a new P-256 key to a node, operator or user. */
@@ -98,20 +115,20 @@ export function decryptKey(text: string, passphrase: string): KeyObject | undefi
 
 interface Request {
   readonly name: string;
-  readonly key: KeyObject;
+  readonly key: Authority['key'];
   readonly nowMs: number;
   readonly days: number;
   readonly extensions: readonly der.Der[];
 }
 
-type Issuer = Certified | { readonly key: KeyObject; readonly name: string };
+type Issuer = Authority | { readonly key: Authority['key']; readonly name: string };
 
 const zero = der.integer(Uint8Array.of(0));
 
 function certify(issuer: Issuer, request: Request): X509Certificate {
   const { name, key, nowMs, days, extensions } = request;
-  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' });
-  const issuerKey = createPublicKey(issuer.key).export({ type: 'spki', format: 'der' });
+  const publicKey = publicKeyOf(key);
+  const issuerKey = publicKeyOf(issuer.key);
   const issuerName = 'name' in issuer ? issuer.name : commonNameOf(issuer.certificate);
   const body = der.sequence(
     der.tagged(0, der.integer(Uint8Array.of(2))),
@@ -130,8 +147,18 @@ function certify(issuer: Issuer, request: Request): X509Certificate {
       ),
     ),
   );
-  const signature = der.bits(sign('sha256', body, issuer.key));
+  const signature = der.bits('sign' in issuer.key ? issuer.key.sign(body) : sign('sha256', body, issuer.key));
   return new X509Certificate(der.sequence(body, ecdsaWithSha256, signature));
+}
+
+/** Converts a P-256 signature from the 64 bytes of r and s, as PKCS #11 returns it, to DER. */
+export function derSignature(raw: Uint8Array): Uint8Array {
+  return der.sequence(der.integer(raw.subarray(0, 32)), der.integer(raw.subarray(32)));
+}
+
+function publicKeyOf(key: Authority['key']): Uint8Array {
+  const publicKey = 'sign' in key ? key.publicKey : createPublicKey(key);
+  return publicKey.export({ type: 'spki', format: 'der' });
 }
 
 function makeKey(): KeyObject {

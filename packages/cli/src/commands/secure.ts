@@ -6,11 +6,14 @@ import { ask } from '../ask.ts';
 import { placeOf, type NodePlace, withPort } from '../secure/addresses.ts';
 import { ClusterFolder } from '../secure/cluster-folder.ts';
 import { profileOf, type LimitFlags } from '../secure/node-profile.ts';
+import { commandSigner } from '../secure/signer.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 
 interface Flags extends LimitFlags {
   readonly cluster: string;
+  readonly signer?: string;
+  readonly signerKey?: string;
   readonly in?: string;
   readonly add?: string;
   readonly user?: string;
@@ -21,6 +24,8 @@ interface Flags extends LimitFlags {
 export const setupSecure: Setup = (command, terminal) => {
   command
     .option('--cluster <name>', 'name of the cluster and of the folder to create', 'themis')
+    .option('--signer <command>', 'keep the root key in an HSM: this command reads a SHA-256 digest and writes its ECDSA signature')
+    .option('--signer-key <file>', 'with --signer: the public key (P-256), as PEM or DER')
     .option('--in <folder>', 'add to this existing cluster folder')
     .option('--add <address>', 'with --in: issue a certificate for a new node')
     .option('--role <role>', 'with --add: node, router or manager')
@@ -78,7 +83,11 @@ Examples:
       if (ofOperator && !(flags.in && flags.operator)) {
         command.error('error: --capabilities needs --in, and --operator or --role router');
       }
-      if (flags.in === undefined) return create(addresses, flags.cluster, terminal);
+      if ((flags.signer === undefined) !== (flags.signerKey === undefined))
+        command.error('error: give both --signer and --signer-key');
+      if (flags.in === undefined) return create(addresses, flags, terminal);
+      if (flags.signer !== undefined)
+        command.error('error: only a new cluster takes --signer; --in does not need the root key');
       if (flags.add === undefined && !flags.user && !flags.operator && !flags.renew) {
         command.error('error: with --in give --add, --user, --operator or --renew');
       }
@@ -87,10 +96,11 @@ Examples:
     });
 };
 
-function create(addresses: readonly string[], cluster: string, { stdout }: Terminal): void {
+function create(addresses: readonly string[], { cluster, signer, signerKey }: Flags, terminal: Terminal): void {
+  const rootKey = signer === undefined ? undefined : commandSigner(signer, signerKey!, terminal);
   const nodes = (addresses.length === 0 ? ['127.0.0.1'] : addresses).map(placeOf);
   const passphrase = makePassword();
-  ClusterFolder.create(cluster, cluster, { nodes, passphrase });
+  ClusterFolder.create(cluster, cluster, { nodes, passphrase, rootKey });
   const folders = nodes.map((_, n) => `${cluster}/node${n + 1}`);
   const each =
     nodes.length === 1
@@ -99,7 +109,7 @@ function create(addresses: readonly string[], cluster: string, { stdout }: Termi
   const made = [folders.join('  '), `${cluster}/admin`, `${cluster}/ca`];
   const width = Math.max(...made.map(({ length }) => length));
   const [all, admin, ca] = made.map((text) => text.padEnd(width));
-  stdout.write(`  ${all}   ${each}
+  terminal.stdout.write(`  ${all}   ${each}
   ${admin}   your certificate: it grants administrator access
   ${ca}   encrypted certificate authority keys: do not copy them to the nodes
   Passphrase of ${cluster}/ca, shown once:   ${passphrase}

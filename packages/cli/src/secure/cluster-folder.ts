@@ -8,6 +8,7 @@ import {
   nodeFiles,
   openAuthorities,
   type Authorities,
+  type ExternalKey,
   type Files,
   type Identity,
   type Profile,
@@ -49,14 +50,14 @@ export class ClusterFolder {
   static create(
     path: string,
     cluster: string,
-    { nodes, passphrase }: { readonly nodes: readonly NodePlace[]; readonly passphrase: string },
+    { nodes, passphrase, rootKey }: { readonly nodes: readonly NodePlace[]; readonly passphrase: string; readonly rootKey?: ExternalKey | undefined },
   ): ClusterFolder {
     if (existsSync(join(path, 'ca'))) {
       throw themisError('CONFIG_INVALID', {
         message: `${path} has certificates already: add to it with --in ${path}, or remove it to start over`,
       });
     }
-    const authorities = makeAuthorities(cluster, Date.now());
+    const authorities = makeAuthorities(cluster, Date.now(), rootKey);
     const notes = { cluster, nodes: [], operators: [], users: [] };
     const folder = new ClusterFolder(path, authorities, notes);
     writeFiles(join(path, 'ca'), authorityFiles(authorities, passphrase));

@@ -1,4 +1,4 @@
-import { hasCode, objectFrom, type ValueObject } from '@themisdb/base';
+import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
 import { parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
@@ -84,12 +84,15 @@ export class Collections {
 
   /**
    * Creates the collection that a URN names, before its first document is written. Does nothing if it
-   * exists or cannot be inferred, so that the write reports what is wrong.
+   * exists, cannot be inferred, or seems to be a typing error, so that the write reports what is wrong.
    */
   async createImplied(reference: string, document: ValueObject): Promise<void> {
     const urn = parseUrn(reference);
     const { namespace } = this.#session;
-    if (urn.namespace !== namespace || this.#store.catalog().find(namespace, urn.collection)) return;
+    const catalog = this.#store.catalog();
+    if (urn.namespace !== namespace || catalog.find(namespace, urn.collection)) return;
+    const names = catalog.collections(namespace).map(({ name }) => name);
+    if (suggest(urn.collection, names) !== undefined) return;
     const spec = impliedCollection(urn, document);
     if (spec === undefined) return;
     try {

@@ -27,7 +27,7 @@ const points = {
   collection: '§_points',
   series: [{ tags: { of: 'content' }, times: [1000], values: [1] }],
 };
-const aqlRoutes = ['POST /query/aql', 'POST /query/aql/profile'];
+const aqlRoutes = ['POST /query/aql', 'POST /api/query/aql', 'POST /query/aql/profile'];
 
 const reads: readonly Probe[] = [
   ['GET /entity/{urn}'],

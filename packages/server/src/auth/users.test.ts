@@ -52,6 +52,23 @@ test('access is unrestricted until the first user is created', async () => {
   expect((await server.send('GET', '/entity/c/a', { headers: admin })).json.n).toBe(1);
 });
 
+test('the namespace that a URN selects is checked, and only an owner creates its collection', async () => {
+  const editor = await userWith('edda', [{ role: 'editor', namespaces: ['default', 'shop'] }]);
+  const owner = await userWith('otto', [{ role: 'owner', namespaces: ['shop'] }]);
+  const urn = (namespace: string): string =>
+    `urn:themis:document:${namespace}:fresh:00000000-0000-4000-8000-000000000000`;
+  const put = async (namespace: string, headers: Record<string, string>): Promise<unknown> =>
+    codeOf(await server.send('PUT', `/entity/${urn(namespace)}`, { json: {}, headers }));
+  expect(await put('shop', editor)).toBe('COLLECTION_NOT_FOUND');
+  expect(await put('bank', owner)).toBe('PERMISSION_DENIED');
+  expect(await put('shop', owner)).toBe(201);
+  expect(await put('shop', editor)).toBe(200);
+  const traverse = { json: { start: urn('bank') }, headers: editor };
+  expect(codeOf(await server.send('POST', '/graph/traverse', traverse))).toBe('PERMISSION_DENIED');
+  const read = await server.send('GET', `/entity/${urn('bank')}`, { headers: editor });
+  expect(codeOf(read)).toBe('PERMISSION_DENIED');
+});
+
 test('a permission applies only in its namespaces, both in routes and in AQL', async () => {
   const viewer = await userWith('vera', [{ role: 'viewer', namespaces: ['shop'] }]);
   const shop = { ...viewer, 'x-themis-namespace': 'shop' };

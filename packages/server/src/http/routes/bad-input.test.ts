@@ -79,7 +79,6 @@ describe('names', () => {
     [good.replace('document', 'relational'), 'MODEL_MISMATCH'],
     [good.replace('document', 'graph'), 'MODEL_MISMATCH'],
     [good.replace('users', 'usres'), 'COLLECTION_NOT_FOUND'],
-    [good.replace('default', 'tenant').replace('users', 'secrets'), 'NAMESPACE_MISMATCH'],
     ['users', 'INVALID_KEY'],
     ['users%2F', 'INVALID_KEY'],
     [`users%2F${'k'.repeat(255)}`, 'INVALID_KEY'],

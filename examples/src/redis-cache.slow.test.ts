@@ -99,15 +99,18 @@ describe.skipIf(!hasRedis)('a read-through cache in Redis', () => {
     expect(await cache.get(urn)).toMatchObject({ price: 2 });
   });
 
-  test.each(['kept', 'lost', 'invalid'])('a follower catches up if its token is %s', async (token) => {
-    await follow();
-    await stopFollowing!();
-    const urn = await cachedItem();
-    await themis.put(urn, { price: 2 });
-    expect(await cache.get(urn)).toMatchObject({ price: 1 });
-    if (token === 'lost') await redis.del(tokenKey);
-    if (token === 'invalid') await redis.set(tokenKey, 'of another database');
-    await follow();
-    await expect.poll(() => cache.get(urn), patience).toMatchObject({ price: 2 });
-  });
+  test.each(['kept', 'lost', 'invalid'])(
+    'a follower catches up if its token is %s',
+    async (token) => {
+      await follow();
+      await stopFollowing!();
+      const urn = await cachedItem();
+      await themis.put(urn, { price: 2 });
+      expect(await cache.get(urn)).toMatchObject({ price: 1 });
+      if (token === 'lost') await redis.del(tokenKey);
+      if (token === 'invalid') await redis.set(tokenKey, 'of another database');
+      await follow();
+      await expect.poll(() => cache.get(urn), patience).toMatchObject({ price: 2 });
+    },
+  );
 });

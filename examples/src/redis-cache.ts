@@ -43,7 +43,10 @@ export class RedisCache {
     if (cached !== null && !cached.startsWith(leasePrefix)) return parseJson(cached);
 
     const lease = leasePrefix + randomUUID();
-    await this.#redis.set(key, lease, { condition: 'NX', expiration: { type: 'PX', value: leaseTtlMs } });
+    await this.#redis.set(key, lease, {
+      condition: 'NX',
+      expiration: { type: 'PX', value: leaseTtlMs },
+    });
     const entity = (await this.#themis.get(key)) ?? null;
     const ttlMs = entity === null ? missingTtlMs : entityTtlMs;
     await this.#redis.eval(setIfLeased, {

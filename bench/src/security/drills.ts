@@ -149,9 +149,7 @@ async function untilInForce(cluster: StartedCluster, file: string): Promise<void
 }
 
 async function revokeLeader(cluster: StartedCluster): Promise<string> {
-  const { leader } = await cluster
-    .admin()
-    .request<{ leader: number }>('GET', '/api/admin/cluster');
+  const { leader } = await cluster.admin().request<{ leader: number }>('GET', '/api/admin/cluster');
   const { serialNumber } = new X509Certificate(cluster.read(`shop/node${leader}/node.crt`));
   const others = cluster.urls.toSpliced(leader - 1, 1).map((url) => cluster.admin([url]));
   const begunMs = performance.now();

@@ -59,6 +59,8 @@ pub struct GraphPath {
 pub struct SearchHit {
     /// The entity's URN.
     pub urn: String,
+    /// The last part of the URN, in the hits of a vector or hybrid search.
+    pub uuid: Option<String>,
     /// The relevance score. Higher is better.
     pub score: f64,
     /// The entity itself.

@@ -24,7 +24,10 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true });
 });
 
-async function start(flags: object, certs?: string): Promise<{ url: string; client: ThemisClient }> {
+async function start(
+  flags: object,
+  certs?: string,
+): Promise<{ url: string; client: ThemisClient }> {
   const data = join(cwd, randomUUID());
   const server = await startServer(makeConfig({ port: 0, data, 'log-level': 'error', ...flags }));
   servers.push(server);
@@ -40,17 +43,32 @@ async function run(line: string, variables: object): Promise<string> {
 
 test('roadmap 6.1: from one node to two shards, and what 4.2 then shows', async () => {
   const [port1, port2, peer1, peer2] = await freePorts(4);
-  const one = await start({ port: port1, 'cluster-node': 1, 'cluster-listen': `127.0.0.1:${peer1}` });
-  const two = await start({ port: port2, 'cluster-node': 2, 'cluster-listen': `127.0.0.1:${peer2}`, 'cluster-join': true });
+  const one = await start({
+    port: port1,
+    'cluster-node': 1,
+    'cluster-listen': `127.0.0.1:${peer1}`,
+  });
+  const two = await start({
+    port: port2,
+    'cluster-node': 2,
+    'cluster-listen': `127.0.0.1:${peer2}`,
+    'cluster-join': true,
+  });
   const admin = (line: string): Promise<string> => run(line, { THEMIS_URL: one.url });
   await one.client.createCollection({ name: 'users' });
   await one.client.query('FOR n IN 1..2000 INSERT { n } INTO users');
 
-  await admin(`themis-admin init-shard --shard-id=shard_001 --endpoint=127.0.0.1:${port1} --datacenter=dc1`);
-  await admin(`themis-admin add-shard --shard-id=shard_002 --endpoint=127.0.0.1:${port2} --datacenter=dc1`);
+  await admin(
+    `themis-admin init-shard --shard-id=shard_001 --endpoint=127.0.0.1:${port1} --datacenter=dc1`,
+  );
+  await admin(
+    `themis-admin add-shard --shard-id=shard_002 --endpoint=127.0.0.1:${port2} --datacenter=dc1`,
+  );
   await admin('themis-admin rebalance --mode=gradual --max-transfer-rate=100MB/s');
   await expect.poll(() => admin('themis-admin rebalance-status'), patience).toContain('balanced');
-  expect((await admin('themis-admin verify-shards --checksums')).match(/ sound$/gm)).toHaveLength(4);
+  expect((await admin('themis-admin verify-shards --checksums')).match(/ sound$/gm)).toHaveLength(
+    4,
+  );
 
   // One of the two nodes does not lead the shard with the catalog.
   for (const [name, { client }] of Object.entries({ orders: one, films: two })) {
@@ -59,17 +77,23 @@ test('roadmap 6.1: from one node to two shards, and what 4.2 then shows', async 
     expect(await one.client.get('relational', name, uuid)).toMatchObject({ name });
   }
 
-  const topology = () => one.client.request<{ primary_endpoint: string; replicas: string[] }[]>('GET', '/api/admin/topology');
+  const topology = () =>
+    one.client.request<{ primary_endpoint: string; replicas: string[] }[]>(
+      'GET',
+      '/api/admin/topology',
+    );
   const healthy = { health: 'healthy', datacenter: 'dc1' };
   await expect.poll(topology, patience).toMatchObject([healthy, healthy]);
   for (const { primary_endpoint, replicas } of await topology())
     expect(new Set([primary_endpoint, ...replicas])).toEqual(new Set([one.url, two.url]));
 
   const point = { timestamp: expect.any(Number), value: expect.toSatisfy((value) => value > 0) };
-  await expect.poll(() => one.client.request('GET', '/api/admin/metrics'), patience).toEqual({
-    query_latency_p95: expect.arrayContaining([point]),
-    throughput: expect.arrayContaining([point]),
-  });
+  await expect
+    .poll(() => one.client.request('GET', '/api/admin/metrics'), patience)
+    .toEqual({
+      query_latency_p95: expect.arrayContaining([point]),
+      throughput: expect.arrayContaining([point]),
+    });
 
   await servers.pop()!.stop({ graceMs: 1000 });
   const down = { health: 'down', primary_endpoint: null };
@@ -79,7 +103,10 @@ test('roadmap 6.1: from one node to two shards, and what 4.2 then shows', async 
 test('scaling strategy 5.2 and 9.1: a signed move, and its metrics', async () => {
   await run('themis-admin secure --cluster cluster-prod', {});
   const certs = join(cwd, 'cluster-prod/admin');
-  const { url, client } = await start({ certs: join(cwd, 'cluster-prod/node1'), 'cluster-shards': 2 }, certs);
+  const { url, client } = await start(
+    { certs: join(cwd, 'cluster-prod/node1'), 'cluster-shards': 2 },
+    certs,
+  );
 
   await run(
     `themis-admin rebalance
@@ -92,10 +119,17 @@ test('scaling strategy 5.2 and 9.1: a signed move, and its metrics', async () =>
   );
 
   const text = expect.any(String);
-  await expect.poll(() => client.request('GET', '/api/admin/jobs/1'), patience).toMatchObject({
-    state: 'done',
-    signed_request: { operation_id: text, operator_id: text, signature_b64: text, cert_serial: text },
-  });
+  await expect
+    .poll(() => client.request('GET', '/api/admin/jobs/1'), patience)
+    .toMatchObject({
+      state: 'done',
+      signed_request: {
+        operation_id: text,
+        operator_id: text,
+        signature_b64: text,
+        cert_serial: text,
+      },
+    });
   const metrics = await scrape(url, certs);
   expect(metrics).toMatch(/^themis_pki_events_total\{event="MTLS_CONNECTION_SUCCESS"\} [1-9]/m);
   expect(metrics).toMatch(/^themis_pki_events_total\{event="REBALANCE_INITIATED"\} [1-9]/m);
@@ -105,7 +139,9 @@ test('scaling strategy 5.2 and 9.1: a signed move, and its metrics', async () =>
 });
 
 async function scrape(url: string, certs: string): Promise<string> {
-  const [ca, cert, key] = ['root.crt', 'client.crt', 'client.key'].map((name) => readFileSync(join(certs, name)));
+  const [ca, cert, key] = ['root.crt', 'client.crt', 'client.key'].map((name) =>
+    readFileSync(join(certs, name)),
+  );
   const [response] = await once(get(`${url}/metrics`, { ca, cert, key, agent: false }), 'response');
   return readText(response);
 }

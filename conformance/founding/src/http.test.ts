@@ -148,24 +148,31 @@ describe.each([1, 4])('with %i shards', (shards) => {
     });
   });
 
-  test.runIf(shards > 1)('system design and roadmap 4.3: a ReshardJob, and rebalancing', async () => {
-    await json('POST', '/collections', { name: 'moved' });
-    await json('POST', '/query/aql', { query: 'FOR i IN 1..100 INSERT {} INTO moved' });
-    await json('POST', '/api/v1/reshard/merge', { from: 'shard-002', to: 'shard-001' });
-    const job = () => json<Record<string, unknown>>('GET', '/api/v1/reshard/jobs/1');
-    await expect.poll(job, { timeout: 120_000 }).toMatchObject({ status: 'completed' });
-    const { keys_migrated: keys, ...rest } = await job();
-    expect(keys).toBeGreaterThan(0);
-    expect(rest).toEqual({
-      id: '1',
-      type: 'merge',
-      source_shards: ['shard-002'],
-      target_shards: ['shard-001'],
-      status: 'completed',
-      progress: 1,
-      total_keys: keys,
-    });
-    expect((await json<unknown[]>('GET', '/api/v1/shards'))[1]).toMatchObject({ status: 'inactive' });
-    expect(await json('POST', '/api/admin/rebalance')).toMatchObject({ status: 'rebalancing started' });
-  });
+  test.runIf(shards > 1)(
+    'system design and roadmap 4.3: a ReshardJob, and rebalancing',
+    async () => {
+      await json('POST', '/collections', { name: 'moved' });
+      await json('POST', '/query/aql', { query: 'FOR i IN 1..100 INSERT {} INTO moved' });
+      await json('POST', '/api/v1/reshard/merge', { from: 'shard-002', to: 'shard-001' });
+      const job = () => json<Record<string, unknown>>('GET', '/api/v1/reshard/jobs/1');
+      await expect.poll(job, { timeout: 120_000 }).toMatchObject({ status: 'completed' });
+      const { keys_migrated: keys, ...rest } = await job();
+      expect(keys).toBeGreaterThan(0);
+      expect(rest).toEqual({
+        id: '1',
+        type: 'merge',
+        source_shards: ['shard-002'],
+        target_shards: ['shard-001'],
+        status: 'completed',
+        progress: 1,
+        total_keys: keys,
+      });
+      expect((await json<unknown[]>('GET', '/api/v1/shards'))[1]).toMatchObject({
+        status: 'inactive',
+      });
+      expect(await json('POST', '/api/admin/rebalance')).toMatchObject({
+        status: 'rebalancing started',
+      });
+    },
+  );
 });

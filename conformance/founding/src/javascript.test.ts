@@ -72,6 +72,8 @@ describe.each([1, 4])('with %i shards', (shards) => {
     expect(await client.get('relational', 'users:123')).toBeNull();
     await client.put('users:123', { name: 'Alice' });
     expect(await client.get('relational', 'users:123')).toMatchObject({ name: 'Alice' });
-    await expect(client.get('graph', 'users:123')).rejects.toMatchObject({ code: 'MODEL_MISMATCH' });
+    await expect(client.get('graph', 'users:123')).rejects.toMatchObject({
+      code: 'MODEL_MISMATCH',
+    });
   });
 });

@@ -87,7 +87,10 @@ const overHttp: readonly Language[] = [
         'Python 3.10 or newer with venv',
       ],
     ],
-    checks: [['python3', 'tools/check.py'], ['.check/venv/bin/python', `${founding}/founding.py`]],
+    checks: [
+      ['python3', 'tools/check.py'],
+      ['.check/venv/bin/python', `${founding}/founding.py`],
+    ],
     examples: ['.check/venv/bin/python', 'examples'],
     runner: ['.check/venv/bin/python', 'tests/conformance.py'],
   },
@@ -101,7 +104,7 @@ const overHttp: readonly Language[] = [
     checks: [
       ['mvn', '--batch-mode', '--quiet', 'install'],
       ['mvn', '--batch-mode', '--quiet', '--file', 'examples/pom.xml', 'package'],
-['java', '-cp', 'examples/target/lib/*', `${founding}/Founding.java`],
+      ['java', '-cp', 'examples/target/lib/*', `${founding}/Founding.java`],
     ],
     examples: [
       'java',

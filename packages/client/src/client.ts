@@ -165,7 +165,11 @@ export class Scope {
    * @returns Whether the entity existed.
    */
   delete(model: string, collection: string, uuid: string): Promise<boolean>;
-  delete(first: string, second?: WriteOptions | string, uuid?: string): Promise<WriteResult | boolean> {
+  delete(
+    first: string,
+    second?: WriteOptions | string,
+    uuid?: string,
+  ): Promise<WriteResult | boolean> {
     return typeof second === 'string'
       ? this.#byModel.delete(first, second, uuid!)
       : this.#entities.delete(first, second);
@@ -302,8 +306,15 @@ export class Scope {
     const maxDepth = (second as number | undefined) ?? 3;
     const type = edgeType === undefined ? {} : { edge_type: edgeType };
     const isFree = looksLikeUrn(start) && this.session.transaction === undefined;
-    const scope = isFree ? new Scope(this.session.with({ namespace: parseUrn(start).namespace })) : this;
-    const response = await scope.graphTraverse({ start, max_depth: maxDepth, limit: 100_000, ...type });
+    const scope = isFree
+      ? new Scope(this.session.with({ namespace: parseUrn(start).namespace }))
+      : this;
+    const response = await scope.graphTraverse({
+      start,
+      max_depth: maxDepth,
+      limit: 100_000,
+      ...type,
+    });
     return response.nodes;
   }
 
@@ -373,7 +384,11 @@ export class Scope {
    * const hits = await client.vectorSearch([1, 0], 5);
    * ```
    */
-  vectorSearch(embedding: Embedding, k?: number, filter?: VectorSearchRequest['filter']): Promise<readonly VectorHitBody[]>;
+  vectorSearch(
+    embedding: Embedding,
+    k?: number,
+    filter?: VectorSearchRequest['filter'],
+  ): Promise<readonly VectorHitBody[]>;
   /**
    * Runs a nearest-neighbor search on a vector index.
    *

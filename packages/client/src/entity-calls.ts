@@ -45,7 +45,11 @@ export class EntityCalls {
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
     // A put by URN creates a missing collection, which a batch does not.
-    const mayCombine = writes !== undefined && options === undefined && !caller.routes.isSharded && !looksLikeUrn(reference);
+    const mayCombine =
+      writes !== undefined &&
+      options === undefined &&
+      !caller.routes.isSharded &&
+      !looksLikeUrn(reference);
     return mayCombine
       ? writes.put(reference, bodyText(document), sendSingle)
       : sendSingle(bodyText(document));

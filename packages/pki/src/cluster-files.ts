@@ -1,6 +1,15 @@
 import { X509Certificate, type KeyObject } from 'node:crypto';
 import type { Identity } from './identity.ts';
-import { certifyAuthority, decryptKey, encryptKey, issue, keyText, makeAuthority, type Certified, type ExternalKey } from './issue.ts';
+import {
+  certifyAuthority,
+  decryptKey,
+  encryptKey,
+  issue,
+  keyText,
+  makeAuthority,
+  type Certified,
+  type ExternalKey,
+} from './issue.ts';
 import { nodeProfile, type Profile } from './profile.ts';
 
 /**
@@ -36,13 +45,25 @@ const days = 365;
  * const authorities = makeAuthorities('shop', Date.now());
  * const files = nodeFiles(authorities, { cluster: 'shop', node: 1, hosts: ['db1'], nowMs: Date.now() });
  */
-export function makeAuthorities(cluster: string, nowMs: number, rootKey?: ExternalKey): Authorities {
+export function makeAuthorities(
+  cluster: string,
+  nowMs: number,
+  rootKey?: ExternalKey,
+): Authorities {
   const name = `${cluster} root`;
-  const root = rootKey === undefined ? makeAuthority(name, nowMs) : { certificate: certifyAuthority(name, rootKey, nowMs), key: rootKey };
+  const root =
+    rootKey === undefined
+      ? makeAuthority(name, nowMs)
+      : { certificate: certifyAuthority(name, rootKey, nowMs), key: rootKey };
   const below = (kind: Identity['kind']): Certified =>
     makeAuthority(`${cluster} ${authorityNames[kind]}`, nowMs, root);
   const { certificate, key } = root;
-  return { root: 'sign' in key ? { certificate } : { certificate, key }, node: below('node'), operator: below('operator'), user: below('user') };
+  return {
+    root: 'sign' in key ? { certificate } : { certificate, key },
+    node: below('node'),
+    operator: below('operator'),
+    user: below('user'),
+  };
 }
 
 /** Issues a node's files: its certificate and key, and the certificates of all authorities. */

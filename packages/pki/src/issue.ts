@@ -54,7 +54,12 @@ export function makeAuthority(name: string, nowMs: number, issuer?: Authority): 
 }
 
 /** Creates the certificate of an authority that already has a key. */
-export function certifyAuthority(name: string, key: Authority['key'], nowMs: number, issuer?: Authority): X509Certificate {
+export function certifyAuthority(
+  name: string,
+  key: Authority['key'],
+  nowMs: number,
+  issuer?: Authority,
+): X509Certificate {
   return certify(issuer ?? { key, name }, {
     name,
     key,
@@ -147,7 +152,9 @@ function certify(issuer: Issuer, request: Request): X509Certificate {
       ),
     ),
   );
-  const signature = der.bits('sign' in issuer.key ? issuer.key.sign(body) : sign('sha256', body, issuer.key));
+  const signature = der.bits(
+    'sign' in issuer.key ? issuer.key.sign(body) : sign('sha256', body, issuer.key),
+  );
   return new X509Certificate(der.sequence(body, ecdsaWithSha256, signature));
 }
 

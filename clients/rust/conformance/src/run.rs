@@ -338,7 +338,7 @@ async fn found(search: Search, step: &Step) -> Result<Value> {
 
 fn hit_value(hit: &SearchHit) -> Value {
     let highlights = Some(&hit.highlights).filter(|each| !each.is_empty());
-    json!({ "urn": hit.urn, "score": hit.score, "entity": hit.entity, "highlights": highlights })
+    json!({ "urn": hit.urn, "uuid": hit.uuid, "score": hit.score, "entity": hit.entity, "highlights": highlights })
 }
 
 /// A stream that is dropped closes its cursor in the background.

@@ -10,5 +10,7 @@ test('a running move shows its progress as the infrastructure roadmap does', () 
     leaving: [],
     suggestions: [],
   });
-  expect(text).toContain('Shard 001 → 002: 45% complete (11.7GB / 26GB), 9 entities\nETA: 15 minutes\n');
+  expect(text).toContain(
+    'Shard 001 → 002: 45% complete (11.7GB / 26GB), 9 entities\nETA: 15 minutes\n',
+  );
 });

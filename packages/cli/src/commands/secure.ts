@@ -24,7 +24,10 @@ interface Flags extends LimitFlags {
 export const setupSecure: Setup = (command, terminal) => {
   command
     .option('--cluster <name>', 'name of the cluster and of the folder to create', 'themis')
-    .option('--signer <command>', 'keep the root key in an HSM: this command reads a SHA-256 digest and writes its ECDSA signature')
+    .option(
+      '--signer <command>',
+      'keep the root key in an HSM: this command reads a SHA-256 digest and writes its ECDSA signature',
+    )
     .option('--signer-key <file>', 'with --signer: the public key (P-256), as PEM or DER')
     .option('--in <folder>', 'add to this existing cluster folder')
     .option('--add <address>', 'with --in: issue a certificate for a new node')
@@ -96,7 +99,11 @@ Examples:
     });
 };
 
-function create(addresses: readonly string[], { cluster, signer, signerKey }: Flags, terminal: Terminal): void {
+function create(
+  addresses: readonly string[],
+  { cluster, signer, signerKey }: Flags,
+  terminal: Terminal,
+): void {
   const rootKey = signer === undefined ? undefined : commandSigner(signer, signerKey!, terminal);
   const nodes = (addresses.length === 0 ? ['127.0.0.1'] : addresses).map(placeOf);
   const passphrase = makePassword();

@@ -50,7 +50,15 @@ export class ClusterFolder {
   static create(
     path: string,
     cluster: string,
-    { nodes, passphrase, rootKey }: { readonly nodes: readonly NodePlace[]; readonly passphrase: string; readonly rootKey?: ExternalKey | undefined },
+    {
+      nodes,
+      passphrase,
+      rootKey,
+    }: {
+      readonly nodes: readonly NodePlace[];
+      readonly passphrase: string;
+      readonly rootKey?: ExternalKey | undefined;
+    },
   ): ClusterFolder {
     if (existsSync(join(path, 'ca'))) {
       throw themisError('CONFIG_INVALID', {

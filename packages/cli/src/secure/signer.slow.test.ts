@@ -19,7 +19,12 @@ describe.skipIf(!hasHsm)('themisdb secure --signer', () => {
   const sign = `${hsm} --sign --mechanism ECDSA`;
   const shell = (line: string): string => String(execSync(line, { cwd, env, stdio: 'pipe' }));
   const secure = (args: readonly string[], input = '') =>
-    spawnSync(process.execPath, [commandPath, 'secure', ...args], { cwd, env, input, encoding: 'utf8' });
+    spawnSync(process.execPath, [commandPath, 'secure', ...args], {
+      cwd,
+      env,
+      input,
+      encoding: 'utf8',
+    });
 
   beforeAll(() => {
     writeFileSync(env.SOFTHSM2_CONF, `directories.tokendir = ${cwd}\n`);
@@ -41,13 +46,17 @@ describe.skipIf(!hasHsm)('themisdb secure --signer', () => {
     expect(made.stderr).toBe('');
     expect(existsSync(join(cwd, name, 'ca/root.key'))).toBe(false);
     const root = new X509Certificate(readFileSync(join(cwd, name, 'ca/root.crt')));
-    expect(root.publicKey.export({ type: 'spki', format: 'der' })).toEqual(readFileSync(join(cwd, 'root.der')));
+    expect(root.publicKey.export({ type: 'spki', format: 'der' })).toEqual(
+      readFileSync(join(cwd, 'root.der')),
+    );
 
     // Renewal needs only the intermediate authorities.
     const [, passphrase] = /shown once: +(\S+)/.exec(made.stdout)!;
     expect(secure(['--in', name, '--renew'], `${passphrase}\n`).status).toBe(0);
     const certs = join(cwd, name, 'node1');
-    const server = await startServer(makeConfig({ port: 0, engine: 'memory', 'log-level': 'error', certs }));
+    const server = await startServer(
+      makeConfig({ port: 0, engine: 'memory', 'log-level': 'error', certs }),
+    );
     const client = new ThemisClient({ url: server.url, certs: join(cwd, name, 'admin') });
     expect(await client.query('RETURN 1').all()).toEqual([1]);
     await client.close();
@@ -61,7 +70,10 @@ describe.skipIf(!hasHsm)('themisdb secure --signer', () => {
     [['--signer', sign, '--signer-key', 'P-384'], 'curve P-256'],
     [['--signer', sign, '--signer-key', 'absent'], 'ENOENT'],
     [['--signer', sign], 'give both'],
-    [['--signer', sign, '--signer-key', 'root.der', '--in', 'raw', '--renew'], 'only a new cluster'],
+    [
+      ['--signer', sign, '--signer-key', 'root.der', '--in', 'raw', '--renew'],
+      'only a new cluster',
+    ],
   ])('refusal %#: nothing is written', (args, message) => {
     const { status, stderr } = secure(args);
     expect(stderr).toContain(message);

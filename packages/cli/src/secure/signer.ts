@@ -12,17 +12,27 @@ import type { Terminal } from '../terminal.ts';
  * @throws CONFIG_INVALID if the public key is unusable. Signing throws it if the command fails, or if its
  * signature does not match the public key.
  */
-export function commandSigner(command: string, keyFile: string, { variables }: Terminal): ExternalKey {
+export function commandSigner(
+  command: string,
+  keyFile: string,
+  { variables }: Terminal,
+): ExternalKey {
   const publicKey = readPublicKey(keyFile);
   return {
     publicKey,
     sign(body) {
       const input = createHash('sha256').update(body).digest();
       const env = { ...process.env, ...variables };
-      const { status, signal, error, stdout, stderr } = spawnSync(command, { shell: true, input, env });
+      const { status, signal, error, stdout, stderr } = spawnSync(command, {
+        shell: true,
+        input,
+        env,
+      });
       // The command is not repeated in messages, because it may contain a PIN.
       if (status !== 0) {
-        const why = String(stderr ?? error).trim().slice(-500);
+        const why = String(stderr ?? error)
+          .trim()
+          .slice(-500);
         throw invalid(`the --signer command failed (${status ?? signal}): ${why}`);
       }
       const signature = stdout.length === 64 ? derSignature(stdout) : stdout;
@@ -42,7 +52,9 @@ function readPublicKey(file: string): KeyObject {
     key = createPublicKey(isPem ? bytes : { key: bytes, format: 'der', type: 'spki' });
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    throw invalid(`--signer-key: ${file} is not a readable public key in PEM or DER form (${code})`);
+    throw invalid(
+      `--signer-key: ${file} is not a readable public key in PEM or DER form (${code})`,
+    );
   }
   if (key.asymmetricKeyDetails?.namedCurve === 'prime256v1') return key;
   throw invalid(`--signer-key: ${file} must be an ECDSA key on the curve P-256 (prime256v1)`);

@@ -117,7 +117,9 @@ function columnsAfter(
   if (old.columns === undefined) {
     if (dropColumns.length + renames.size + alterColumns.length + addColumns.length > 0)
       throw invalid(
-        old.model === 'relational' ? `${old.name} has no columns yet: declare all of them with "columns"` : `${old.name} has the model ${old.model}, and only relational collections have columns`,
+        old.model === 'relational'
+          ? `${old.name} has no columns yet: declare all of them with "columns"`
+          : `${old.name} has the model ${old.model}, and only relational collections have columns`,
       );
     return { columns: change.columns, kept: new Map() };
   }

@@ -68,7 +68,10 @@ export class Collections {
   ): Promise<{ readonly collection: CollectionInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
     // Only `createImplied` may leave the columns open.
-    database.checkSpec(namespace, spec.model === 'relational' ? { ...spec, columns: spec.columns ?? [] } : spec);
+    database.checkSpec(
+      namespace,
+      spec.model === 'relational' ? { ...spec, columns: spec.columns ?? [] } : spec,
+    );
     const keyring =
       hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
     const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;

@@ -235,7 +235,12 @@ test.each<[string, CollectionSpec, string, RegExp]>([
     'INVALID_FIELD',
     /model vector/,
   ],
-  ['no columns', { name: 'r', model: 'relational', columns: [] }, 'INVALID_FIELD', /at least one column/],
+  [
+    'no columns',
+    { name: 'r', model: 'relational', columns: [] },
+    'INVALID_FIELD',
+    /at least one column/,
+  ],
   [
     'columns of a document',
     { name: 'd', columns: [{ name: 'a', type: 'int' }] },

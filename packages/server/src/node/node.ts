@@ -444,7 +444,12 @@ function makeServices(
     : undefined;
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
-    metrics.watchCertificates({ certificates: given.certificates, access, clock: env.clock, shards: data.shards });
+    metrics.watchCertificates({
+      certificates: given.certificates,
+      access,
+      clock: env.clock,
+      shards: data.shards,
+    });
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
   metrics.watchShardCalls(given.shards);

@@ -13,20 +13,38 @@ export interface Caches {
  */
 export function watchCaches(registry: MetricsRegistry, { entities, results }: Caches): void {
   const each =
-    (valueOf: (stats: Record<'hits' | 'misses' | 'evictions' | 'bytes', number>) => number): Reader =>
+    (
+      valueOf: (stats: Record<'hits' | 'misses' | 'evictions' | 'bytes', number>) => number,
+    ): Reader =>
     () =>
       Object.entries({ entities: entities(), results: results() }).flatMap(([cache, stats]) =>
         stats === undefined ? [] : [['cache', cache, valueOf(stats)] as const],
       );
-  registry.counted('themis_cache_hits_total', 'Reads served from the cache.', each(({ hits }) => hits));
-  registry.counted('themis_cache_misses_total', 'Reads that missed the cache.', each(({ misses }) => misses));
+  registry.counted(
+    'themis_cache_hits_total',
+    'Reads served from the cache.',
+    each(({ hits }) => hits),
+  );
+  registry.counted(
+    'themis_cache_misses_total',
+    'Reads that missed the cache.',
+    each(({ misses }) => misses),
+  );
   registry.counted(
     'themis_cache_evictions_total',
     'Entries evicted to free memory.',
     each(({ evictions }) => evictions),
   );
-  registry.gauge('themis_cache_hit_ratio', 'Hits as a fraction of all reads since startup.', each(({ hits, misses }) => hits / (hits + misses || 1)));
-  registry.gauge('themis_cache_bytes', 'Memory that a cache holds.', each(({ bytes }) => bytes));
+  registry.gauge(
+    'themis_cache_hit_ratio',
+    'Hits as a fraction of all reads since startup.',
+    each(({ hits, misses }) => hits / (hits + misses || 1)),
+  );
+  registry.gauge(
+    'themis_cache_bytes',
+    'Memory that a cache holds.',
+    each(({ bytes }) => bytes),
+  );
   registry.counted(
     'themis_cache_negative_hits_total',
     'Lookups for which the entity cache knew that the key does not exist.',

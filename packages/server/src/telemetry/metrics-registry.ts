@@ -59,7 +59,9 @@ export class MetricsRegistry {
 
 /** One value, or one for each value of a label: `['shard', '2', 17]`. Several labels are given as arrays. */
 export type Reader = () =>
-  number | readonly (readonly [label: string | string[], text: string | string[], value: number])[] | undefined;
+  | number
+  | readonly (readonly [label: string | string[], text: string | string[], value: number])[]
+  | undefined;
 
 interface Family {
   readonly name: string;

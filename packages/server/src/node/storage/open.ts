@@ -168,7 +168,11 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     queries,
     cipher,
     checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
-    stats: { engine: () => engine.stats(), wal: () => wal.stats(), isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false },
+    stats: {
+      engine: () => engine.stats(),
+      wal: () => wal.stats(),
+      isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false,
+    },
     close: async () => {
       await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));

@@ -80,7 +80,10 @@ const suggestion = z
 
 const balance = z
   .object({
-    status: z.literal('rebalancing started').optional().meta({ description: 'In the response to a request that starts moves.' }),
+    status: z
+      .literal('rebalancing started')
+      .optional()
+      .meta({ description: 'In the response to a request that starts moves.' }),
     state: z.enum(['balanced', 'moving', 'paused', 'stuck']),
     ranges: z.array(rangeMove).meta({
       description: 'Token ranges that are moving between shards, starting with the current one.',

@@ -40,21 +40,23 @@ export const healthRoutes: readonly Route[] = [
     responses: { 200: { description: 'Started.', schema: health } },
     handle: () => json(200, { status: 'ok' }),
   }),
-  ...['/readyz', '/health'].map((path) => defineRoute({
-    ...place,
-    path,
-    summary: 'Readiness probe: whether the server accepts requests.',
-    query: z.strictObject({ verbose: z.boolean().optional() }),
-    responses: {
-      200: { description: 'Ready.', schema: health },
-      503: {
-        description:
-          'The server is shutting down, the store has failed and needs a restart, the cluster has no leader, or this node has not caught up since startup.',
-        schema: health,
+  ...['/readyz', '/health'].map((path) =>
+    defineRoute({
+      ...place,
+      path,
+      summary: 'Readiness probe: whether the server accepts requests.',
+      query: z.strictObject({ verbose: z.boolean().optional() }),
+      responses: {
+        200: { description: 'Ready.', schema: health },
+        503: {
+          description:
+            'The server is shutting down, the store has failed and needs a restart, the cluster has no leader, or this node has not caught up since startup.',
+          schema: health,
+        },
       },
-    },
-    handle: (ctx, { query }) => readiness(ctx, query.verbose === true),
-  })),
+      handle: (ctx, { query }) => readiness(ctx, query.verbose === true),
+    }),
+  ),
   defineRoute({
     ...place,
     path: '/metrics',

@@ -45,7 +45,12 @@ export const jobRoutes: readonly Route[] = [
   jobRoute('/api/v1/reshard/jobs/{id}', 'Show a job in short.', reshardJob, reshardJobOf),
 ];
 
-function jobRoute(path: string, summary: string, schema: z.ZodType, view: (job: JobBody) => object): Route {
+function jobRoute(
+  path: string,
+  summary: string,
+  schema: z.ZodType,
+  view: (job: JobBody) => object,
+): Route {
   return defineRoute({
     ...place,
     path,

@@ -26,7 +26,10 @@ const hourMs = 3_600_000;
 const span = z.coerce.number().int().min(sampleMs).max(historyMs);
 
 const chart = z.array(
-  z.object({ timestamp: z.int().meta({ description: 'Milliseconds since 1970.' }), value: z.number() }),
+  z.object({
+    timestamp: z.int().meta({ description: 'Milliseconds since 1970.' }),
+    value: z.number(),
+  }),
 );
 
 export const metricsHistoryRoutes: readonly Route[] = [
@@ -41,7 +44,9 @@ export const metricsHistoryRoutes: readonly Route[] = [
       200: {
         description: 'One point for every 5 seconds, oldest first.',
         schema: z.object({
-          query_latency_p95: chart.meta({ description: 'Milliseconds. Steps without queries are left out.' }),
+          query_latency_p95: chart.meta({
+            description: 'Milliseconds. Steps without queries are left out.',
+          }),
           throughput: chart.meta({ description: 'Reads, writes and queries per second.' }),
         }),
       },
@@ -70,9 +75,7 @@ export const metricsHistoryRoutes: readonly Route[] = [
     description:
       'The node keeps this history in memory, so it starts empty after a restart. The resolution is 5 seconds for the last hour and one minute before that. Counts are per second.',
     query: z.strictObject({
-      last_ms: span
-        .default(hourMs)
-        .meta({ description: 'The length of the period, ending now.' }),
+      last_ms: span.default(hourMs).meta({ description: 'The length of the period, ending now.' }),
       step_ms: span.default(sampleMs).meta({ description: 'The time that one point covers.' }),
     }),
     responses: {

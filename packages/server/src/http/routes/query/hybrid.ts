@@ -47,8 +47,7 @@ const searchRequest = z
 
 const searchResponse = z
   .object({
-    results: z.array(z.object({ urn: z.string(),
-uuid: z.string(), score: z.number(), entity })),
+    results: z.array(z.object({ urn: z.string(), uuid: z.string(), score: z.number(), entity })),
     warnings: z.array(queryWarning),
   })
   .meta({ id: 'HybridSearchResponse' });

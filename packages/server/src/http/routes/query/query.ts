@@ -43,27 +43,29 @@ const place = { tag: 'query', permission: 'query:run' } as const;
 const cursorParams = { id: 'Id of the cursor, from `cursor` in a query response.' };
 
 export const queryRoutes: readonly Route[] = [
-  ...['/query/aql', '/api/query/aql'].map((path) => defineRoute({
-    ...place,
-    method: 'POST',
-    path,
-    runs: placementOfQuery,
-    isInteractive: true,
-    summary: 'Run AQL.',
-    description:
-      'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
-    headers: ['Accept', 'Idempotency-Key', 'X-Themis-Transaction'],
-    body: { schema: queryRequest, heapBytes: planBytes },
-    responses: {
-      200: {
-        description: 'The first page, or the stream.',
-        schema: queryResponse,
-        mediaTypes: [jsonType, ndjsonType],
+  ...['/query/aql', '/api/query/aql'].map((path) =>
+    defineRoute({
+      ...place,
+      method: 'POST',
+      path,
+      runs: placementOfQuery,
+      isInteractive: true,
+      summary: 'Run AQL.',
+      description:
+        'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
+      headers: ['Accept', 'Idempotency-Key', 'X-Themis-Transaction'],
+      body: { schema: queryRequest, heapBytes: planBytes },
+      responses: {
+        200: {
+          description: 'The first page, or the stream.',
+          schema: queryResponse,
+          mediaTypes: [jsonType, ndjsonType],
+        },
       },
-    },
-    errors: [...queryErrors, 'IDEMPOTENCY_MISMATCH'],
-    handle: (ctx, { body }) => run(ctx, body, {}),
-  })),
+      errors: [...queryErrors, 'IDEMPOTENCY_MISMATCH'],
+      handle: (ctx, { body }) => run(ctx, body, {}),
+    }),
+  ),
   defineRoute({
     ...place,
     method: 'POST',

@@ -34,7 +34,10 @@ const request = z
     params: z
       .union([jsonObject, z.array(anyJson)])
       .nullish()
-      .meta({ description: 'Bind parameters by name, or an array with the values of `@1`, `@2` and so on.' }),
+      .meta({
+        description:
+          'Bind parameters by name, or an array with the values of `@1`, `@2` and so on.',
+      }),
     consistency: z
       .string()
       .max(100)

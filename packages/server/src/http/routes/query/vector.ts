@@ -36,7 +36,7 @@ const searchResponse = z
     results: z.array(
       z.object({
         urn: z.string(),
-uuid: z.string(),
+        uuid: z.string(),
         score: z.number().meta({
           description:
             'Higher is more similar: the cosine, the inner product or, for l2, 1 / (1 + distance).',

@@ -72,14 +72,14 @@ describe.skipIf(!hasRedis)('a read-through cache in Redis', () => {
   test('inserts, queries that write, deletes and truncations invalidate', async () => {
     await follow();
     const urn = newUrn();
-    const read = () => expect.poll(() => cache.get(urn), patience);
+    const read = (): Promise<unknown> => cache.get(urn);
     expect(await cache.get(urn)).toBeNull();
     await themis.put(urn, { price: 1 });
-    await read().toMatchObject({ price: 1 });
+    await expect.poll(read, patience).toMatchObject({ price: 1 });
     await themis.query('FOR i IN items UPDATE i WITH { price: 2 } IN items');
-    await read().toMatchObject({ price: 2 });
+    await expect.poll(read, patience).toMatchObject({ price: 2 });
     await themis.delete(urn);
-    await read().toBeNull();
+    await expect.poll(read, patience).toBeNull();
     const other = await cachedItem();
     await themis.collection('items').truncate();
     await expect.poll(() => cache.get(other), patience).toBeNull();

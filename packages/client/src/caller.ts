@@ -211,7 +211,10 @@ export class Caller {
       throw error;
     }
     this.#observe(response, origin);
-    const learning = this.routes.recordRule(response.header('x-themis-placement'));
+    const learning = this.routes.recordRule(
+      response.header('x-themis-placement'),
+      response.header('x-themis-shard-key'),
+    );
     if (learning !== undefined) await learning;
     if (isSuccess(response))
       return { response, body: parseResponse(text, response, largeIntegers) };

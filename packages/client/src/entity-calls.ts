@@ -40,16 +40,13 @@ export class EntityCalls {
   }
 
   async put(reference: string, document: object, options?: WriteOptions): Promise<WriteResult> {
-    const { writes, caller } = this.#session;
+    const { writes } = this.#session;
     const sendSingle = (body: string): Promise<WriteResult> =>
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
     // A put by URN creates a missing collection, which a batch does not.
-    const mayCombine =
-      writes !== undefined &&
-      options === undefined &&
-      !caller.routes.isSharded &&
-      !looksLikeUrn(reference);
+    const mayCombine = writes !== undefined && options === undefined && !looksLikeUrn(reference);
+
     return mayCombine
       ? writes.put(reference, bodyText(document), sendSingle)
       : sendSingle(bodyText(document));
@@ -91,14 +88,20 @@ export class EntityCalls {
     items: readonly BatchPutItem[],
     options?: WriteOptions,
   ): Promise<BatchWriteResponse> {
-    return this.#batchWrite('/batch/put', items, options);
+    const { caller, namespace } = this.#session;
+    const first = caller.routes.referenceOf(namespace, items?.[0]);
+    return this.#batchWrite('/batch/put', { items, first }, options);
   }
 
   async batchDelete(
     references: readonly string[],
     options?: WriteOptions,
   ): Promise<BatchWriteResponse> {
-    return this.#batchWrite('/batch/delete', references, options);
+    return this.#batchWrite(
+      '/batch/delete',
+      { items: references, first: references?.[0] },
+      options,
+    );
   }
 
   /** The results if all writes succeeded; otherwise throws the first error. */
@@ -111,7 +114,7 @@ export class EntityCalls {
 
   async #batchWrite(
     path: string,
-    items: readonly unknown[],
+    { items, first }: { readonly items: readonly unknown[]; readonly first: unknown },
     options: WriteOptions | undefined,
   ): Promise<BatchWriteResponse> {
     const response = await this.#session.write(
@@ -119,6 +122,7 @@ export class EntityCalls {
         method: 'POST',
         path,
         json: { items },
+        placement: typeof first === 'string' ? this.#session.placementOf(first) : undefined,
         timeoutMs: options?.timeoutMs,
         signal: options?.signal,
       },

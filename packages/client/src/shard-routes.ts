@@ -1,15 +1,17 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type Value } from '@themisdb/base';
 import {
   collectionUuidNamespace,
   looksLikeUrn,
   tryUuid,
   uuidOfPlainKey,
+  type BatchPutItem,
   type ShardMapResponse,
 } from '@themisdb/protocol';
 import {
   loadTokenHash,
   type TokenHash,
   prefixOfKey,
+  prefixOfValue,
   ringRangeOfPrefix,
   tokenOfShardKey,
   tokenText,
@@ -37,8 +39,8 @@ export class ShardRoutes {
   #source: string | undefined;
   #nextRefreshMs = 0;
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
-  /** The collections that are known to have a shard key, as `namespace/collection`. */
-  readonly #withShardKey = new Set<string>();
+  /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
+  readonly #withShardKey = new Map<string, string>();
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
   recordVersion(origin: string, version: string | undefined): void {
@@ -90,19 +92,31 @@ export class ShardRoutes {
     return uuidOfPlainKey(this.#uuidNamespace(namespace, collection), key);
   }
 
+  /** Returns a reference that is placed like the entity of a batch item. Undefined if any shard will do. */
+  referenceOf(namespace: string, item: BatchPutItem | undefined): string | undefined {
+    if (!this.#isSharded || item === undefined || item === null) return undefined;
+    if (typeof item.ref === 'string') return item.ref;
+    const entity = (item.entity ?? {}) as Readonly<Record<string, Value | undefined>>;
+    if (typeof entity['_key'] === 'string') return `${item.collection}/${entity['_key']}`;
+    const encoded = this.#withShardKey.get(`${namespace}/${item.collection}`);
+    const attribute = encoded && decodeURIComponent(encoded);
+    const prefix = attribute && prefixOfValue(entity[attribute]);
+    return prefix ? `${item.collection}/${prefix}` : undefined;
+  }
+
   /** Returns the ring token of a shard key value, or undefined if there is only one shard. */
   async placementOfValue(shardKey: string): Promise<string | undefined> {
     const isKnown = this.#isSharded && typeof shardKey === 'string' && (await canHash());
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
   }
 
-  /** Records whether a collection has a shard key, from a response's `X-Themis-Placement` header. */
-  recordRule(header: string | undefined): Promise<void> | undefined {
+  /** Records whether a collection has a shard key, from `X-Themis-Placement` and `X-Themis-Shard-Key`. */
+  recordRule(header: string | undefined, attribute = ''): Promise<void> | undefined {
     const [name = '', rule] = header?.split('=') ?? [];
     if (rule !== 'shard-key') return void this.#withShardKey.delete(name);
     if (this.#withShardKey.has(name)) return undefined;
     if (this.#withShardKey.size >= collectionsMax) this.#withShardKey.clear();
-    return canHash().then((can) => void (can && this.#withShardKey.add(name)));
+    return canHash().then((can) => void (can && this.#withShardKey.set(name, attribute)));
   }
 
   routeOf(placement: string | undefined): ShardRoute | undefined {

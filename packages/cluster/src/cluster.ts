@@ -1,17 +1,21 @@
-import { hasCode, type Env } from '@themisdb/base';
-import type { CallContext } from '@themisdb/channel';
+import { assert, hasCode, type Env } from '@themisdb/base';
+import type { MetadataStore } from '@themisdb/metadata';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange, Replica } from '@themisdb/replication';
+import { EmbeddedMetadata } from './directory/embedded-metadata.ts';
+import { LeaderLookup } from './directory/leader-lookup.ts';
+import { LogFollower } from './directory/log-follower.ts';
+import { PeerLookup } from './directory/peer-lookup.ts';
 import { LeaderSpread } from './leadership/leader-spread.ts';
 import type { Leadership } from './leadership/leadership.ts';
 import type { WaitOptions } from './manager/context.ts';
 import { Manager, type ManagerOptions } from './manager/manager.ts';
 import { takeMemberChange } from './members/change-members.ts';
-import type { ClusterNodes } from './nodes/cluster-nodes.ts';
+import type { ClusterNodes, NodeService } from './nodes/cluster-nodes.ts';
 import { statusOfNode, type Readiness } from './nodes/topology.ts';
-import { Gossip } from './placement/gossip.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
 import { RequestRouter } from './requests/request-router.ts';
+import type { ShardDirectory } from './state/shard-directory.ts';
 
 export interface ClusterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
@@ -21,9 +25,9 @@ export interface ClusterOptions {
   /** Four characters that identify this run of the node; new with every start. */
   readonly run: string;
   readonly leaderWaitMs: number;
+  /** Whether the node was started to join an existing cluster, whose shards it has to learn. */
+  readonly joins?: boolean | undefined;
 }
-
-const gossipMs = 200;
 
 /**
  * One node's view of the cluster: the other nodes, the current leaders, and the routing of requests. A
@@ -38,13 +42,20 @@ export class Cluster {
   readonly ids: OwnedIds;
   readonly requests: RequestRouter;
   readonly leaderWaitMs: number;
+  /** The metadata store in shard 1. */
+  readonly embeddedMetadata: MetadataStore;
   readonly #env: ClusterOptions['env'];
+  readonly #run: string;
+  readonly #joins: boolean;
+  readonly #startedMs: number;
+  readonly #peers: PeerLookup;
+  readonly #leaders: LeaderLookup;
+  #changes = 0;
   #manager: Manager | undefined;
   #ranges: ManagerOptions['ranges'] | undefined;
   #guard: ManagerOptions['guard'];
   #spread: LeaderSpread | undefined;
-  #gossip: Gossip | undefined;
-  readonly #startedMs: number;
+  #follower: LogFollower | undefined;
   #isDraining = false;
   #wasReady = false;
 
@@ -63,6 +74,45 @@ export class Cluster {
       ids: this.ids,
       leaderWaitMs,
     });
+    this.#run = run;
+    this.#joins = options.joins ?? false;
+    this.embeddedMetadata = new EmbeddedMetadata(this.leadership);
+    this.#peers = new PeerLookup({ env, nodes, leadership: this.leadership });
+    this.#leaders = new LeaderLookup({ env, nodes });
+    for (const shard of shards.keys()) this.track(shard);
+  }
+
+  /** Starts following the leader of a shard. Call it for each shard that is added to `shards` later. */
+  track(shard: number): void {
+    const leadership = this.shards.get(shard)!;
+    this.#changes++;
+    leadership.onChange(() => this.#changes++);
+    if (shard !== 1) this.#leaders.track(shard, leadership);
+  }
+
+  /** Changes whenever the role, leader or members of any shard change, as seen by this node. */
+  get shardsVersion(): string {
+    return `${this.#run}${this.#changes}`;
+  }
+
+  /** The shard directory in this node's replica of shard 1. */
+  get directory(): ShardDirectory {
+    return this.#follower?.directory ?? {};
+  }
+
+  /** The calls of other nodes that concern the cluster itself. */
+  get service(): Pick<
+    NodeService,
+    'changeMembers' | 'awaitState' | 'leads' | 'peers' | 'peerDown'
+  > {
+    return {
+      changeMembers: (body, context) =>
+        takeMemberChange({ shards: this.shards, guard: this.#guard }, body, context),
+      awaitState: async (version) => this.#follower?.awaitState(version),
+      leads: (shard) => this.shards.get(shard)?.isLeading === true,
+      peers: () => this.#peers.peers,
+      peerDown: (node) => this.#leaders.forget(node),
+    };
   }
 
   /** Undefined if the database is not sharded. */
@@ -70,19 +120,26 @@ export class Cluster {
     return this.#manager;
   }
 
-  /** Starts the background services of a sharded database: the manager, leader balancing and gossip. */
-  manageShards(options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards'>): void {
+  /** Starts the background services of a sharded database: the manager, the directory and leader balancing. */
+  manageShards(options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards' | 'follower'>): void {
     const { nodes, shards } = this;
     const env = this.#env;
     this.#ranges = options.ranges;
     this.#guard = options.guard;
-    this.#manager = new Manager({ ...options, env, nodes, shards });
-    this.#gossip = new Gossip({ env, nodes, shards, everyMs: gossipMs });
+    const onDirectory = (directory: ShardDirectory): void => this.#leaders.follow(directory);
+    const follower = (this.#follower = new LogFollower({
+      env,
+      shards,
+      copy: options.copy,
+      onDirectory,
+    }));
+    this.#manager = new Manager({ ...options, env, nodes, shards, follower });
     this.#spread = new LeaderSpread({
       env,
       nodeId: nodes.nodeId,
       shards,
       everyMs: options.everyMs,
+      version: () => this.shardsVersion,
       isReady: async (node) => (await statusOfNode(nodes, node))?.readiness === 'ok',
     });
   }
@@ -98,32 +155,41 @@ export class Cluster {
   }
 
   /**
-   * Whether this node is ready to serve requests, or why not. It first becomes ready when every shard has a leader,
-   * or after `leaderWaitMs` when some have. A shard that is lost later concerns all nodes alike, so it makes none of
-   * them unready.
+   * Whether this node is ready to serve requests, or why not. It must have the catalog and know the shards,
+   * reach the leader of some shard, and since its start have caught up wherever it votes and there is a leader.
+   * A lost shard concerns all nodes alike, so it makes none of them unready.
    */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';
     // Ignore a shard that is still being added: no request reads it yet.
     const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
-    const led = shards.filter(({ leader }) => leader !== undefined);
+    const led = shards.filter((each) => this.#reachesLeader(each));
+    // Just after the start, a leader that exists may not have been heard yet.
     const isStarting =
-      !this.#wasReady && this.#env.clock.monotonicMs() < this.#startedMs + this.leaderWaitMs;
-    // A node that is cut off keeps the leaders that it has heard of for the shards that it does not hold.
-    const reachesLeader =
-      led.some(({ isMember }) => isMember) || (led.length > 0 && !this.leadership.isMember);
-    if (!reachesLeader || (isStarting && led.length < shards.length)) return 'no-leader';
-    // Shard 1 holds the catalog.
-    if (!this.leadership.isMember || !led.every(({ hasCaughtUp }) => hasCaughtUp))
-      return 'catching-up';
+      this.#env.clock.monotonicMs() - this.#startedMs < this.leaderWaitMs && !this.#wasReady;
+    if (led.length === 0 || (isStarting && led.length < shards.length)) return 'no-leader';
+    const knowsShards =
+      !this.#joins || this.#manager === undefined || this.#manager.state !== undefined;
+    const hasCaughtUp = led.every(
+      (each) => each.hasCaughtUp || (!each.isVoter && each !== this.leadership),
+    );
+    if (!this.leadership.isMember || !knowsShards || !hasCaughtUp) return 'catching-up';
     this.#wasReady = true;
     return 'ok';
+  }
+
+  #reachesLeader({ leader, isMember }: Leadership): boolean {
+    return leader !== undefined && (isMember || this.nodes.peerOf(leader)?.state === 'up');
   }
 
   /** @throws NO_LEADER, which sends clients to another node, if this node was removed from the cluster. */
   mustNotBeRemoved(): void {
     const { nodeId } = this.nodes;
-    if (this.leadership.isMember || this.#manager?.state?.leaving.includes(nodeId) !== true) return;
+    const { isMember } = this.leadership;
+    const isRemoved = isMember
+      ? this.#peers.isExcluded
+      : this.#manager?.state?.leaving.includes(nodeId) === true;
+    if (!isRemoved) return;
     throw themisError('NO_LEADER', {
       message: `node ${nodeId} was removed from the cluster: ask another node`,
     });
@@ -137,7 +203,8 @@ export class Cluster {
     this.#isDraining = true;
     this.#spread?.stop();
     this.#manager?.close();
-    for (const { replica } of this.shards.values()) if (!replica.isAlone) await handOver(replica);
+    for (const { localReplica } of this.shards.values())
+      if (localReplica?.isAlone === false) await handOver(localReplica);
   }
 
   /**
@@ -147,20 +214,16 @@ export class Cluster {
    * @throws MEMBER_CHANGE_REFUSED, NOT_LEADER, REQUEST_TIMEOUT
    */
   changeMembers(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
-    return this.#manager === undefined
-      ? this.replica.changeMembers(change, wait)
-      : this.#manager.placer.changeNodes(change, wait, proof);
-  }
-
-  /** Handles the manager's request to change the membership of a shard that this node leads. */
-  takeMemberChange(body: Uint8Array, context: CallContext): Promise<Uint8Array> {
-    return takeMemberChange({ shards: this.shards, guard: this.#guard }, body, context);
+    assert(this.#manager !== undefined, 'every member of a cluster has a manager');
+    return this.#manager.placer.changeNodes(change, wait, proof);
   }
 
   async close(): Promise<void> {
     this.#spread?.stop();
     this.#manager?.close();
-    this.#gossip?.close();
+    this.#follower?.close();
+    this.#peers.close();
+    this.#leaders.close();
     for (const leadership of this.shards.values()) leadership.close();
     await this.nodes.close();
   }

@@ -1,4 +1,5 @@
 export { Cluster, type ClusterOptions } from './cluster.ts';
+export { EmbeddedMetadata } from './directory/embedded-metadata.ts';
 export { Leadership } from './leadership/leadership.ts';
 export { ClusterNodes, type ClusterNodesOptions, type NodeService } from './nodes/cluster-nodes.ts';
 export type { ShardCalls, ShardService } from './nodes/shard-calls.ts';
@@ -15,7 +16,7 @@ export {
   type Readiness,
 } from './nodes/topology.ts';
 export { ShardAccess, type ShardAccessOptions } from './shards/shard-access.ts';
-export { firstMembers } from './placement/first-members.ts';
+export { firstLearners, firstMembers } from './placement/first-members.ts';
 export type { Move } from './placement/next-move.ts';
 export { localityFields, type Locality } from './state/locality.ts';
 export { movesOfRange, type Resharding } from './placement/range-moves.ts';

@@ -72,14 +72,21 @@ function pause(): Promise<void> {
 // Above every key written in practice; only size estimates and compaction use it.
 const highKey = new Uint8Array(300).fill(0xff);
 
+/** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
+interface SharedSession {
+  readonly session: NativeSession;
+  holders: number;
+}
+
 class Snapshot implements KvSnapshot {
   readonly engine: Engine;
-  readonly session: NativeSession;
+  readonly shared: SharedSession;
   released = false;
 
-  constructor(engine: Engine, session: NativeSession) {
+  constructor(engine: Engine, shared: SharedSession) {
     this.engine = engine;
-    this.session = session;
+    this.shared = shared;
+    shared.holders++;
   }
 
   release(): void {
@@ -94,6 +101,8 @@ class Engine implements KvEngine {
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #snapshots = new Set<Snapshot>();
+  /** The native snapshot that includes every write that has resolved, if one is open. */
+  #newest: SharedSession | undefined;
   readonly #cursors = new Set<Cursor>();
   /** Why the engine cannot be used any more. */
   #stopped: string | undefined;
@@ -106,7 +115,10 @@ class Engine implements KvEngine {
   constructor(session: NativeSession) {
     this.#session = session;
     this.#reader = new Reader(session);
-    this.#writer = new Writer(session, (failure) => this.#stopUnlessFull(failure));
+    this.#writer = new Writer(session, {
+      onWritten: () => (this.#newest = undefined),
+      onFailure: (failure) => this.#stopUnlessFull(failure),
+    });
   }
 
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
@@ -164,16 +176,19 @@ class Engine implements KvEngine {
 
   snapshot(): KvSnapshot {
     this.#mustBeOpen();
-    const snapshot = new Snapshot(this, this.#session.snapshot());
+    this.#newest ??= { session: this.#session.snapshot(), holders: 0 };
+    const snapshot = new Snapshot(this, this.#newest);
     this.#snapshots.add(snapshot);
     return snapshot;
   }
 
   forget(snapshot: Snapshot): void {
-    if (!this.#snapshots.delete(snapshot)) return;
-    this.#reader.send(snapshot.session);
+    const { shared } = snapshot;
+    if (!this.#snapshots.delete(snapshot) || --shared.holders > 0) return;
+    if (shared === this.#newest) this.#newest = undefined;
+    this.#reader.send(shared.session);
     // Native reads in flight hold their own references.
-    void snapshot.session.close();
+    void shared.session.close();
   }
 
   async flush(): Promise<void> {
@@ -246,7 +261,7 @@ class Engine implements KvEngine {
     if (snapshot === undefined) return this.#session;
     assert(snapshot instanceof Snapshot && snapshot.engine === this, 'a foreign snapshot was read');
     assert(!snapshot.released, 'a released snapshot was read');
-    return snapshot.session;
+    return snapshot.shared.session;
   }
 
   #mustBeOpen(): void {

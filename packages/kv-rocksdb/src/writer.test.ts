@@ -39,7 +39,10 @@ function turn(): Promise<void> {
 function setUp(): { session: FakeSession; writer: Writer; failures: ThemisError[] } {
   const session = new FakeSession();
   const failures: ThemisError[] = [];
-  const writer = new Writer(session as unknown as NativeSession, (each) => failures.push(each));
+  const writer = new Writer(session as unknown as NativeSession, {
+    onWritten() {},
+    onFailure: (each) => failures.push(each),
+  });
   return { session, writer, failures };
 }
 

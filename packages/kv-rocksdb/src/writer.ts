@@ -4,6 +4,12 @@ import { BatchWriter, type NativeSession } from './binding.ts';
 import { fromNative } from './errors.ts';
 import { atEndOfTurn } from './turn.ts';
 
+export interface WriterEvents {
+  /** Called after each native batch, before its writes resolve. */
+  onWritten(): void;
+  onFailure(failure: ThemisError): void;
+}
+
 interface Request {
   readonly batch: KvBatch;
   readonly resolve: () => void;
@@ -21,13 +27,13 @@ const groupOperationsMax = 4096;
  */
 export class Writer {
   readonly #batches: BatchWriter;
-  readonly #onFailure: (failure: ThemisError) => void;
+  readonly #events: WriterEvents;
   #waiting: Request[] = [];
   #running: Promise<void> | undefined;
 
-  constructor(session: NativeSession, onFailure: (failure: ThemisError) => void) {
+  constructor(session: NativeSession, events: WriterEvents) {
     this.#batches = new BatchWriter(session);
-    this.#onFailure = onFailure;
+    this.#events = events;
   }
 
   write(batch: KvBatch): Promise<void> {
@@ -68,10 +74,11 @@ export class Writer {
     const operations = group.flatMap(({ batch }) => batch.filter(isEffective));
     try {
       if (operations.length > 0) await this.#batches.write(operations);
+      this.#events.onWritten();
       for (const { resolve } of group) resolve();
     } catch (error) {
       const failure = fromNative(error, 'writing');
-      this.#onFailure(failure);
+      this.#events.onFailure(failure);
       for (const { reject } of group) reject(failure);
     }
   }

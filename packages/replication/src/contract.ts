@@ -163,11 +163,12 @@ export interface ReadOptions {
  * A membership change. Only one runs at a time. `add` creates a learner on the node, waits for it to
  * catch up and promotes it to voter. `replace` does the same on node `by` and removes the old member in
  * the same joint-consensus step. A removed node can be added again, even after losing its disk, and gets
- * a new replica id.
+ * a new replica id. `demote` turns a voter into a learner.
  */
 export type MemberChange =
   | { readonly type: 'add'; readonly nodeId: number }
   | { readonly type: 'add-learner'; readonly nodeId: number }
+  | { readonly type: 'demote'; readonly nodeId: number }
   | { readonly type: 'remove'; readonly nodeId: number }
   | { readonly type: 'replace'; readonly nodeId: number; readonly by: number };
 

@@ -374,3 +374,17 @@ test('a disk failure while recording a peer stops the replica', () =>
     expect(leader.status().failure).toBeDefined();
     await group.leader([1, 2, 3].filter((id) => id !== leader.nodeId));
   }));
+
+test('a demoted voter keeps receiving the log, and notices when its leader falls silent', () =>
+  withGroup(69, async (group) => {
+    const leader = await group.leader();
+    const learner = group.replica(otherThan(leader));
+    await leader.changeMembers({ type: 'demote', nodeId: learner.nodeId });
+    expect(votersOf(leader)).toHaveLength(2);
+    await put(leader, 'k0', 100);
+    await learner.awaitReadable(strong, soon);
+    expect([learner.status().role, await get(learner, 'k0')]).toEqual(['learner', 100]);
+    group.cut(learner.nodeId);
+    await group.member(learner.nodeId).env.timers.sleep(10_000);
+    expect(learner.status().leader).toBeUndefined();
+  }));

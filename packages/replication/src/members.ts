@@ -38,7 +38,11 @@ export class Members {
 
   async change(change: MemberChange, timeoutMs: number): Promise<void> {
     this.#mustLead();
-    if (this.#isChanging) throw changeRefused('another membership change is in progress');
+    if (this.#isChanging)
+      throw themisError('MEMBER_CHANGE_REFUSED', {
+        message: 'another membership change is in progress',
+        details: { isBusy: true },
+      });
     this.#isChanging = true;
     try {
       const endMs = this.#context.env.clock.monotonicMs() + timeoutMs;
@@ -55,6 +59,8 @@ export class Members {
         return;
       case 'add':
         return this.#promote(await this.#addLearner(change.nodeId, endMs), [], endMs);
+      case 'demote':
+        return this.#demote(change.nodeId, endMs);
       case 'remove':
         return this.#remove(change.nodeId, endMs);
       case 'replace': {
@@ -103,6 +109,14 @@ export class Members {
         !this.#isJoint &&
         removed.every((other) => !this.#voters.has(other)),
     );
+  }
+
+  async #demote(node: number, endMs: number): Promise<void> {
+    const id = this.#mustBeRemovable(node, undefined);
+    if (node === this.#context.nodeId) return this.#handOver();
+    await this.#untilApplied(endMs);
+    this.#propose([{ type: ConfChangeType.AddLearnerNode, nodeId: id }]);
+    await this.#until(endMs, () => this.#learners.has(id) && !this.#isJoint);
   }
 
   async #remove(node: number, endMs: number): Promise<void> {

@@ -24,10 +24,19 @@ export interface Membership {
 const nodeNumberMax = 1_000_000_000;
 const formats = { nodesAreReplicas: 1, current: 2 } as const;
 
-/** The initial voters use their node ids as replica ids, because all of them know those. */
-export function firstMembership(nodes: readonly number[]): Membership {
+/**
+ * The initial members use their node ids as replica ids, because all of them know those.
+ * @param learners The members that do not vote.
+ */
+export function firstMembership(
+  nodes: readonly number[],
+  learners: readonly number[] = [],
+): Membership {
   return {
-    confState: votersOnly(nodes),
+    confState: {
+      ...votersOnly(nodes.filter((node) => !learners.includes(node))),
+      learners: [...learners],
+    },
     nodes: new Map(nodes.map((node) => [node, node])),
     nextReplica: Math.max(0, ...nodes) + 1,
   };

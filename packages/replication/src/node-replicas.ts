@@ -14,6 +14,11 @@ export interface NodeReplicasOptions extends SharedOptions {
   /** Required unless the node runs standalone. */
   readonly transport?: RaftTransport | undefined;
   readonly timing?: Partial<Timing> | undefined;
+  /**
+   * Called when a peer addresses a shard that has no open replica, because its group has added this node.
+   * The message is dropped, and Raft repeats it. Returns false if the shard is unknown.
+   */
+  readonly onUnopened?: ((shard: number) => boolean) | undefined;
 }
 
 const mebibyte: number = 1024 * 1024;
@@ -114,8 +119,9 @@ export class NodeReplicas {
   #serve(transport: RaftTransport): void {
     transport.receive = (node, batch) => {
       const replica = this.#replicas.get(batch.shard);
-      if (replica === undefined) this.#noteUnknown(node, batch.shard);
-      else replica.receive(node, batch);
+      if (replica !== undefined) replica.receive(node, batch);
+      else if (this.#options.onUnopened?.(batch.shard) !== true)
+        this.#noteUnknown(node, batch.shard);
     };
     transport.receiveHeartbeat = (node, heartbeat) =>
       this.#ticker.heartbeats.receive(node, heartbeat);

@@ -39,10 +39,12 @@ export interface SharedOptions extends Pick<OpenMachineOptions, 'env' | 'engine'
 
 export interface ReplicaOptions extends Omit<OpenMachineOptions, keyof SharedOptions> {
   /**
-   * The node ids of a new group's initial voters, identical on each of them. Ignored once the replica
+   * The node ids of a new group's initial members, identical on each of them. Ignored once the replica
    * has a stored membership. If empty, this node waits to be added to a group. Default: only this node.
    */
   readonly members?: readonly number[] | undefined;
+  /** Those of `members` that start as learners. Default: none. */
+  readonly learners?: readonly number[] | undefined;
   /**
    * Fetches the state from a peer before starting. Set it when the engine is empty but the WAL is not,
    * because the engine was corrupt or lost.
@@ -78,7 +80,7 @@ export async function makeReplica(
 ): Promise<RaftReplica> {
   const { env, wal, shard = 1, signal, rebuild = false } = options;
   const members = options.members ?? [nodeId];
-  const firstMembers = firstMembership(members);
+  const firstMembers = firstMembership(members, options.learners);
   const [{ store, machine }, logged] = await Promise.all([
     openMachine({ ...options, pageCacheBytes: budgets.pages }),
     logReader.read(logGroupsOf(shard)),

@@ -260,6 +260,7 @@ export class RaftReplica implements Replica {
     this.#loop.greet(this.#peers.toGreet());
     this.#loop.step((core) => {
       core.tick();
+      this.#forgetSilentLeader(core);
       this.#leaveJointMembers(core, nowMs);
     });
     this.#roles.enableWrites();
@@ -385,6 +386,14 @@ export class RaftReplica implements Replica {
     this.#roles.notifyListeners();
     this.#isRenewing = false;
     this.#loop.resume();
+  }
+
+  /** A learner never campaigns, so the core alone would believe in its last leader forever. */
+  #forgetSilentLeader(core: RawNode): void {
+    const { group, state, log } = this.#context;
+    if (state.leader === 0 || !group.membership.confState.learners.includes(log.state.replicaId))
+      return;
+    if (!group.isActive(state.leader)) core.forgetLeader();
   }
 
   /**

@@ -14,7 +14,9 @@ test.each([1, 3])(
     for (let seed = 1; seed <= 5; seed++)
       tally.add(
         reportOf(
-          await runSeed(drawSettings(seed, { ...models, ...others, shards, moveRange: 30 })),
+          await runSeed(
+            drawSettings(seed, { ...models, ...others, shards, moveRange: 30, servers: 0 }),
+          ),
         ),
       );
     expect(tally.failed.map(({ seed, text }) => `seed ${seed}: ${text}`)).toEqual([]);

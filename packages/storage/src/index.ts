@@ -72,3 +72,4 @@ export { revealsState } from './contract/errors.ts';
 export { columnIndexes } from './catalog/definition.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, referencesTo } from './catalog/references.ts';
+export { metadataOf, type MetadataRecords } from './metadata.ts';

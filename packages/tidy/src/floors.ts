@@ -45,6 +45,12 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   admin: { floor: 7, only: ['client', 'aql', 'protocol'] },
   testing: { floor: 3, node: true, testOnly: true },
   // Test-only, so that it may use `testing`; yet `themisdb sim` offers it to users.
-  simulator: { floor: 5, node: true, testOnly: true, usedBy: ['cli'] },
+  simulator: {
+    floor: 5,
+    beside: ['server', 'client'],
+    node: true,
+    testOnly: true,
+    usedBy: ['cli'],
+  },
   tidy: { floor: 7, node: true, testOnly: true },
 };

@@ -37,7 +37,7 @@ export interface Balance {
   readonly job?: Job;
   readonly replicas: readonly {
     readonly shard_id: string;
-    readonly type: 'add' | 'add-learner' | 'remove' | 'replace';
+    readonly type: 'add' | 'add-learner' | 'demote' | 'remove' | 'replace';
     readonly id: number;
     readonly by?: number;
   }[];

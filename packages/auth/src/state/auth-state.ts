@@ -21,6 +21,8 @@ export interface AuthStateOptions {
   readonly isSecured: boolean;
   /** Whether this node has lost contact with the leader, so that its reads may be stale. */
   readonly isCutOff: () => boolean;
+  /** How long a node without a leader keeps serving users (setting `limits.stalePermissionsMs`). */
+  readonly staleMs: number;
   /** Called for each certificate that is revoked while this node runs. */
   readonly onRevoked: (revocation: RevocationRecord) => void;
 }
@@ -29,8 +31,6 @@ export interface AuthStateOptions {
 const pollMs = 250;
 /** The minimum interval between two catch-ups, which bounds the load that unknown credentials can cause. */
 const catchUpMs = 100;
-/** How long a partitioned node keeps serving users with its cached permissions. */
-const staleMs = 15 * 60_000;
 /** A running query holds rows, and an open transaction holds writes, whose permissions are not checked again. */
 const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
   'query:run': ['entity:read', 'encrypted:read'],
@@ -97,10 +97,11 @@ export class AuthState {
 
   /** @throws NO_LEADER if the snapshot is so old that this node may have missed the withdrawal of permissions. */
   mustBeCurrent(): void {
+    const { staleMs } = this.#options;
     if (this.#options.env.clock.monotonicMs() - this.#confirmedMs < staleMs) return;
     if (!this.#hasFailed && !this.#options.isCutOff()) return;
     throw themisError('NO_LEADER', {
-      message: `this node has had no leader for ${staleMs / 60_000} minutes, so its permissions may be out of date; use another node`,
+      message: `this node has had no leader for ${Math.round(staleMs / 6000) / 10} minutes (limits.stalePermissionsMs), so its permissions may be out of date; use another node`,
     });
   }
 

@@ -5,6 +5,8 @@ import { themisError } from '@themisdb/protocol';
 import { tlsOf } from '../connection.ts';
 import type { Topology } from '../dev-cluster/topology-table.ts';
 import type { Terminal } from '../terminal.ts';
+import type { Balance } from './balance-text.ts';
+import { untilBalanced } from './until-balanced.ts';
 
 export interface PlaceFlags {
   readonly endpoint?: string;
@@ -70,16 +72,49 @@ export async function findNode(
   };
 }
 
-/** Resolves when the membership change is complete, or when the cluster continues it in the background. */
+/** The body of POST /api/admin/members. */
+export interface MemberChange {
+  readonly type: string;
+  readonly id: number;
+  readonly by?: number | undefined;
+}
+
+/**
+ * Changes the members of the cluster, and resolves only when the change is complete. The cluster continues it
+ * if the request times out or the manager changes.
+ *
+ * @throws MEMBER_CHANGE_REFUSED, also if the change was lost or reversed while this waited.
+ */
 export async function changeMembers(
   client: ThemisClient,
-  json: object,
+  json: MemberChange,
   terminal: Terminal,
-): Promise<void> {
+): Promise<Balance> {
   terminal.stderr.write('placing replicas …\n');
   await client.request('POST', '/api/admin/members', { json }).catch((error: unknown) => {
-    if (!hasCode(error, 'REQUEST_TIMEOUT')) throw error;
+    if (!hasCode(error, 'REQUEST_TIMEOUT', 'UNKNOWN_OUTCOME', 'REQUEST_REPLAYED')) throw error;
   });
+  const balance = await untilBalanced(client, terminal);
+  const { type, id, by } = json;
+  const [comes, goes] = type === 'add' ? [id, undefined] : [by, id];
+  const members = await membersOf(client);
+  const fault =
+    comes !== undefined && !members.includes(comes)
+      ? `node ${comes} is not a member`
+      : goes !== undefined && members.includes(goes)
+        ? `node ${goes} is still a member`
+        : undefined;
+  if (fault === undefined) return balance;
+  throw themisError('MEMBER_CHANGE_REFUSED', {
+    message: `the change was not completed, and ${fault}: run the command again`,
+  });
+}
+
+/** Returns the members according to the node that has applied the most of shard 1. */
+async function membersOf(client: ThemisClient): Promise<readonly number[]> {
+  const { nodes } = await topologyOf(client);
+  const [newest] = [...nodes].sort((a, b) => (b.applied_index ?? 0) - (a.applied_index ?? 0));
+  return newest?.members?.map(({ id }) => id) ?? [];
 }
 
 export function topologyOf(client: ThemisClient): Promise<Topology> {

@@ -17,6 +17,8 @@ export interface Balance {
     readonly bytes_per_second?: number;
     readonly is_throttled?: boolean;
   };
+  /** The running or most recent job. */
+  readonly job?: { readonly id: number; readonly type: string; readonly state: string };
   readonly replicas: readonly {
     readonly shard_id: string;
     readonly type: string;
@@ -109,6 +111,7 @@ function table(ranges: Balance['ranges']): string {
 function replicaTable(replicas: Balance['replicas']): string {
   const rows = replicas.map(({ shard_id, type, id, by }) => {
     if (type === 'replace') return [shard_id, `from node ${id} to node ${by}`];
+    if (type === 'demote') return [shard_id, `stops voting on node ${id}`];
     return [shard_id, type === 'remove' ? `removed from node ${id}` : `added on node ${id}`];
   });
   return short(['shard', 'replica'], rows);

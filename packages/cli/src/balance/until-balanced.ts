@@ -1,3 +1,4 @@
+import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { signatureRefused, themisError } from '@themisdb/protocol';
 import { Progress } from '../render/progress.ts';
@@ -8,29 +9,77 @@ export const balancePath = '/api/admin/rebalance';
 const pollMs = 250;
 
 /**
- * Shows progress until all moves have finished. The cluster runs the moves, so they continue if this is
- * interrupted.
+ * Shows progress until all moves have finished, and returns the final state. The cluster runs the moves, so
+ * they continue if this is interrupted.
+ *
+ * @throws MOVE_REFUSED if the moves are paused, or if a job that was seen running has been canceled.
  */
-export async function untilBalanced(client: ThemisClient, terminal: Terminal): Promise<void> {
+export async function untilBalanced(
+  client: ThemisClient,
+  terminal: Terminal,
+  started?: Balance,
+): Promise<Balance> {
   const progress = new Progress(progressSink(terminal), 'entities');
   let problem: string | undefined;
-  for (;;) {
-    const balance = await client.request<Balance>('GET', balancePath);
-    if (balance.state === 'balanced' || balance.state === 'paused') {
-      progress.end();
-      terminal.stdout.write(balanceText(balance));
-      return;
+  let awaited = runningJobOf(started);
+  try {
+    for (; ; await new Promise((resolve) => setTimeout(resolve, pollMs))) {
+      const balance = await client.request<Balance>('GET', balancePath).catch(whileElecting);
+      awaited ??= runningJobOf(balance);
+      mustBeAbleToFinish(balance, awaited);
+      if (balance.state === 'balanced') return balance;
+      if (balance.problem !== undefined && balance.problem !== problem)
+        terminal.stderr.write(`\n${balance.problem}\n`);
+      problem = balance.problem;
+      const { entities = 0, done } = balance.progress ?? {};
+      progress.update(entities, done);
     }
-    // Retrying cannot fix a rejected signature.
-    if (balance.problem?.includes(signatureRefused) === true) {
-      progress.end();
-      throw themisError('SIGNATURE_INVALID', { message: balance.problem });
-    }
-    if (balance.problem !== undefined && balance.problem !== problem)
-      terminal.stderr.write(`\n${balance.problem}\n`);
-    problem = balance.problem;
-    const { entities = 0, done } = balance.progress ?? {};
-    progress.update(entities, done);
-    await new Promise((resolve) => setTimeout(resolve, pollMs));
+  } finally {
+    progress.end();
   }
+}
+
+/** Like `untilBalanced`, and prints the final state. */
+export async function reportBalanced(
+  client: ThemisClient,
+  terminal: Terminal,
+  started?: Balance,
+): Promise<void> {
+  terminal.stdout.write(balanceText(await untilBalanced(client, terminal, started)));
+}
+
+function runningJobOf(balance: Balance | undefined): number | undefined {
+  const job = balance?.job;
+  return job === undefined || job.state === 'done' || job.state === 'cancelled'
+    ? undefined
+    : job.id;
+}
+
+function mustBeAbleToFinish(
+  { state, problem, job, ranges, replicas }: Balance,
+  awaited: number | undefined,
+): void {
+  // Retrying cannot fix a rejected signature.
+  if (problem?.includes(signatureRefused) === true)
+    throw themisError('SIGNATURE_INVALID', { message: problem });
+  if (state === 'paused')
+    throw themisError('MOVE_REFUSED', {
+      message: `moving is paused, with ${ranges.length} ranges and ${replicas.length} replicas left: run themisdb rebalance resume`,
+    });
+  if (job === undefined || awaited === undefined) return;
+  if (job.id === awaited ? job.state === 'cancelled' : job.type === 'undo')
+    throw themisError('MOVE_REFUSED', { message: `job ${awaited} was canceled or undone` });
+}
+
+/** The next manager continues the moves, so its election is only a delay. */
+function whileElecting(error: unknown): Balance {
+  if (!hasCode(error, 'NO_LEADER', 'NOT_LEADER', 'UNKNOWN_OUTCOME', 'REQUEST_TIMEOUT')) throw error;
+  return {
+    state: 'stuck',
+    problem: error.message,
+    ranges: [],
+    replicas: [],
+    leaving: [],
+    suggestions: [],
+  };
 }

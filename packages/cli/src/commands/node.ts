@@ -5,7 +5,7 @@ import {
   withPlace,
   type PlaceFlags,
 } from '../balance/add-node.ts';
-import { untilBalanced } from '../balance/until-balanced.ts';
+import { balanceText } from '../balance/balance-text.ts';
 import { connect } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
@@ -36,7 +36,7 @@ Examples:
       const { url, by } = flags;
       if (!actions.includes(type))
         command.error(`error: no such action: ${type}; allowed: ${actions.join(', ')}`);
-      const [node, other] = [id, by].map((text) => text && Number(text));
+      const [node, other] = [id, by].map((text) => (text === undefined ? text : Number(text)));
       for (const [name, value] of Object.entries({ id: node, by: other }))
         if (value !== undefined && (!Number.isInteger(value) || Number(value) < 1))
           command.error(`error: ${name} must be the number of a node, as in themisdb topology`);
@@ -48,8 +48,8 @@ Examples:
             command.error(`error: the node at ${json.url} has number ${json.id}, not ${by ?? id}`);
           await client.request('POST', '/api/admin/nodes', { json });
         }
-        await changeMembers(client, { type, id: node, by: other }, terminal);
-        await untilBalanced(client, terminal);
+        const balance = await changeMembers(client, { type, id: node!, by: other }, terminal);
+        terminal.stdout.write(balanceText(balance));
       } finally {
         await client.close();
       }

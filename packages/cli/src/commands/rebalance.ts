@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ThemisClient } from '@themisdb/client';
 import { balanceText, type Balance } from '../balance/balance-text.ts';
-import { balancePath as path, untilBalanced } from '../balance/until-balanced.ts';
+import { balancePath as path, reportBalanced } from '../balance/until-balanced.ts';
 import { connect } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
@@ -68,7 +68,8 @@ Examples:
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
         const balance = await act(client, verb, flags);
-        if (flags.wait && !flags.dryRun) await untilBalanced(client, terminal);
+        if (flags.wait && !flags.dryRun && verb !== 'pause')
+          await reportBalanced(client, terminal, balance);
         else terminal.stdout.write(balanceText(balance, flags));
       } finally {
         await client.close();
@@ -82,7 +83,7 @@ export const setupRebalanceStatus: Setup = (command, terminal) => {
     .action(async (flags: Pick<Flags, 'url' | 'wait'>) => {
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
-        if (flags.wait) await untilBalanced(client, terminal);
+        if (flags.wait) await reportBalanced(client, terminal);
         else terminal.stdout.write(balanceText(await client.request<Balance>('GET', path)));
       } finally {
         await client.close();

@@ -23,6 +23,8 @@ export interface Topology {
     readonly commit_index?: number;
     readonly applied_index?: number;
     readonly lag_entries?: number;
+    /** The members of the cluster, according to this node. */
+    readonly members?: readonly { readonly id: number }[];
     readonly shards?: readonly {
       readonly shard_id: string;
       readonly lag_entries: number;

@@ -1,4 +1,5 @@
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
+import type { MemberStatus } from '@themisdb/replication';
 import type { Leadership } from './leadership.ts';
 
 /** The leadership of a shard, as seen by the local replica. */
@@ -41,11 +42,15 @@ export interface LeaderSpreadOptions {
   readonly env: Pick<Env, 'timers' | 'random' | 'log'>;
   readonly nodeId: number;
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** The average interval between two transfers by this node. */
+  /** The average interval between two rounds of transfers by this node. */
   readonly everyMs: number;
   /** Whether a node reports itself ready. A node that is shutting down does not. */
   readonly isReady: (node: number) => Promise<boolean>;
+  /** Returns a value that changes with the leader or members of any shard. */
+  readonly version: () => string;
 }
+
+const transfersPerRoundMax = 32;
 
 /**
  * Balances leadership by transferring shards, one at a time, to nodes that lead fewer. Shards hold their
@@ -55,6 +60,8 @@ export class LeaderSpread {
   readonly #options: LeaderSpreadOptions;
   #timer: TimerHandle | undefined;
   #isStopped = false;
+  /** The version at which no transfer could have improved the balance. */
+  #balancedAt: string | undefined;
 
   constructor(options: LeaderSpreadOptions) {
     this.#options = options;
@@ -75,15 +82,32 @@ export class LeaderSpread {
   }
 
   async #round(): Promise<void> {
-    const { nodeId, shards } = this.#options;
     try {
-      for (const offer of offersOf(nodeId, [...shards].map(leaderOf)))
-        if (await this.#isTaken(offer)) break;
+      for (let n = 0; n < transfersPerRoundMax && !this.#isStopped; n++)
+        if (!(await this.#transfer())) break;
     } catch (error) {
       // The leader stays unchanged, and the next round tries again.
       if (!isThemisError(error)) throw error;
     }
     this.#schedule();
+  }
+
+  async #transfer(): Promise<boolean> {
+    for (const offer of this.#offers()) if (await this.#isTaken(offer)) return true;
+    return false;
+  }
+
+  #offers(): readonly Offer[] {
+    const { nodeId, shards, version } = this.#options;
+    if (this.#balancedAt === version()) return [];
+    const offers = (isUpToDate: (member: MemberStatus) => boolean): Offer[] =>
+      offersOf(
+        nodeId,
+        [...shards].map((each) => leaderOf(each, isUpToDate)),
+      );
+    // A follower can catch up without a new version, so the balance is judged as if all had.
+    if (offers(() => true).length === 0) this.#balancedAt = version();
+    return offers(({ isActive, state }) => isActive === true && state === 'replicate');
   }
 
   async #isTaken({ shard, to }: Offer): Promise<boolean> {
@@ -99,11 +123,14 @@ export class LeaderSpread {
   }
 }
 
-function leaderOf([shard, { leader, replica }]: readonly [number, Leadership]): ShardLeader {
-  const { members, nodeId } = replica.status();
+function leaderOf(
+  [shard, { leader, nodeId, isLeading, localReplica }]: readonly [number, Leadership],
+  isUpToDate: (member: MemberStatus) => boolean,
+): ShardLeader {
+  const members = isLeading ? localReplica!.status().members : [];
   const successors = members
     .filter((member) => member.nodeId !== nodeId && member.isVoter)
-    .filter(({ isActive, state }) => isActive === true && state === 'replicate')
+    .filter(isUpToDate)
     .map((member) => member.nodeId);
   // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
   return { shard, leader, successors: shard === 1 ? [] : successors };

@@ -29,7 +29,7 @@ beforeEach(() => {
     },
     onRoleChange: (listener: (status: ReplicaStatus) => void) => listeners.push(listener),
   } as unknown as Replica;
-  leadership = new Leadership(replica, makeSimEnv(1));
+  leadership = Leadership.of(replica, makeSimEnv(1));
   // The first read is issued by `Leadership` itself, to detect when the node has caught up.
   for (const response of waiting.splice(0)) response();
 });

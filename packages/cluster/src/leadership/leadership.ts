@@ -1,4 +1,4 @@
-import { Cancellation, hasCode, type Env } from '@themisdb/base';
+import { assert, Cancellation, hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadOptions, Replica, ReplicaStatus } from '@themisdb/replication';
 
@@ -7,17 +7,22 @@ const catchUpTryMs = 5000;
 /**
  * Tracks the leader of a shard as seen by the local replica, and performs the leadership check (Raft's
  * ReadIndex) that must precede the response to a read. The only replica of a group always leads and
- * needs no check. A node without a replica of the shard learns the leader through `Gossip`.
+ * needs no check. A node without a replica of the shard learns the leader through `LeaderLookup`.
  */
 export class Leadership {
-  readonly replica: Replica;
+  readonly shard: number;
+  readonly nodeId: number;
+  #replica: Replica | undefined;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #waiters = new Set<() => void>();
+  readonly #listeners: (() => void)[] = [];
   readonly #closing = new Cancellation();
   #leader: number | undefined;
   /** The leader according to other nodes. */
   #leaderHint: number | undefined;
-  #isMember = true;
+  #isMember = false;
+  #isVoter = false;
+  #isCatchingUp = false;
   #term = 0;
   /** The last term in which this node led and had applied everything committed before that term. */
   #readyTerm: number | undefined;
@@ -25,12 +30,35 @@ export class Leadership {
   #hasCaughtUp = false;
   #changes = 0;
 
-  constructor(replica: Replica, env: Pick<Env, 'clock' | 'timers'>) {
-    this.replica = replica;
+  constructor(at: Pick<ReplicaStatus, 'shard' | 'nodeId'>, env: Pick<Env, 'clock' | 'timers'>) {
+    this.shard = at.shard;
+    this.nodeId = at.nodeId;
     this.#env = env;
+  }
+
+  static of(replica: Replica, env: Pick<Env, 'clock' | 'timers'>): Leadership {
+    const leadership = new Leadership(replica.status(), env);
+    leadership.attach(replica);
+    return leadership;
+  }
+
+  /** Follows the replica that this node has opened for the shard. */
+  attach(replica: Replica): void {
+    assert(this.#replica === undefined, 'a node opens one replica of a shard');
+    this.#replica = replica;
     this.#changed(replica.status());
     replica.onRoleChange((status) => this.#changed(status));
-    void this.#catchUp();
+  }
+
+  /** This node's replica. Undefined if the node has never been a member of the shard. */
+  get localReplica(): Replica | undefined {
+    return this.#replica;
+  }
+
+  /** The replica of a shard that this node leads, or of shard 1, which every node opens. */
+  get replica(): Replica {
+    assert(this.#replica !== undefined, 'this node has a replica of the shard');
+    return this.#replica;
   }
 
   /** The id of the leader, if known. */
@@ -43,8 +71,17 @@ export class Leadership {
     return this.#isMember;
   }
 
+  get isVoter(): boolean {
+    return this.#isVoter;
+  }
+
   get isLeading(): boolean {
-    return this.#leader === this.replica.nodeId && !this.#isFailed;
+    return this.#leader === this.nodeId && !this.#isFailed;
+  }
+
+  /** Whether a request is waiting for a change of leader. */
+  get isAwaited(): boolean {
+    return this.#waiters.size > 0;
   }
 
   /** The number of leader changes this node has seen. */
@@ -61,9 +98,15 @@ export class Leadership {
 
   /** Records the leader that other nodes report, or clears a stale hint. Members ignore the hint. */
   setLeaderHint(leader: number | undefined): void {
-    if (this.#leaderHint === leader) return;
-    this.#leaderHint = leader;
-    if (!this.#isMember) this.#wakeAll();
+    const hint = leader === this.nodeId ? undefined : leader;
+    if (this.#leaderHint === hint) return;
+    this.#leaderHint = hint;
+    if (!this.#isMember) this.#notify();
+  }
+
+  /** Calls `listener` after each change of role, term, leader or members. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Waits for a leader and resolves with its id, or with undefined after `timeoutMs`. */
@@ -129,8 +172,9 @@ export class Leadership {
   }
 
   notLeader(): Error {
-    const { nodeId } = this.replica;
-    const { leader } = this;
+    const { nodeId } = this;
+    // A hint is not passed on, because two stale hints could point at each other.
+    const leader = this.#isMember ? this.#leader : undefined;
     const isUnknown = leader === undefined || leader === nodeId;
     const where = isUnknown ? 'an election is in progress' : `node ${leader} leads`;
     return themisError('NOT_LEADER', {
@@ -145,25 +189,34 @@ export class Leadership {
   }
 
   async #catchUp(): Promise<void> {
-    while (!this.#closing.signal.aborted) {
+    this.#isCatchingUp = true;
+    while (this.#isMember && !this.#hasCaughtUp && !this.#closing.signal.aborted) {
       try {
         await this.replica.awaitReadable({ type: 'strong' }, { timeoutMs: catchUpTryMs });
-        this.#hasCaughtUp = true;
-        return;
+        this.#hasCaughtUp = this.#isMember;
       } catch (error) {
         if (hasCode(error, 'SHUTTING_DOWN', 'STORE_FAILED')) return;
         if (!hasCode(error, 'NO_LEADER')) throw error;
       }
     }
+    this.#isCatchingUp = false;
   }
 
   #changed({ leader, term, role, isMember }: ReplicaStatus): void {
     this.#isMember = isMember;
+    this.#isVoter = isMember && role !== 'learner';
+    this.#hasCaughtUp &&= isMember;
     if (leader !== undefined && leader !== this.#leader) this.#changes++;
     this.#leader = leader;
     this.#term = term;
     this.#isFailed = role === 'failed';
+    if (!this.#isCatchingUp) void this.#catchUp();
+    this.#notify();
+  }
+
+  #notify(): void {
     this.#wakeAll();
+    for (const listener of this.#listeners) listener();
   }
 
   #wakeAll(): void {

@@ -24,7 +24,7 @@ export interface ManagerContext {
   readonly orders?: JobAuthorizer | undefined;
   readonly guard?: ShardGuard | undefined;
   readonly keeper: StateKeeper;
-  /** Collects the status of all members, and synchronizes their copies of the cluster state. */
+  /** Collects the status of all members once they have the current state, and updates the directory. */
   readonly survey: () => Promise<Survey>;
 }
 

@@ -1,3 +1,4 @@
+import { hasCode, isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
 import type { NodeAddress } from '../state/node-address.ts';
@@ -6,7 +7,7 @@ import { initialVotersOf } from '../placement/next-move.ts';
 import { memberRefused, moveRefused } from '../state/errors.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
-import { surveyTimeoutMs } from '../placement/survey.ts';
+import { surveyTimeoutMs, type Survey } from '../placement/survey.ts';
 
 /** Each shard issues timestamps from its own residue class modulo this number; see `HybridClock`. */
 export const shardsMax = 1024;
@@ -52,33 +53,41 @@ export async function registerNode(
   await context.survey();
 }
 
-/** Sends the cluster state to a joining node, and waits until that node can read all shards. */
-export async function prepareNode(
-  context: ManagerContext,
+/**
+ * Tells a node that is not a member yet where the members are, and returns its status if it responds.
+ * @throws MEMBER_CHANGE_REFUSED if it is a database of its own.
+ */
+export async function greet(
+  { nodes, shards }: ManagerContext,
   id: number,
-  wait: WaitOptions,
-): Promise<void> {
-  const { nodes, ranges, keeper } = context;
-  await mustBeFit(context, id, wait);
-  await ranges.recordOwners();
-  const state = await keeper.change((before) => ({
-    ...before,
-    shards: Math.max(before.shards, ranges.shardCount),
-  }));
-  await nodes.exchangeState(id, state);
-  const isReady = await until(context, wait, async () => {
-    const status = await statusOfNode(nodes, id, surveyTimeoutMs);
-    if (status?.refusal !== undefined) throw memberRefused(status.refusal);
-    return status?.shard_count === state.shards || undefined;
-  });
-  if (isReady !== true)
-    throw memberRefused(
-      `node ${id} has not found the leaders of all shards: can it reach every node?`,
-    );
+): Promise<NodeStatus | undefined> {
+  const { members } = shards.get(1)!.replica.status();
+  try {
+    if (id !== nodes.nodeId)
+      await nodes.introduce(
+        id,
+        members.flatMap(({ nodeId }) => nodes.addressOf(nodeId) ?? []),
+      );
+  } catch (error) {
+    if (!isThemisError(error) || hasCode(error, 'MEMBER_CHANGE_REFUSED')) throw error;
+    return undefined;
+  }
+  return statusOfNode(nodes, id, surveyTimeoutMs);
+}
+
+/** Returns an initial voter of the newest shard that is still a member and may not have opened that shard. */
+export function absentFounder(
+  { initialVoters, shards }: ClusterState,
+  { statuses }: Survey,
+): number | undefined {
+  return initialVoters?.find(
+    (id) => statuses.has(id) && (statuses.get(id)?.shard_count ?? 0) < shards,
+  );
 }
 
 /**
- * Adds an empty shard with the number `shard`, and resolves when every node has opened it. Idempotent.
+ * Adds an empty shard with the number `shard`, and resolves when every reachable node has opened it. The
+ * others learn of it from shard 1 when they return. Idempotent.
  * @param proof The operator's signed request, in a secured cluster.
  * @throws MOVE_REFUSED, REQUEST_TIMEOUT
  */
@@ -89,7 +98,8 @@ export async function addShard(
   proof?: string,
 ): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
-  const { leaving } = await keeper.read();
+  const before = await keeper.read();
+  const { leaving, joining = [] } = before;
   if (shard > shardsMax) throw moveRefused(`a cluster can have ${shardsMax} shards at most`);
   if (shard > shards.size + 1)
     throw moveRefused(
@@ -97,10 +107,15 @@ export async function addShard(
     );
   if (shard > shards.size) {
     const seen = await survey();
-    seen.mustAllKnow(shard - 1);
+    const absent = absentFounder(before, seen);
+    if (absent !== undefined)
+      throw moveRefused(
+        `node ${absent} has not opened ${shardName(before.shards)} yet, of which it is an initial voter: start it, or remove it with themisdb node remove ${absent}`,
+      );
+    const foundedBefore = shards.get(1)!.replica.status().nextReplica;
     const initialVoters = initialVotersOf({
-      nodes: seen.placedNodes(leaving),
-      shards: [...shards.keys()].map((id) => seen.placedShard(id)),
+      nodes: seen.placedNodes([...leaving, ...joining]),
+      shards: [...shards.keys()].map((id) => seen.lastPlacementOf(id)),
       replicas: settings.replicas,
     });
     if (initialVoters.length === 0)
@@ -108,7 +123,7 @@ export async function addShard(
     await ranges.recordOwners();
     await keeper.change((state) =>
       withSignedRequest(
-        state.shards < shard ? { ...state, shards: shard, initialVoters } : state,
+        state.shards < shard ? { ...state, shards: shard, initialVoters, foundedBefore } : state,
         shard,
         proof,
       ),
@@ -116,7 +131,7 @@ export async function addShard(
   } else await keeper.change((state) => withSignedRequest(state, shard, proof));
   const { version } = context.copy.state!;
   const isOpen = await until(context, wait, async () => {
-    const { responses } = await survey();
+    const responses = (await survey()).responses.filter(({ id }) => !joining.includes(id));
     for (const { state, shard_count, refusal } of responses)
       if (refusal !== undefined && shard_count < shard && (state?.version ?? 0) >= version)
         throw moveRefused(refusal);
@@ -138,7 +153,12 @@ function withSignedRequest(
   return { ...state, shardOrders: Object.fromEntries(orders.slice(-shardOrdersMax)) };
 }
 
-async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions): Promise<void> {
+/** @throws MEMBER_CHANGE_REFUSED unless the node responds, and is a member or is waiting to join. */
+export async function mustBeFit(
+  context: ManagerContext,
+  id: number,
+  wait: WaitOptions,
+): Promise<void> {
   const { nodes } = context;
   const address = nodes.addressOf(id)?.address;
   if (address === undefined)
@@ -146,7 +166,7 @@ async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions)
       `node ${id} is not known: give its address with themisdb node add ${id} --endpoint HOST:PORT, or list it in cluster.peers of every node`,
     );
   const timeout = { ...wait, timeoutMs: Math.min(startupWaitMs, wait.timeoutMs / 2) };
-  const status = await until(context, timeout, () => statusOfNode(nodes, id, surveyTimeoutMs));
+  const status = await until(context, timeout, () => greet(context, id));
   if (status === undefined)
     throw memberRefused(
       `no node ${id} of this cluster responds at ${address}: start it first, with cluster.join and the same cluster.id`,
@@ -156,7 +176,7 @@ async function mustBeFit(context: ManagerContext, id: number, wait: WaitOptions)
 }
 
 function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string | undefined {
-  const { id, members, state, shard_count } = status;
+  const { id, members, state } = status;
   const isAlone = members.length === 1 && members[0]!.id === id;
   const isMember = shards
     .get(1)!
@@ -164,8 +184,6 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
     .members.some(({ nodeId }) => nodeId === id);
   if ((isAlone && !isMember) || (state?.uuid ?? copy.state?.uuid) !== copy.state?.uuid)
     return 'is a database of its own: start it in an empty folder, with cluster.join';
-  if (state === undefined || shard_count > shards.size)
-    return `was started with cluster.shards ${shard_count}, but this cluster has ${shards.size}: start it again in an empty folder, with that number or without cluster.peers`;
   return undefined;
 }
 

@@ -80,7 +80,6 @@ export class JobRun {
     const { from, to } = move;
     await this.#checkAuthorized();
     const nodes = await survey();
-    if (!ranges.shardMap.shards.includes(to)) nodes.mustAllKnow(to);
     nodes.mustHaveRoom(to);
     signal.throwIfAborted();
     env.log.write('info', 'moving a range of tokens', { job: this.job.id, from, to });

@@ -1,14 +1,15 @@
 import { isThemisError } from '@themisdb/base';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from '../state/node-address.ts';
-import type { NodeStatus } from '../nodes/topology.ts';
+import type { LogFollower } from '../directory/log-follower.ts';
 import { suggestionsFor, type Suggestion } from '../placement/advice.ts';
 import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
 import { runningJob, storedRange, type ClusterState } from '../state/cluster-state.ts';
 import type { ManagerContext, WaitOptions } from './context.ts';
+import { DirectoryWriter } from './directory-writer.ts';
 import { PeriodicTask } from './periodic-task.ts';
-import { addShard, registerNode } from './growth.ts';
+import { absentFounder, addShard, registerNode } from './growth.ts';
 import { Jobs, mustBeIdle, type JobOptions } from './jobs.ts';
 import { Placer } from './placer.ts';
 import { ShardRates } from './shard-rates.ts';
@@ -17,6 +18,7 @@ import { hasRole, Survey } from '../placement/survey.ts';
 
 export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'> {
   readonly metadata: Metadata;
+  readonly follower: Pick<LogFollower, 'directory' | 'refresh'>;
   /** The interval between two runs of the manager's tasks. */
   readonly everyMs: number;
 }
@@ -37,10 +39,15 @@ export class Manager {
   suggestions: readonly Suggestion[] = [];
   readonly #context: ManagerContext;
   readonly #task: PeriodicTask;
+  readonly #follower: ManagerOptions['follower'];
+  readonly #directory: DirectoryWriter;
+  #lastSurvey: Survey | undefined;
+  /** What the state was last tidied from. While that is unchanged, the manager reads and writes nothing. */
+  #tidiedFrom: readonly unknown[] = [];
   /** The manager's term and the id of the last job when the current load measurement started. */
   #measuredSince = '';
 
-  constructor({ metadata, everyMs, ...parts }: ManagerOptions) {
+  constructor({ metadata, everyMs, follower, ...parts }: ManagerOptions) {
     const first = parts.shards.get(1)!;
     const mustManage = (): ClusterState['manager'] => {
       if (!first.isLeading) throw first.notLeader();
@@ -49,6 +56,8 @@ export class Manager {
     const keeper = new StateKeeper({ ...parts, metadata, mustManage });
     this.#context = { ...parts, keeper, survey: () => this.#survey() };
     this.metadata = metadata;
+    this.#follower = follower;
+    this.#directory = new DirectoryWriter(metadata.embedded);
     this.jobs = new Jobs(this.#context, everyMs);
     this.placer = new Placer(this.#context, everyMs);
     this.#task = new PeriodicTask(parts, everyMs, (signal) => this.#oversee(signal));
@@ -73,9 +82,8 @@ export class Manager {
     }
   }
 
-  /** Writes the newest copy that any node has to a metadata store that has lost it. */
-  async restoreMetadata(): Promise<ClusterState> {
-    await this.#survey();
+  /** Writes the copy in shard 1 to a metadata store that has lost the state. */
+  restoreMetadata(): Promise<ClusterState> {
     return this.#context.keeper.restore();
   }
 
@@ -121,33 +129,27 @@ export class Manager {
   }
 
   async #survey(): Promise<Survey> {
-    const seen = await Survey.take(this.#context.nodes, this.placer.members);
-    await Promise.all(seen.responses.map((status) => this.#exchange(status)));
+    const { nodes, copy, shards } = this.#context;
+    await this.#follower.refresh();
+    const seen = await Survey.take(nodes, this.placer.surveyed, {
+      previous: this.#lastSurvey,
+      stateVersion: copy.state?.version,
+      directory: this.#follower.directory,
+    });
+    this.#lastSurvey = seen;
+    await this.#directory.update(seen, shards.keys()).catch((error: unknown) => {
+      // The survey is useful in any case, and the next one tries again.
+      if (!isThemisError(error)) throw error;
+    });
     return seen;
   }
 
-  /** Synchronizes the state with another node, so that both end up with the newer copy. */
-  async #exchange({ id, state }: NodeStatus): Promise<void> {
-    const { env, nodes, copy } = this.#context;
-    if (id === nodes.nodeId || state?.version === copy.state?.version) return;
-    try {
-      const theirs = await nodes.exchangeState(id, copy.state);
-      if (theirs !== undefined) await copy.adopt(theirs);
-    } catch (error) {
-      if (!isThemisError(error)) throw error;
-      const fields = { node: id, reason: error.message };
-      env.log.write('warn', 'could not synchronize the cluster state with a node', fields);
-    }
-  }
-
   async #oversee(signal: AbortSignal): Promise<void> {
-    const { keeper, ranges, settings } = this.#context;
+    const { ranges, settings } = this.#context;
     const seen = await this.#survey();
     if (await this.#handOver(seen)) return;
     await ranges.recordOwners();
-    const state = await keeper.change((before) => this.#tidied(before, seen));
-    while (ranges.shardCount < settings.shards)
-      await this.addShard(ranges.shardCount + 1, { timeoutMs: addShardMsMax, signal });
+    const state = await this.#tidy(seen);
     this.#measure(state, seen);
     const [first] = this.suggestions;
     if (first === undefined || !settings.autoReshard || state.isPaused) return;
@@ -169,12 +171,21 @@ export class Manager {
     return successor !== undefined;
   }
 
+  async #tidy(seen: Survey): Promise<ClusterState> {
+    const { keeper, copy, nodes, ranges } = this.#context;
+    const from = [seen.fingerprint, nodes.peersUp, ranges.shardMap];
+    if (from.every((part, n) => part === this.#tidiedFrom[n])) return copy.state!;
+    const state = await keeper.change((before) => this.#tidied(before, seen));
+    this.#tidiedFrom = from;
+    return state;
+  }
+
   /**
    * Updates the state from a survey: drops removed nodes, and records the shard count and the shard map.
    */
-  #tidied(state: ClusterState, { statuses }: Survey): ClusterState {
+  #tidied(state: ClusterState, seen: Survey): ClusterState {
     const { shardMap, shardCount } = this.#context.ranges;
-    const isFounded = [...statuses.values()].every((each) => each?.shard_count === state.shards);
+    const isFounded = absentFounder(state, seen) === undefined;
     const isGone = (id: number): boolean =>
       state.leaving.includes(id) &&
       !state.lost.includes(id) &&

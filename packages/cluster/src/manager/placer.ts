@@ -4,7 +4,6 @@ import type { MemberChange } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
 import { nodeChangeOf } from '../members/node-change.ts';
-import { statusOfNode } from '../nodes/topology.ts';
 import {
   canSpare,
   movesFrom,
@@ -17,8 +16,9 @@ import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { memberRefused } from '../state/errors.ts';
-import { prepareNode } from './growth.ts';
-import type { Survey } from '../placement/survey.ts';
+import { greet, mustBeFit } from './growth.ts';
+import { membersOf } from '../state/shard-directory.ts';
+import { Survey } from '../placement/survey.ts';
 
 /** The status of replica placement, as shown to operators. */
 export interface PlacerStatus {
@@ -26,6 +26,8 @@ export interface PlacerStatus {
   readonly moves: readonly Move[];
   /** Members that are being drained. */
   readonly leaving: readonly number[];
+  /** Nodes that are being added. */
+  readonly joining: readonly number[];
   /** Members that do not respond. */
   readonly unreachable: readonly number[];
   readonly problem: string | undefined;
@@ -33,15 +35,19 @@ export interface PlacerStatus {
   readonly warning?: string | undefined;
 }
 
-const moveMsMax = 3_600_000;
+/** A long move is awaited in slices, between which the manager checks that it can still succeed. */
+const sliceMs = 5000;
 const movesShownMax = 1000;
 const refusalsMax = 20;
-const returnMsMax = 120_000;
 
 /**
  * Reconciles replica placement, one move at a time: each shard should have the configured number of
  * replicas, in separate failure domains and spread evenly over the nodes that are not leaving. Each move
  * is a Raft membership change, which the shard's leader validates and executes.
+ *
+ * Adding, removing or replacing a node is a durable job. Its commit point is one write that lists the nodes
+ * under `joining` and `leaving` in the cluster state. All moves are derived from these lists and a survey, so
+ * the job outlives its request, and any later manager completes it.
  */
 export class Placer {
   readonly task: PeriodicTask;
@@ -50,7 +56,10 @@ export class Placer {
   /** The time since which each unreachable member has been unreachable from this manager. */
   readonly #silentMs = new Map<number, number>();
   #term = 0;
-  #move: Move | undefined;
+  /** The move that has begun, and the members that were leaving when it was planned. */
+  #current: { readonly move: Move; readonly leaving: string } | undefined;
+  /** The survey and state that needed no move. */
+  #idleAt: string | undefined;
 
   constructor(context: ManagerContext, everyMs: number) {
     this.#context = context;
@@ -63,25 +72,43 @@ export class Placer {
     return members.map(({ nodeId }) => nodeId);
   }
 
+  /** The members, and the nodes that are about to join. */
+  get surveyed(): readonly number[] {
+    return [...new Set([...this.members, ...this.#joining])];
+  }
+
+  get #joining(): readonly number[] {
+    return this.#context.copy.state?.joining ?? [];
+  }
+
   /**
    * Adds, removes or replaces a node, and resolves when all replicas have been relocated. Relocation
    * continues in the background after a timeout or cancellation.
    * @throws MEMBER_CHANGE_REFUSED, REQUEST_TIMEOUT
    */
   async changeNodes(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
-    const { env, keeper } = this.#context;
+    const { env, keeper, ranges } = this.#context;
     const { comes, goes } = nodeChangeOf(change);
     const endMs = env.clock.monotonicMs() + wait.timeoutMs;
     const { leaving } = await keeper.read();
     if (comes === goes) throw memberRefused(`node ${goes} cannot replace itself`);
-    if (goes !== undefined && !this.members.includes(goes) && !leaving.includes(goes))
+    if (goes !== undefined && !this.surveyed.includes(goes) && !leaving.includes(goes))
       throw memberRefused(
         `node ${goes} is not a member; the members are ${this.members.join(', ')}`,
       );
-    if (comes !== undefined) await this.#admit(comes, wait, proof);
-    if (goes !== undefined) await this.#dismiss(goes, proof);
+    if (comes !== undefined) await this.#mayJoin(comes, wait, proof);
+    if (goes !== undefined && this.members.includes(goes)) await this.#mayLeave(goes, comes);
+    await keeper.change((before) => {
+      const state = { ...before, shards: Math.max(before.shards, ranges.shardCount) };
+      const grown = comes === undefined ? state : withJoining(state, comes, proof);
+      return goes === undefined ? grown : withLeaving(grown, goes, proof, this.members);
+    });
     try {
-      await this.#settle(endMs, wait.signal);
+      await this.#settle(
+        () => !this.#joining.includes(comes ?? 0) && !this.members.includes(goes ?? 0),
+        endMs,
+        wait.signal,
+      );
     } catch (error) {
       if (goes !== undefined && hasCode(error, 'MEMBER_CHANGE_REFUSED'))
         await keeper.change((state) => staying(state, goes));
@@ -90,80 +117,76 @@ export class Placer {
   }
 
   async status(): Promise<PlacerStatus> {
-    const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
-    const inFlight = this.#move;
+    const inFlight = this.#current?.move;
     const seen = await this.#context.survey();
+    const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
     const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
+    const lists = { leaving, joining: this.#joining, unreachable };
     try {
-      const placement = this.#placementOf(seen, leaving);
+      const placement = this.#placementOf(seen);
       const next = movesFrom(placement, movesShownMax);
       const moves =
         inFlight === undefined
           ? next
           : [inFlight, ...next.filter(({ shard }) => shard !== inFlight.shard)];
-      const isBlocked = moves.length === 0 && leaving.some((id) => this.members.includes(id));
-      const problem = isBlocked ? noRoomFor(leaving[0]!) : this.task.problem;
       return {
+        ...lists,
         moves,
-        leaving,
-        unreachable,
-        problem: moves.length === 0 && !isBlocked ? undefined : problem,
+        problem: moves.length === 0 ? obstacleTo(placement, lists) : this.task.problem,
         warning:
           seen.responses.find(({ refusal }) => refusal)?.refusal ??
           (moves.length === 0 ? beyondLimits(placement) : undefined),
       };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
-      return { moves: [], leaving, unreachable, problem: error.message };
+      return { ...lists, moves: [], problem: error.message };
     }
   }
 
-  async #admit(id: number, wait: WaitOptions, proof?: string): Promise<void> {
-    const { keeper, shards, guard } = this.#context;
-    // A node that rejoins automatically has no new signed request.
+  async #mayJoin(id: number, wait: WaitOptions, proof: string | undefined): Promise<void> {
+    const { guard, ranges } = this.#context;
     if (proof === undefined) await guard?.checkAdmitted(1, id);
-    if (!this.members.includes(id)) await prepareNode(this.#context, id, wait);
-    await this.#steps.run(async () => {
-      await keeper.change((state) => ({
-        ...staying(state, id),
-        ...(proof !== undefined && { admissions: { ...state.admissions, [id]: proof } }),
-      }));
-      if (this.members.includes(id)) return;
-      await shards.get(1)!.replica.changeMembers({ type: 'add-learner', nodeId: id }, wait);
-    });
+    if (this.members.includes(id)) return;
+    await mustBeFit(this.#context, id, wait);
+    await ranges.recordOwners();
   }
 
-  async #dismiss(id: number, proof: string | undefined): Promise<void> {
-    const { keeper, copy } = this.#context;
-    if (this.members.includes(id)) {
-      const placement = await this.#look([...copy.state!.leaving, id]);
-      if (placement.nodes.every(({ isLeaving, holdsShards }) => isLeaving || holdsShards === false))
-        throw memberRefused(`node ${id} has the last replica of the data: add another node first`);
-      if (!canSpare(placement, id)) throw memberRefused(noRoomFor(id));
-    }
-    await keeper.change((before) => {
-      const state = staying(before, id);
-      const open = this.members.map(
-        (each) => [each, each === id ? proof : state.dismissals?.[each]] as const,
-      );
-      const admissions = state.admissions && { ...state.admissions, [id]: undefined };
-      return {
-        ...state,
-        leaving: [...state.leaving, id],
-        admissions,
-        dismissals: Object.fromEntries(open),
-      };
-    });
+  async #mayLeave(id: number, successor: number | undefined): Promise<void> {
+    const { nodes, copy, survey } = this.#context;
+    const leaving = [...copy.state!.leaving.filter((each) => each !== successor), id];
+    const now = this.#placementOf(await survey(), leaving);
+    const added = successor === undefined || this.surveyed.includes(successor) ? [] : [successor];
+    const placement = {
+      ...now,
+      nodes: [...now.nodes, ...(await Survey.take(nodes, added)).placedNodes([])],
+    };
+    if (placement.nodes.every(({ isLeaving, holdsShards }) => isLeaving || holdsShards === false))
+      throw memberRefused(`node ${id} has the last replica of the data: add another node first`);
+    if (!canSpare(placement, id))
+      throw memberRefused(obstacleTo(placement, { leaving: [id], joining: [], unreachable: [] })!);
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    const { copy, nodes } = this.#context;
+    const { copy, nodes, keeper, guard } = this.#context;
     if (copy.state === undefined || !nodes.hasOthers) return;
     await this.#evictUnreachable(copy.state);
     while (!copy.state.isPaused && (await this.#step(signal))) signal.throwIfAborted();
-    for (const id of copy.state.isPaused ? [] : copy.state.lost)
-      if ((await statusOfNode(nodes, id)) !== undefined)
-        await this.#admit(id, { timeoutMs: returnMsMax, signal });
+    for (const id of copy.state.isPaused ? [] : copy.state.lost) {
+      if (!(await this.#responds(id))) continue;
+      // A node that rejoins automatically has no new signed request.
+      await guard?.checkAdmitted(1, id);
+      await keeper.change((state) => withJoining(state, id, undefined));
+    }
+  }
+
+  /** Also tells the node where the members are, which it forgets if it restarts before it has shard 1. */
+  async #responds(id: number): Promise<boolean> {
+    try {
+      return (await greet(this.#context, id)) !== undefined;
+    } catch (error) {
+      if (!hasCode(error, 'MEMBER_CHANGE_REFUSED')) throw error;
+      return false;
+    }
   }
 
   /**
@@ -190,19 +213,22 @@ export class Placer {
         node: id,
       });
       this.#silentMs.delete(id);
-      await keeper.change((state) => {
+      await keeper.change((before) => {
+        const state = staying(before, id);
         return { ...state, leaving: [...state.leaving, id], lost: [...state.lost, id] };
       });
     }
   }
 
-  /** Resolves when there is nothing left to do. */
-  async #settle(endMs: number, signal: AbortSignal): Promise<void> {
+  /** Resolves when the job is done and no move is left. */
+  async #settle(isDone: () => boolean, endMs: number, signal: AbortSignal): Promise<void> {
     const { clock, timers } = this.#context.env;
     for (let refusals = 0; clock.monotonicMs() <= endMs;) {
       signal.throwIfAborted();
       try {
-        if (!(await this.#step(signal))) return;
+        if (await this.#step(signal)) continue;
+        if (isDone()) return;
+        await timers.sleep(pollIntervalMs, signal);
       } catch (error) {
         // The previous manager may still have a move in flight, which can invalidate the survey.
         const isRefused = hasCode(error, 'MEMBER_CHANGE_REFUSED') && ++refusals <= refusalsMax;
@@ -216,42 +242,80 @@ export class Placer {
     });
   }
 
-  /** Executes the next move, after any that are already queued. Returns false if no move is needed. */
+  /**
+   * Works on the next move for one slice of time, after any that are already queued. Returns false if no move
+   * is possible.
+   */
   #step(signal: AbortSignal): Promise<boolean> {
-    const { env, nodes, shards, keeper, copy, guard } = this.#context;
+    const { env, nodes, shards, keeper, copy, guard, survey } = this.#context;
     return this.#steps.run(async () => {
-      const { leaving } = copy.state!;
-      const move = nextMove(await this.#look(leaving));
-      if (move === undefined) return false;
+      const current = this.#current;
+      await Promise.all(this.#joining.map((id) => this.#responds(id)));
+      const seen = await survey();
+      const leaving = String(copy.state!.leaving);
+      const fingerprint = `${seen.fingerprint} ${copy.state!.version}`;
+      if (fingerprint === this.#idleAt) return false;
+      this.#current = this.#idleAt = undefined;
+      await this.#noteJoined(seen);
+      const placement = this.#placementOf(seen);
+      const isResumed = current?.leaving === leaving && canContinue(placement, current.move);
+      const move = isResumed ? current.move : nextMove(placement);
+      if (move === undefined) {
+        this.#idleAt = fingerprint;
+        return false;
+      }
       // Reading through the keeper fails if a newer manager has fenced this one.
-      if (String((await keeper.read()).leaving) !== String(leaving)) return true;
-      env.log.write('info', 'placing a replica', { shard: move.shard, ...move.change });
-      this.#move = move;
+      if (String((await keeper.read()).leaving) !== leaving) return true;
+      if (!isResumed)
+        env.log.write('info', 'placing a replica', { shard: move.shard, ...move.change });
+      this.#current = { move, leaving };
       try {
-        const endMs = env.clock.monotonicMs() + moveMsMax;
+        const endMs = env.clock.monotonicMs() + sliceMs;
         await changeAtLeader(
           { clock: env.clock, nodes, shards, guard },
           { ...move, endMs, signal },
         );
-        this.task.problem = undefined;
-        return true;
-      } finally {
-        this.#move = undefined;
+      } catch (error) {
+        if (hasCode(error, 'REQUEST_TIMEOUT')) return true;
+        this.#current = undefined;
+        throw error;
       }
+      this.#current = this.task.problem = undefined;
+      return true;
     });
   }
 
-  /** Surveys the current placement. @throws NO_LEADER if any shard has no leader to report its members. */
-  async #look(leaving: readonly number[]): Promise<Placement> {
-    return this.#placementOf(await this.#context.survey(), leaving);
+  /** Ends the job of each joining node that has received shard 1 and opened the other shards. */
+  async #noteJoined({ statuses }: Survey): Promise<void> {
+    const { keeper, copy } = this.#context;
+    const hasJoined = (id: number): boolean => {
+      const status = statuses.get(id);
+      const isMember =
+        this.members.includes(id) && status?.members.some((each) => each.id === id) === true;
+      return (
+        isMember &&
+        status.state?.version === copy.state!.version &&
+        status.shard_count >= copy.state!.shards
+      );
+    };
+    const joined = this.#joining.filter(hasJoined);
+    if (joined.length > 0)
+      await keeper.change((state) => ({
+        ...state,
+        joining: state.joining?.filter((id) => !joined.includes(id)),
+      }));
   }
 
-  #placementOf(seen: Survey, leaving: readonly number[]): Placement {
+  /** @throws NO_LEADER if a shard has never had a leader to report its members. */
+  #placementOf(
+    seen: Survey,
+    leaving: readonly number[] = this.#context.copy.state?.leaving ?? [],
+  ): Placement {
     const { shards, settings, ranges } = this.#context;
     return {
       replicas: settings.replicas,
       shards: [...shards.keys()].map((shard) => ({
-        ...seen.placedShard(shard),
+        ...seen.lastPlacementOf(shard),
         owned: ranges.shardMap.rangesOf(shard),
       })),
       nodes: seen.placedNodes(leaving),
@@ -259,10 +323,51 @@ export class Placer {
   }
 }
 
+/** Whether a move that has begun is unfinished, and its shard and its target are still available. */
+function canContinue({ nodes, shards }: Placement, { shard, change }: Move): boolean {
+  const { comes } = nodeChangeOf(change);
+  const { learners, isLeaderless } = shards.find((each) => each.shard === shard)!;
+  const isReceiving = nodes.some(
+    ({ id, isReachable }) => id === comes && isReachable && learners.includes(id),
+  );
+  return isReceiving && isLeaderless !== true;
+}
+
+function withJoining(before: ClusterState, id: number, proof: string | undefined): ClusterState {
+  const state = staying(before, id);
+  const admissions = proof === undefined ? state.admissions : { ...state.admissions, [id]: proof };
+  return { ...state, joining: [...(state.joining ?? []), id], admissions };
+}
+
+function withLeaving(
+  before: ClusterState,
+  id: number,
+  proof: string | undefined,
+  members: readonly number[],
+): ClusterState {
+  const state = staying(before, id);
+  const open = members.map(
+    (each) => [each, each === id ? proof : state.dismissals?.[each]] as const,
+  );
+  const admissions = state.admissions && { ...state.admissions, [id]: undefined };
+  return {
+    ...state,
+    leaving: [...state.leaving, id],
+    admissions,
+    dismissals: Object.fromEntries(open),
+  };
+}
+
 function staying(state: ClusterState, id: number): ClusterState {
   const others = (ids: readonly number[]): number[] => ids.filter((each) => each !== id);
   const dismissals = state.dismissals && { ...state.dismissals, [id]: undefined };
-  return { ...state, leaving: others(state.leaving), lost: others(state.lost), dismissals };
+  return {
+    ...state,
+    leaving: others(state.leaving),
+    lost: others(state.lost),
+    joining: state.joining && others(state.joining),
+    dismissals,
+  };
 }
 
 /** Returns a warning if a node stores data that its certificate does not permit. */
@@ -280,6 +385,23 @@ function beyondLimits({ nodes, shards }: Placement): string | undefined {
   return undefined;
 }
 
-function noRoomFor(id: number): string {
-  return `the nodes that would take the replicas of node ${id} are full or unreachable: bring them back, or add another node`;
+/** Explains why the placement is unfinished although no move is possible. */
+function obstacleTo(
+  { shards }: Placement,
+  {
+    leaving: [goes],
+    joining,
+    unreachable,
+  }: Pick<PlacerStatus, 'leaving' | 'joining' | 'unreachable'>,
+): string | undefined {
+  const leaderless = shards.find(
+    (each) => each.isLeaderless === true && (goes === undefined || membersOf(each).includes(goes)),
+  );
+  if (leaderless !== undefined)
+    return `${shardName(leaderless.shard)} currently has no leader: a majority of nodes ${leaderless.voters.join(', ')} must be running`;
+  const absent = joining.find((id) => unreachable.includes(id));
+  if (absent !== undefined)
+    return `node ${absent} is being added, but does not respond: start it, or run themisdb node remove ${absent}`;
+  if (goes === undefined) return undefined;
+  return `the nodes that would take the replicas of node ${goes} are full or unreachable: bring them back, or add another node`;
 }

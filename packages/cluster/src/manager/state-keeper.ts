@@ -2,13 +2,14 @@ import { assert, Serial, toHex, type Env } from '@themisdb/base';
 import type { MetadataEntry, MetadataStore } from '@themisdb/metadata';
 import { themisError } from '@themisdb/protocol';
 import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';
+import { recordName } from '../state/shard-directory.ts';
 import type { StateCopy } from '../state/state-copy.ts';
 
 /** The metadata store that holds the cluster state. */
 export interface Metadata {
   readonly kind: string;
   readonly store: MetadataStore;
-  /** The store inside the cluster's own data. It holds the cluster's uuid even if `store` is external. */
+  /** The store in shard 1. It holds the cluster's uuid and a copy of the state even if `store` is external. */
   readonly embedded: MetadataStore;
   /** The name of the cluster. */
   readonly cluster: string;
@@ -36,7 +37,7 @@ type Change = (state: ClusterState) => ClusterState;
  * 2. Reject with NOT_LEADER if the state carries a later term.
  * 3. Apply the change and set this manager's term. If the result differs, write it with a
  * compare-and-swap on the revision, and restart from step 1 if that fails. The swap is the commit point.
- * 4. Save the state in the local copy.
+ * 4. Commit the state to shard 1, unless that is the store. All nodes read it from there.
  *
  * A crash before the swap changes nothing. After a crash between steps 3 and 4, the copies on the nodes
  * lag until the next manager reads the store.
@@ -78,16 +79,20 @@ export class StateKeeper {
   }
 
   get #key(): string {
-    return `/themis/${this.#options.metadata.cluster}/state`;
+    const { store, embedded, cluster } = this.#options.metadata;
+    return store === embedded ? recordName.state : `/themis/${cluster}/state`;
   }
 
   async #swap(change: Change, mayRestore: boolean): Promise<ClusterState> {
     const { metadata, copy, mustManage } = this.#options;
     for (;;) {
       const manager = mustManage();
-      const known = copy.state ?? (await this.#firstState());
+      const logged = await metadata.embedded.get(recordName.state);
+      const known =
+        newerOf(copy.state, logged && tryClusterState(logged.value)) ?? (await this.#firstState());
+      const isExternal = metadata.store !== metadata.embedded;
       if (metadata.mac !== undefined) this.#secret ??= await this.#ownRandom('secret', 32);
-      const entry = await metadata.store.get(this.#key);
+      const entry = isExternal ? await metadata.store.get(this.#key) : logged;
       const before = this.#checked(entry, known, mayRestore);
       assert(
         before.version >= known.version,
@@ -103,6 +108,11 @@ export class StateKeeper {
         state = { ...state, version: before.version + 1 };
         const text = this.#textOf(state);
         if ((await metadata.store.put(this.#key, text, entry?.revision)) === undefined) continue;
+      }
+      const plain = JSON.stringify(state);
+      if (isExternal && plain !== logged?.value) {
+        if ((await metadata.embedded.put(recordName.state, plain, logged?.revision)) === undefined)
+          return this.#swap((same) => same, false);
       }
       await copy.adopt(state);
       return state;
@@ -179,4 +189,11 @@ export class StateKeeper {
       map: [],
     };
   }
+}
+
+function newerOf(
+  a: ClusterState | undefined,
+  b: ClusterState | undefined,
+): ClusterState | undefined {
+  return (a?.version ?? -1) >= (b?.version ?? -1) ? a : b;
 }

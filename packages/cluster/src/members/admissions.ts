@@ -7,7 +7,7 @@ import { memberRefused } from '../state/errors.ts';
 import type { SignedOperation } from './shard-guard.ts';
 
 export interface AdmissionsDeps {
-  readonly settings: Pick<ManagerSettings, 'shards' | 'autoReshard'>;
+  readonly settings: Pick<ManagerSettings, 'autoReshard'> & { readonly join: boolean };
   /** Absent for an in-memory database. */
   readonly disk: Disk | undefined;
   /**
@@ -57,7 +57,7 @@ export class Admissions {
    * must not overlap.
    */
   async review(state: ClusterState, shardsOpen: number): Promise<number> {
-    const { disk, members } = this.#deps;
+    const { disk, members, settings } = this.#deps;
     const before = (this.#admitted ??= await this.#load());
     const found = members();
     if (before === undefined && found === undefined) return state.shards;
@@ -65,7 +65,7 @@ export class Admissions {
     const next: Admitted = {
       version: before?.version ?? 0,
       nodes: [...(before?.nodes ?? [...found!, ...state.lost])],
-      shards: Math.max(before?.shards ?? 0, shardsOpen),
+      shards: Math.max(before?.shards ?? (settings.join ? state.shards : 0), shardsOpen),
       orders: [...(before?.orders ?? [])],
     };
     const seen = new Map(this.#seen);
@@ -111,8 +111,7 @@ export class Admissions {
     if (shards <= admitted.shards) return;
     const unknownNode = initialVoters.find((id) => !admitted.nodes.includes(id));
     if (unknownNode !== undefined) throw notAdmitted(unknownNode);
-    const configured = settings.autoReshard ? shards : Math.min(shards, settings.shards);
-    admitted.shards = Math.max(admitted.shards, configured);
+    if (settings.autoReshard) admitted.shards = shards;
     while (admitted.shards < shards) {
       // Shards are numbered without gaps, so a request for the last shard covers all earlier ones.
       if (faultOf(() => this.#admitShard(admitted, shards, shardOrders[shards])) === undefined)

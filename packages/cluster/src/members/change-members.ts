@@ -51,7 +51,9 @@ export async function changeAtLeader(
       return;
     } catch (error) {
       // Retrying is safe, because a change that is already in effect is skipped.
-      if (!hasCode(error, 'NOT_LEADER', 'CONNECTION_FAILED')) throw error;
+      const isBusy = hasCode(error, 'MEMBER_CHANGE_REFUSED') && error.details['isBusy'] === true;
+      if (!isBusy && !hasCode(error, 'NOT_LEADER', 'CONNECTION_FAILED')) throw error;
+      if (!isBusy) leadership.setLeaderHint(undefined);
     }
     await leadership.awaitChange(retryMs, signal);
   }
@@ -76,6 +78,7 @@ export async function takeMemberChange(
     const message = `only the manager changes members, and node ${nodeId} is not known here as the manager`;
     throw themisError('MEMBER_CHANGE_REFUSED', { message });
   }
+  if (!leadership.isMember) throw leadership.notLeader();
   await changeMembersOf(
     leadership.replica,
     change,
@@ -106,6 +109,8 @@ function isInForce(change: MemberChange, members: readonly MemberStatus[]): bool
       return find(change.nodeId)?.isVoter === true;
     case 'add-learner':
       return find(change.nodeId) !== undefined;
+    case 'demote':
+      return find(change.nodeId)?.isVoter !== true;
     case 'remove':
       return find(change.nodeId) === undefined;
     case 'replace':

@@ -8,6 +8,7 @@ export interface NodeChange {
 
 export function nodeChangeOf(change: MemberChange): NodeChange {
   if (change.type === 'replace') return { comes: change.by, goes: change.nodeId };
+  if (change.type === 'demote') return { comes: undefined, goes: undefined };
   return change.type === 'remove'
     ? { comes: undefined, goes: change.nodeId }
     : { comes: change.nodeId, goes: undefined };

@@ -76,6 +76,7 @@ export class ShardGuard {
     const gainsNothing = type === 'add-learner' && this.#holders(shard).includes(nodeId);
     if (comes !== undefined && !gainsNothing) await this.checkAdmitted(shard, comes);
     if (shard === 1) return;
+    if (type === 'demote') throw memberRefused(`${shardName(shard)} keeps no learners`);
     if (members.some((id) => nodes.limitsOf(id).tokens)) await ranges.refreshMap();
     const owned = ranges.shardMap.rangesOf(shard);
     if (comes !== undefined) {
@@ -161,7 +162,7 @@ export class ShardGuard {
   }
 
   #holders(shard: number): readonly number[] {
-    const { members } = this.#deps.shards.get(shard)!.replica.status();
+    const members = this.#deps.shards.get(shard)!.localReplica?.status().members ?? [];
     return members.map(({ nodeId }) => nodeId);
   }
 }

@@ -8,13 +8,14 @@ import {
   type ChannelServer,
   type DuplexResponse,
   type Peer,
+  type PeerIdentity,
 } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
-import { tryClusterState, type ClusterState } from '../state/cluster-state.ts';
-import type { StateCopy } from '../state/state-copy.ts';
+import { memberRefused } from '../state/errors.ts';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { NodeLimits } from '../state/node-limits.ts';
 import type { ClockReading, ClusterClock } from '../time/cluster-clock.ts';
+import { admitting } from './admission.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -35,13 +36,28 @@ export interface ClusterNodesOptions {
   readonly listen: string | undefined;
   /** All nodes; the list may include this one. */
   readonly nodes: readonly NodeAddress[];
-  /** Returns the limits in a node's certificate, if the node has presented one. */
+  /** In a secured cluster: returns the limits in a node's certificate, if the node has presented one. */
   readonly limitsOf?: ((id: number) => NodeLimits | undefined) | undefined;
   /** Called when a handler throws anything but a ThemisError. */
   readonly onBug: (error: unknown) => void;
 }
 
 type UsedLogins = readonly (readonly [id: string, usedMs: number])[];
+
+/** The members of the cluster according to one node's replica of shard 1. */
+export interface PeerList {
+  /** The index up to which that replica has applied its log. */
+  readonly index: number;
+  readonly members: readonly NodeAddress[];
+}
+
+/** What the manager already knows when it asks a node for its status. */
+export interface StatusRequest {
+  /** The `shards_version` of the last response. If it is unchanged, the response omits the shards. */
+  readonly shardsVersion?: string | undefined;
+  /** The node waits briefly until it has applied this version of the cluster state. */
+  readonly stateVersion?: number | undefined;
+}
 
 /** The operations that this node serves to its peers once its storage is open. */
 export interface NodeService {
@@ -52,28 +68,38 @@ export interface NodeService {
     context: CallContext,
   ): Promise<DuplexResponse>;
   /** The status of this node, as a JSON value. */
-  status(): unknown;
+  status(knownShardsVersion?: string): unknown;
+  awaitState(version: number): Promise<void>;
+  leads(shard: number): boolean;
+  peers(): PeerList;
+  /** Called when the connection to a node breaks. */
+  peerDown(node: number): void;
   /** Changes the members of one shard that this node leads; see `members/change-members.ts`. */
   changeMembers(body: Uint8Array, context: CallContext): Promise<Uint8Array>;
   /** The routing information for routers, as a JSON value. */
   routes?(): Promise<unknown>;
   /** The logins that were recently used on this node. */
   logins?(): UsedLogins;
-  /** This node's copy of the cluster state, in a sharded cluster. */
-  readonly copy?: StateCopy | undefined;
   /** Handles `callShard` and `streamShard`. If absent, both are rejected with NOT_IMPLEMENTED. */
   readonly shard?: ShardService | undefined;
 }
 
-const exchangeMsMax = 10_000;
+const loginsMsMax = 10_000;
+const hintMsMax = 1000;
 
 /**
  * The channels between this node and the others, and the addresses of all nodes. Raft messages are
  * accepted from the start, forwarded requests once `service` is set.
+ *
+ * A certificate alone entitles a node to nothing. Only admitted nodes are served: the members of shard 1
+ * according to the local replica, and, while that replica is out of date, those that a member has named
+ * (see `PeerLookup`). Until this node is a member itself, it serves the nodes whose addresses it was given.
  */
 export class ClusterNodes {
   readonly nodeId: number;
   readonly transport: ChannelTransport;
+  /** Increases whenever the address or URL of a node may have changed. */
+  addressesVersion = 0;
   /** Set once the data is open. */
   service: NodeService | undefined;
   /** Set once the node has read its clock file. Until then peers get its wall clock alone. */
@@ -84,6 +110,12 @@ export class ClusterNodes {
   #addresses = new Map<number, NodeAddress>();
   #configured: readonly NodeAddress[] = [];
   #registered: readonly NodeAddress[] = [];
+  #hinted: readonly NodeAddress[] = [];
+  /** The hinted nodes that count as admitted. */
+  #vouchedFor: ReadonlySet<number> = new Set();
+  /** Undefined while this node is not known to be a member. */
+  #members: ReadonlySet<number> | undefined;
+  #lastRefused: number | undefined;
   readonly #onTrial = new Set<NodeAddress>();
   #ownUrl: string | undefined;
   #server: ChannelServer | undefined;
@@ -132,7 +164,36 @@ export class ClusterNodes {
    */
   setRegistered(nodes: readonly NodeAddress[]): void {
     this.#registered = nodes;
+    if (this.#vouchedFor.size === 0)
+      this.#hinted = this.#hinted.filter(({ id }) => nodes.every((node) => node.id !== id));
     this.#reconnect();
+  }
+
+  /** Sets the members of the cluster, or undefined if this node is not one of them. */
+  setMembers(ids: readonly number[] | undefined): void {
+    this.#members = ids && new Set(ids);
+  }
+
+  /** Connects to the nodes that a member has named, and serves them until `dropHints`. Nothing is stored. */
+  setHints(nodes: readonly NodeAddress[]): void {
+    this.#hinted = nodes;
+    this.#vouchedFor = new Set(nodes.map(({ id }) => id));
+    this.#reconnect();
+  }
+
+  /** Forgets the hints, except for the addresses of members that are known in no other way. */
+  dropHints(): void {
+    if (this.#vouchedFor.size === 0) return;
+    const known = new Set([...this.#registered, ...this.#configured].map(({ id }) => id));
+    this.#hinted = this.#hinted.filter(
+      ({ id }) => this.#members?.has(id) === true && !known.has(id),
+    );
+    this.#vouchedFor = new Set();
+    this.#reconnect();
+  }
+
+  isAdmitted(id: number): boolean {
+    return (this.#members ?? this.#addresses).has(id) || this.#vouchedFor.has(id);
   }
 
   /** Connects to an additional node for the duration of `work`. */
@@ -154,9 +215,15 @@ export class ClusterNodes {
 
   #reconnect(): void {
     const all = new Map<number, NodeAddress>();
-    for (const node of [...this.#registered, ...this.#onTrial, ...this.#configured])
+    for (const node of [
+      ...this.#registered,
+      ...this.#hinted,
+      ...this.#onTrial,
+      ...this.#configured,
+    ])
       all.set(node.id, { ...all.get(node.id), ...node });
     this.#addresses = all;
+    this.addressesVersion++;
     const nodes = [...all.values()];
     for (const [id, { address }] of this.#byId) {
       if (nodes.some((node) => node.id === id && node.address === address)) continue;
@@ -171,6 +238,7 @@ export class ClusterNodes {
   /** Sets the URL at which clients reach this node, unless the list of nodes already has one. */
   setOwnUrl(url: string): void {
     this.#ownUrl = url;
+    this.addressesVersion++;
   }
 
   urlOf(id: number): string | undefined {
@@ -221,14 +289,26 @@ export class ClusterNodes {
     await this.#mustPeer(node).call('members', body, { deadlineMs });
   }
 
-  /** Sends a cluster state to another node, and resolves with the state that the node holds afterwards. */
-  async exchangeState(
-    node: number,
-    state: ClusterState | undefined,
-  ): Promise<ClusterState | undefined> {
-    const options = { deadlineMs: exchangeMsMax };
-    return tryClusterState(
-      utf8Decode(await this.#mustPeer(node).call('state', jsonOf(state), options)),
+  /**
+   * Tells a node that waits to join where the members are, so that it can receive shard 1.
+   * @throws MEMBER_CHANGE_REFUSED if the node is a database of its own.
+   */
+  async introduce(node: number, members: readonly NodeAddress[]): Promise<void> {
+    await this.#ask(node, 'introduce', members);
+  }
+
+  peersAt(node: number): Promise<PeerList> {
+    return this.#ask(node, 'peers');
+  }
+
+  /** Returns those of the shards that another node leads. */
+  shardsLedBy(node: number, shards: readonly number[]): Promise<readonly number[]> {
+    return this.#ask(node, 'leads', shards);
+  }
+
+  async #ask<Response>(node: number, operation: string, request?: unknown): Promise<Response> {
+    return parsed(
+      await this.#mustPeer(node).call(operation, jsonOf(request), { deadlineMs: hintMsMax }),
     );
   }
 
@@ -257,16 +337,43 @@ export class ClusterNodes {
   async loginsAt(node: number): Promise<UsedLogins> {
     if (node === this.nodeId) return this.service?.logins?.() ?? [];
     const body = await this.#mustPeer(node).call('logins', emptyBytes, {
-      deadlineMs: exchangeMsMax,
+      deadlineMs: loginsMsMax,
     });
     return JSON.parse(utf8Decode(body)) as UsedLogins;
   }
 
-  async #takeState(body: Uint8Array): Promise<Uint8Array> {
-    const { copy } = this.#mustServe();
-    const offered = tryClusterState(utf8Decode(body));
-    if (offered !== undefined) await copy?.adopt(offered);
-    return jsonOf(copy?.state);
+  #takeIntroduction(body: Uint8Array, { peer }: CallContext): Uint8Array {
+    this.#mustServe();
+    if (this.#members === undefined) this.setHints(parsed(body));
+    else if (this.#members.size === 1 && !this.isAdmitted(peer.nodeId))
+      throw memberRefused(
+        `node ${this.nodeId} is a database of its own: start it in an empty folder, with cluster.join`,
+      );
+    return jsonOf(undefined);
+  }
+
+  async #status(body: Uint8Array): Promise<Uint8Array> {
+    const { shardsVersion, stateVersion }: StatusRequest = body.length === 0 ? {} : parsed(body);
+    if (stateVersion !== undefined) await this.service?.awaitState(stateVersion);
+    return jsonOf(this.service?.status(shardsVersion));
+  }
+
+  #mayCall({ nodeId, role, capabilities }: PeerIdentity, operation: string): boolean {
+    const { env, limitsOf } = this.#options;
+    if (role === 'router') {
+      // Only the certificate of a router has capabilities here.
+      const isProven = limitsOf === undefined || capabilities !== undefined;
+      if (isProven && (operation === 'routes' || operation === 'request')) return true;
+    } else if (role === 'node') {
+      if (this.isAdmitted(nodeId) || operation === 'introduce') return true;
+      // A node that was evicted must find the present manager, which lets it rejoin.
+      if (operation === 'peers' && this.#addresses.has(nodeId)) return true;
+    }
+    if (nodeId !== this.#lastRefused && operation === 'request')
+      env.log.write('warn', 'refused a request from a node that is not a member', {
+        node: (this.#lastRefused = nodeId),
+      });
+    return false;
   }
 
   /** The number of other nodes this one is connected to. */
@@ -294,6 +401,7 @@ export class ClusterNodes {
     peer.onChange((state) => {
       if (state !== 'down') return;
       this.transport.peerDown(id);
+      this.service?.peerDown(id);
       this.service?.shard?.peerDown?.(id);
     });
     this.#byId.set(id, peer);
@@ -310,11 +418,14 @@ export class ClusterNodes {
     const handlers: ChannelHandlers = {
       ...raft,
       call: {
-        status: () => jsonOf(this.service?.status()),
+        status: (body) => this.#status(body),
         routes: async () => jsonOf(await this.#mustServe().routes?.()),
         clock: async (body) => jsonOf(await this.#readClock(body[0] === 1)),
         logins: async () => jsonOf(await this.loginsAt(nodeId)),
-        state: (body) => this.#takeState(body),
+        introduce: (body, context) => this.#takeIntroduction(body, context),
+        peers: () => jsonOf(this.#mustServe().peers()),
+        leads: (body) =>
+          jsonOf(parsed<number[]>(body).filter((shard) => this.#mustServe().leads(shard))),
         members: (body, context) => this.#mustServe().changeMembers(body, context),
         ...shards.call,
       },
@@ -323,7 +434,11 @@ export class ClusterNodes {
         request: (head, chunks, context) => this.#mustServe().take(head, chunks, context),
       },
     };
-    return { env, identity: { nodeId, clusterId, role }, handlers };
+    return {
+      env,
+      identity: { nodeId, clusterId, role },
+      handlers: admitting(handlers, (peer, operation) => this.#mayCall(peer, operation)),
+    };
   }
 
   #mustPeer(node: number): Peer {
@@ -349,6 +464,14 @@ export class ClusterNodes {
       message: `node ${this.nodeId} has just started`,
       details: { leader: null },
     });
+  }
+}
+
+function parsed<Value>(body: Uint8Array): Value {
+  try {
+    return JSON.parse(utf8Decode(body)) as Value;
+  } catch {
+    throw themisError('PROTOCOL_ERROR', { message: 'a message between nodes is not valid JSON' });
   }
 }
 

@@ -1,9 +1,9 @@
-import { emptyBytes, isThemisError, utf8Decode } from '@themisdb/base';
+import { isThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { formatTimestamp, tryTimestamp, type Store } from '@themisdb/storage';
 import type { Locality } from '../state/locality.ts';
-import type { ClusterNodes } from './cluster-nodes.ts';
+import type { ClusterNodes, StatusRequest } from './cluster-nodes.ts';
 
 /** Whether a node serves requests, or why it does not. */
 export type Readiness = 'ok' | 'stopping' | 'no-leader' | 'catching-up';
@@ -71,6 +71,8 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly readiness: Readiness;
   /** The shards of which this node has a replica. */
   readonly shards: readonly ShardBody[];
+  /** Changes whenever the role, leader or members of one of these replicas change. */
+  readonly shards_version?: string | undefined;
   /** How many shards the cluster has. */
   readonly shard_count: number;
   /** Timestamp of the last commit that is visible on this node. */
@@ -102,21 +104,30 @@ export interface NodeBody extends Partial<NodeStatus>, Locality {
 
 export interface NodeStatusSources {
   readonly replicas: ReadonlyMap<number, Replica>;
+  /** The number of shards that the node knows. Default: the number of `replicas`. */
+  readonly shardCount?: number | undefined;
   readonly readiness: Readiness;
   readonly store: Pick<Store, 'lastCommit'>;
   readonly version: string;
   readonly audit?: NodeStatus['audit'];
+  readonly shardsVersion?: string | undefined;
+  /** If this equals `shardsVersion`, the caller has the shards already, and they are omitted. */
+  readonly knownShardsVersion?: string | undefined;
 }
 
 export function nodeStatus({
   replicas,
+  shardCount = replicas.size,
   readiness,
   store,
   version,
   audit,
+  shardsVersion,
+  knownShardsVersion,
 }: NodeStatusSources): NodeStatus {
-  const statuses = [...replicas.values()].map((replica) => replica.status());
-  const status = statuses.find(({ shard }) => shard === 1)!;
+  const isKnown = shardsVersion !== undefined && shardsVersion === knownShardsVersion;
+  const statuses = isKnown ? [] : [...replicas.values()].map((replica) => replica.status());
+  const status = replicas.get(1)!.status();
   const failure = statuses.find((each) => each.failure !== undefined)?.failure;
   return {
     id: status.nodeId,
@@ -124,7 +135,8 @@ export function nodeStatus({
     readiness,
     ...replicaBody(status),
     shards: statuses.filter(({ isMember }) => isMember).map(shardBody),
-    shard_count: statuses.length,
+    shards_version: shardsVersion,
+    shard_count: shardCount,
     token: formatTimestamp(store.lastCommit),
     members: status.members.map((member) => ({
       id: member.nodeId,
@@ -205,12 +217,14 @@ export async function statusOfNode(
   nodes: ClusterNodes,
   id: number,
   deadlineMs: number = timeoutMs,
+  request: StatusRequest = {},
 ): Promise<NodeStatus | undefined> {
-  if (id === nodes.nodeId) return nodes.service?.status() as NodeStatus | undefined;
+  if (id === nodes.nodeId)
+    return nodes.service?.status(request.shardsVersion) as NodeStatus | undefined;
   const peer = nodes.peerOf(id);
   if (peer === undefined) return undefined;
   try {
-    const body = await peer.call('status', emptyBytes, {
+    const body = await peer.call('status', utf8Encode(JSON.stringify(request)), {
       deadlineMs: peer.state === 'up' ? deadlineMs : timeoutMs,
     });
     return (JSON.parse(utf8Decode(body)) as NodeStatus | null) ?? undefined;

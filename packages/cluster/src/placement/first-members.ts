@@ -1,3 +1,11 @@
+/** More voters would slow every commit of shard 1, so the other nodes hold it as learners. */
+export const systemVotersMax = 5;
+
+/** Returns the initial members of shard 1 that do not vote. The manager later spreads the voters. */
+export function firstLearners(members: readonly number[]): readonly number[] {
+  return [...members].sort((a, b) => a - b).slice(systemVotersMax);
+}
+
 /**
  * Returns the nodes that hold a shard in a new cluster. The result is deterministic, so all nodes agree
  * on it. Shards are assigned round-robin to consecutive nodes. Shard 1 is on every node, because it

@@ -57,6 +57,7 @@ test.each([1, 2, 3])(
         const wanted = Math.min(replicas, staying.length);
         if (shard === 1) expect(voters.length).toBeGreaterThanOrEqual(wanted);
         else expect(voters.length).toBe(wanted);
+        expect(voters.length).toBeLessThanOrEqual(5);
         for (const id of [...voters, ...learners]) expect(staying).toContain(id);
         if (shard === 1) expect([...voters, ...learners].sort()).toEqual([...staying].sort());
         else for (const id of voters) loads.set(id, loads.get(id)! + 1);
@@ -107,4 +108,51 @@ test('a node that leaves keeps its replicas while the only one that could take t
     { shard: 2, voters: [1, 2, 3], learners: [] },
   ];
   expect(nextMove({ nodes, shards, replicas: 3 })).toBeUndefined();
+});
+
+test('the five voters of shard 1 leave the datacenter in which they started', () => {
+  const ids = Array.from({ length: 15 }, (_, n) => n + 1);
+  const placeOf = (id: number): string => String(Math.ceil(id / 5));
+  const nodes = ids.map((id) => ({
+    id,
+    isReachable: true,
+    isLeaving: false,
+    datacenter: placeOf(id),
+  }));
+  const shards = [{ shard: 1, voters: ids.slice(0, 5), learners: ids.slice(5) }];
+  const { voters, learners } = settled({ nodes, shards, replicas: 3 }).shards[0]!;
+  expect(voters.map(placeOf).sort().join('')).toMatch(/^(11223|11233)$/);
+  expect(learners).toHaveLength(10);
+});
+
+test('the replicas of a dead node move before those of a live one', () => {
+  const nodes = [1, 2, 3, 4, 5, 6].map((id) => ({
+    id,
+    isReachable: id !== 3,
+    isLeaving: id === 3 || id === 2,
+  }));
+  const shards = [
+    { shard: 1, voters: [1, 3, 4], learners: [2, 5] },
+    { shard: 2, voters: [1, 2, 4], learners: [] },
+    { shard: 3, voters: [2, 3, 4], learners: [] },
+    { shard: 4, voters: [1, 4, 5], learners: [], isLeaderless: true },
+  ];
+  expect(movesFrom({ nodes, shards, replicas: 3 }, 5)).toMatchObject([
+    { shard: 1, change: { type: 'add-learner', nodeId: 6 } },
+    { shard: 1, change: { type: 'add' } },
+    { shard: 1, change: { type: 'demote', nodeId: 3 } },
+    { shard: 3, change: { type: 'replace', nodeId: 3 } },
+    { shard: 1, change: { type: 'remove', nodeId: 3 } },
+  ]);
+});
+
+test('a new node takes no replica from a live node while a dead one holds the same shard', () => {
+  const nodes = [1, 2, 3, 4].map((id) => ({ id, isReachable: id !== 3, isLeaving: false }));
+  const shards = [1, 2, 3, 4].map((shard) => ({
+    shard,
+    voters: [1, 2, 3],
+    learners: shard === 1 ? [4] : [],
+  }));
+  const moves = movesFrom({ nodes, shards, replicas: 3 }, movesMax);
+  expect(new Set(moves.map(({ change }) => change.nodeId))).toEqual(new Set([3]));
 });

@@ -2,6 +2,7 @@ import type { MemberChange } from '@themisdb/replication';
 import type { TokenRange } from '@themisdb/sharding';
 import { closeness, domainsOf, type Locality } from '../state/locality.ts';
 import { mayHold, type NodeLimits } from '../state/node-limits.ts';
+import { systemVotersMax } from './first-members.ts';
 
 /** Which nodes hold which shards. */
 export interface Placement {
@@ -30,6 +31,8 @@ export interface PlacedShard {
   readonly voters: readonly number[];
   readonly learners: readonly number[];
   readonly owned?: readonly TokenRange[];
+  /** The members of a shard without a leader cannot change. */
+  readonly isLeaderless?: boolean;
 }
 
 export interface Move {
@@ -43,20 +46,24 @@ export interface Move {
  * hold about the same number of replicas. Returns undefined if the placement is ideal, or if unreachable
  * nodes prevent progress.
  *
- * Shard 1 holds the catalog, so it has a replica on every node, either as a voter or as a learner.
+ * Shard 1 holds the catalog, so it has a replica on every node, either as a voter or as a learner. It is
+ * repaired first. Next come the shards with an unreachable voter, because they are closest to losing data.
  */
 export function nextMove(placement: Placement): Move | undefined {
   const nodes = new Candidates(placement);
-  const others = placement.shards.filter(({ shard }) => shard !== 1);
-  for (const repair of [addMissing, leave, dropSurplus, spreadOut, evenOut]) {
-    for (const shard of others) {
-      const change = repair(nodes.allowedFor(shard), shard);
-      if (change !== undefined) return { shard: shard.shard, change };
-    }
-  }
-  const first = placement.shards.find(({ shard }) => shard === 1);
-  const change = first && placeCatalog(nodes, first);
-  return change && { shard: 1, change };
+  const led = placement.shards.filter(({ isLeaderless }) => isLeaderless !== true);
+  const first = led.find(({ shard }) => shard === 1);
+  const change = first && placeSystemShard(nodes, first);
+  if (change !== undefined) return { shard: 1, change };
+  const others = led.filter(({ shard }) => shard !== 1);
+  const degraded = others.filter(({ voters }) => voters.some((id) => nodes.isDown(id)));
+  for (const shards of [degraded, others])
+    for (const repair of [addMissing, leave, dropSurplus, spreadOut, evenOut])
+      for (const shard of shards) {
+        const repaired = repair(nodes.allowedFor(shard), shard);
+        if (repaired !== undefined) return { shard: shard.shard, change: repaired };
+      }
+  return undefined;
 }
 
 /** Chooses the nodes that hold a new shard. */
@@ -113,6 +120,8 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
       return { shard, voters: [...voters, nodeId], learners: without(learners, nodeId) };
     case 'add-learner':
       return { shard, voters, learners: [...learners, nodeId] };
+    case 'demote':
+      return { shard, voters: without(voters, nodeId), learners: [...learners, nodeId] };
     case 'remove':
       return { shard, voters: without(voters, nodeId), learners: without(learners, nodeId) };
     case 'replace':
@@ -136,10 +145,12 @@ class Candidates {
   readonly #loads = new Map<number, number>();
   readonly #domains: ReadonlyMap<number, readonly string[]>;
   readonly #shards: Placement['shards'];
+  readonly #down: ReadonlySet<number>;
 
   constructor({ nodes, shards, replicas }: Placement) {
     this.#shards = shards;
     this.all = nodes;
+    this.#down = new Set(nodes.filter(({ isReachable }) => !isReachable).map(({ id }) => id));
     this.replicas = replicas;
     this.#domains = new Map(nodes.map((node) => [node.id, domainsOf(node)]));
     const holders = nodes.filter(({ id }) => !this.mustGiveUp(id));
@@ -164,6 +175,16 @@ class Candidates {
   mustGiveUp(id: number): boolean {
     const node = this.all.find((each) => each.id === id);
     return node === undefined || node.isLeaving || node.holdsShards === false;
+  }
+
+  isDown(id: number): boolean {
+    return this.#down.has(id);
+  }
+
+  /** Returns the voters that may give up a replica: if some are unreachable, only those. */
+  movable(voters: readonly number[]): readonly number[] {
+    const down = voters.filter((id) => this.isDown(id));
+    return down.length > 0 ? down : voters;
   }
 
   load(id: number): number {
@@ -214,12 +235,13 @@ function addMissing(
   return nodeId === undefined ? undefined : { type: 'add', nodeId };
 }
 
-function leave(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
-  const nodeId = voters.find((id) => nodes.mustGiveUp(id));
+function leave(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
+  const [nodeId] = nodes.movable(voters.filter((id) => nodes.mustGiveUp(id)));
   // A shard that no node may hold keeps all its replicas.
   if (nodeId === undefined || nodes.all.every(({ id }) => nodes.mustGiveUp(id))) return undefined;
   if (voters.length > nodes.wanted) return { type: 'remove', nodeId };
-  const by = nodes.successor(nodeId, voters)?.by;
+  const by =
+    nodes.usable.find((id) => learners.includes(id)) ?? nodes.successor(nodeId, voters)?.by;
   return by === undefined ? undefined : { type: 'replace', nodeId, by };
 }
 
@@ -230,12 +252,12 @@ function dropSurplus(
   const [learner] = learners;
   if (learner !== undefined) return { type: 'remove', nodeId: learner };
   if (voters.length <= nodes.wanted || voters.every((id) => nodes.mustGiveUp(id))) return undefined;
-  return { type: 'remove', nodeId: nodes.ranked(voters, voters).at(-1)! };
+  return { type: 'remove', nodeId: nodes.ranked(nodes.movable(voters), voters).at(-1)! };
 }
 
 /** Moves a replica to a node that shares fewer failure domains with the other voters. */
 function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
-  for (const nodeId of nodes.ranked(voters, voters).reverse()) {
+  for (const nodeId of nodes.ranked(nodes.movable(voters), voters).reverse()) {
     const next = nodes.successor(nodeId, voters);
     if (next !== undefined && next.gain > 0) return { type: 'replace', nodeId, by: next.by };
   }
@@ -244,7 +266,7 @@ function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | u
 
 /** Moves a replica to a less loaded node, provided that this does not increase crowding. */
 function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
-  for (const nodeId of [...voters].sort((a, b) => nodes.load(b) - nodes.load(a))) {
+  for (const nodeId of [...nodes.movable(voters)].sort((a, b) => nodes.load(b) - nodes.load(a))) {
     const next = nodes.successor(nodeId, voters);
     if (next?.gain === 0 && nodes.load(nodeId) >= nodes.load(next.by) + 2)
       return { type: 'replace', nodeId, by: next.by };
@@ -252,25 +274,35 @@ function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | und
   return undefined;
 }
 
-const catalogVotersMax = 9;
-
 /**
- * Places shard 1. Its voters are never demoted while their nodes are members, so it is spread by adding
- * voters.
+ * Places shard 1: a replica on every node, of which at most five vote. A voter is exchanged by promoting a
+ * learner and then demoting the voter.
  */
-function placeCatalog(
+function placeSystemShard(
   nodes: Candidates,
   { voters, learners }: PlacedShard,
 ): MemberChange | undefined {
+  const holders = [...voters, ...learners];
   const staying = nodes.all.filter(({ isLeaving }) => !isLeaving);
+  const joining = staying.find(({ id, isReachable }) => isReachable && !holders.includes(id));
+  if (joining !== undefined) return { type: 'add-learner', nodeId: joining.id };
+  const wanted = Math.min(nodes.replicas, systemVotersMax);
   const voting = staying.filter(({ id }) => voters.includes(id));
-  const managers = voting.filter(({ mayManage }) => mayManage !== false).length;
+  if (voting.length > systemVotersMax)
+    return { type: 'demote', nodeId: leastUseful(nodes, voting, wanted) };
+  const managers = voting.filter(mayManage).length;
+  const hasRoomFor = (node: PlacedNode): boolean => {
+    if (voting.length < systemVotersMax) return true;
+    const ids = [...voting, node].map(({ id }) => id);
+    return (
+      nodes.crowding(leastUseful(nodes, [...voting, node], wanted), ids) >
+      nodes.crowding(node.id, ids)
+    );
+  };
   const isNeeded = (node: PlacedNode): boolean =>
-    voting.length < nodes.replicas ||
-    (node.mayManage !== false && managers < nodes.replicas) ||
-    (nodes.replicas >= 3 &&
-      voting.length < catalogVotersMax &&
-      weakensMajority(node, voting, staying));
+    voting.length < wanted ||
+    (mayManage(node) && managers < wanted) ||
+    (wanted >= 3 && weakensMajority(node, voting, staying) && hasRoomFor(node));
   const needed = staying.filter(
     (node) => learners.includes(node.id) && node.isReachable && isNeeded(node),
   );
@@ -279,13 +311,36 @@ function placeCatalog(
     voters,
   );
   if (promoted !== undefined) return { type: 'add', nodeId: promoted };
-  const emptied = nodes.all.find(
-    ({ id, isLeaving }) =>
-      isLeaving && nodes.load(id) === 0 && [...learners, ...voters].includes(id),
+  if (voting.length === 0) return undefined;
+  const leaving = nodes.all.filter(({ id, isLeaving }) => isLeaving && holders.includes(id));
+  const emptied = leaving.find(({ id }) => nodes.load(id) === 0);
+  if (emptied !== undefined) return { type: 'remove', nodeId: emptied.id };
+  // Draining takes long, and meanwhile a dead voter would raise the quorum.
+  const surplus = leaving.find(
+    ({ id, isReachable }) =>
+      voters.includes(id) && (!isReachable || voters.length > systemVotersMax),
   );
-  return emptied === undefined || voting.length === 0
-    ? undefined
-    : { type: 'remove', nodeId: emptied.id };
+  return surplus && voting.length >= wanted ? { type: 'demote', nodeId: surplus.id } : undefined;
+}
+
+/** Returns the voter of shard 1 that is best demoted, such that `managersMin` voters may still manage. */
+function leastUseful(
+  nodes: Candidates,
+  voting: readonly PlacedNode[],
+  managersMin: number,
+): number {
+  const hasSpareManager = voting.filter(mayManage).length > managersMin;
+  const spare = voting.filter((node) => hasSpareManager || !mayManage(node)).map(({ id }) => id);
+  return nodes
+    .ranked(
+      nodes.movable(spare),
+      voting.map(({ id }) => id),
+    )
+    .at(-1)!;
+}
+
+function mayManage(node: PlacedNode): boolean {
+  return node.mayManage !== false;
 }
 
 /**

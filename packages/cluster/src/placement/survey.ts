@@ -1,29 +1,78 @@
 import { themisError } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
-import { statusOfNode, type NodeStatus, type Role } from '../nodes/topology.ts';
+import { statusOfNode, type NodeStatus, type Role, type ShardBody } from '../nodes/topology.ts';
 import type { PlacedNode, PlacedShard } from './next-move.ts';
 import { moveRefused } from '../state/errors.ts';
+import { membersOf, type DirectoryEntry, type ShardDirectory } from '../state/shard-directory.ts';
 
 /** Long enough that a connected but busy node is not considered down. */
 export const surveyTimeoutMs = 3000;
 
-/** The status of every cluster member, collected at one point in time. */
+export interface SurveyOptions {
+  /** An earlier survey. Nodes whose replicas have not changed since then do not list them again. */
+  readonly previous?: Survey | undefined;
+  /** The version of the cluster state that the nodes should apply before they respond. */
+  readonly stateVersion?: number | undefined;
+  readonly directory?: ShardDirectory | undefined;
+}
+
+type Reports = ReadonlyMap<number, ShardBody>;
+
+/**
+ * The status of every cluster member, collected at one point in time. The log indexes in `shards` may be
+ * those of an earlier survey.
+ */
 export class Survey {
   readonly #nodes: ClusterNodes;
+  readonly #directory: ShardDirectory;
+  /** For each shard name, what each node reports about its replica. */
+  #reports: ReadonlyMap<string, Reports> | undefined;
   /** The value is undefined for a member that did not respond. */
   readonly statuses: ReadonlyMap<number, NodeStatus | undefined>;
 
-  private constructor(nodes: ClusterNodes, statuses: Survey['statuses']) {
+  private constructor(
+    nodes: ClusterNodes,
+    statuses: Survey['statuses'],
+    directory: ShardDirectory,
+  ) {
     this.#nodes = nodes;
     this.statuses = statuses;
+    this.#directory = directory;
   }
 
-  static async take(nodes: ClusterNodes, members: readonly number[]): Promise<Survey> {
-    const asked = members.map(
-      async (id) => [id, await statusOfNode(nodes, id, surveyTimeoutMs)] as const,
-    );
-    return new Survey(nodes, new Map(await Promise.all(asked)));
+  static async take(
+    nodes: ClusterNodes,
+    members: readonly number[],
+    { previous, stateVersion, directory = {} }: SurveyOptions = {},
+  ): Promise<Survey> {
+    const asked = members.map(async (id) => {
+      const before = previous?.statuses.get(id);
+      const shardsVersion = before?.shards_version;
+      const status = await statusOfNode(nodes, id, surveyTimeoutMs, {
+        shardsVersion,
+        stateVersion,
+      });
+      const isUnchanged = shardsVersion !== undefined && status?.shards_version === shardsVersion;
+      return [
+        id,
+        status && { ...status, id, shards: (isUnchanged ? before! : status).shards },
+      ] as const;
+    });
+    return new Survey(nodes, new Map(await Promise.all(asked)), directory);
+  }
+
+  /** Two surveys with equal fingerprints show the same placement. Its size depends only on the number of nodes. */
+  get fingerprint(): string {
+    return [...this.statuses]
+      .map(([id, status]) => [
+        id,
+        status?.shards_version,
+        status?.shard_count,
+        status?.is_full,
+        status?.state?.version,
+      ])
+      .join(' ');
   }
 
   get responses(): readonly NodeStatus[] {
@@ -50,28 +99,52 @@ export class Survey {
 
   /** Returns the members of a shard according to its leader. @throws NO_LEADER */
   placedShard(shard: number): PlacedShard {
-    const name = shardName(shard);
-    const [leading] = this.responses
-      .flatMap(({ shards }) => shards)
-      .filter(({ shard_id, role }) => shard_id === name && role === 'leader')
-      .sort((a, b) => b.term - a.term);
-    if (leading === undefined)
-      throw themisError('NO_LEADER', { message: `${name} currently has no leader` });
-    const ids = (isVoter: boolean): number[] =>
-      leading.members.filter(({ is_voter }) => is_voter === isVoter).map(({ id }) => id);
-    return { shard, voters: ids(true), learners: ids(false) };
+    const entry = this.entryOf(shard);
+    if (entry === undefined)
+      throw themisError('NO_LEADER', { message: `${shardName(shard)} currently has no leader` });
+    return { shard, voters: entry.voters, learners: entry.learners };
   }
 
-  /** @throws MOVE_REFUSED unless every member responded and has opened at least `shards` shards. */
-  mustAllKnow(shards: number): void {
-    for (const [id, status] of this.statuses) {
-      if (status === undefined)
-        throw moveRefused(
-          `node ${id} does not respond, and every node has to learn of a new shard: start it, or remove it with themisdb node remove ${id}`,
-        );
-      if (status.shard_count < shards)
-        throw moveRefused(`node ${id} has not opened ${shardName(shards)} yet: try again soon`);
+  /** Like `placedShard`, but takes the members of a shard without a leader from the directory. */
+  lastPlacementOf(shard: number): PlacedShard {
+    const last = this.#directory[shard];
+    if (last === undefined || this.entryOf(shard) !== undefined) return this.placedShard(shard);
+    return { shard, voters: last.voters, learners: last.learners, isLeaderless: true };
+  }
+
+  /**
+   * Returns what the leader of a shard reports, if it has one. A node could claim to lead any shard, and have
+   * its replicas deleted. So the claim counts only if one of the members in the directory has that node in
+   * its group, or if none of them reports a replica.
+   */
+  entryOf(shard: number): DirectoryEntry | undefined {
+    const reports = this.#reportsOn(shard);
+    const last = this.#directory[shard];
+    const witnesses = (last ? membersOf(last) : []).flatMap((id) => reports.get(id) ?? []);
+    const isCredible = (node: number): boolean =>
+      witnesses.length === 0 ||
+      witnesses.some(({ members }) => members.some(({ id }) => id === node));
+    const claims = [...reports]
+      .filter(([node, { role }]) => role === 'leader' && isCredible(node))
+      .sort(([, a], [, b]) => b.term - a.term);
+    // The manager leads shard 1 itself.
+    const claim = claims.find(([node]) => shard === 1 && node === this.#nodes.nodeId) ?? claims[0];
+    if (claim === undefined) return undefined;
+    const [leader, { members, term, next_replica: nextReplica }] = claim;
+    const ids = (isVoter: boolean): number[] =>
+      members.filter(({ is_voter }) => is_voter === isVoter).map(({ id }) => id);
+    return { voters: ids(true), learners: ids(false), nextReplica, leader, term };
+  }
+
+  #reportsOn(shard: number): Reports {
+    if (this.#reports === undefined) {
+      const reports = new Map<string, Map<number, ShardBody>>();
+      for (const { id, shards } of this.responses)
+        for (const body of shards)
+          reports.set(body.shard_id, (reports.get(body.shard_id) ?? new Map()).set(id, body));
+      this.#reports = reports;
     }
+    return this.#reports.get(shardName(shard)) ?? new Map();
   }
 
   /** @throws MOVE_REFUSED if a node that holds the shard is low on disk space. */

@@ -98,7 +98,7 @@ export class RequestRouter {
   ): Promise<Response> {
     if (request.forwardedBy !== undefined) return await request.run();
     const leadership = shard === undefined ? undefined : this.#options.shards.get(shard);
-    if (leadership?.replica.isAlone === true) return await request.run();
+    if (leadership?.localReplica?.isAlone === true) return await request.run();
     return await this.#routed(request, { leadership, run: () => request.run() });
   }
 
@@ -272,8 +272,7 @@ export class RequestRouter {
     });
   }
 
-  #noLeader({ replica }: Leadership, cause?: Error): Error {
-    const { shard } = replica.status();
+  #noLeader({ shard }: Leadership, cause?: Error): Error {
     const why = cause === undefined ? '' : ` (${cause.message})`;
     return themisError('NO_LEADER', {
       message: `no leader of shard ${shard} could be reached${why} within X-Request-Timeout and cluster.leaderWaitMs (${this.#options.leaderWaitMs} ms); see themisdb topology`,

@@ -43,6 +43,10 @@ export class LeaderShard implements Shard {
     return this.#participant.id;
   }
 
+  get readLimitRaises(): number {
+    return this.#participant.readLimitRaises;
+  }
+
   get isLocal(): boolean {
     return this.#leadership.isLeading;
   }

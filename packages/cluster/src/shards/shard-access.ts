@@ -12,7 +12,9 @@ import { ShardServer } from './shard-server.ts';
 export interface ShardAccessOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly nodes: ShardCalls;
-  /** This node's replica of each shard. */
+  /** The number of shards in the cluster. Default: the number of `replicas`. */
+  readonly shardCount?: number | undefined;
+  /** This node's replicas, by shard. Shard 1 is always among them. */
   readonly replicas: ReadonlyMap<number, Replica>;
   readonly leaderWaitMs: number;
 }
@@ -32,38 +34,51 @@ export class ShardAccess {
   constructor(options: ShardAccessOptions) {
     this.#options = options;
     this.calls = new NodeCalls(options.nodes, options.env.timers);
-    for (const [shard, replica] of options.replicas) this.add(shard, replica);
+    const { replicas, shardCount = replicas.size } = options;
+    while (this.#shards.size < shardCount) this.addShard();
+    for (const [shard, replica] of replicas) this.attach(shard, replica);
     this.server = new ShardServer(this.#led, options.env);
   }
 
   /** The requests that this node has served as the leader of each shard, from shard 1. */
   get requests(): readonly number[] {
-    return [...this.#led.values()].map(({ requests }) => requests);
+    return [...this.#shards.keys()].map((shard) => this.#led.get(shard)?.requests ?? 0);
   }
 
   /** The counters of this node's replica of each shard. */
-  get counters(): ReadonlyMap<number, Pick<LeaderShard, 'calls' | 'leadershipChecks'>> {
+  get counters(): ReadonlyMap<
+    number,
+    Pick<LeaderShard, 'calls' | 'leadershipChecks' | 'readLimitRaises'>
+  > {
     return this.#led;
   }
 
   /** Makes the guard check the range moves of all shards, including those added later. */
   setGuard(guard: ShardGuard): void {
     this.#guard = guard;
-    for (const [shard, { replica }] of this.#leaderships) guard.watch(shard, replica);
+    for (const [shard, { localReplica }] of this.#leaderships)
+      if (localReplica !== undefined) guard.watch(shard, localReplica);
   }
 
-  add(shard: number, replica: Replica): void {
-    const { env, leaderWaitMs } = this.#options;
-    const leadership = new Leadership(replica, env);
-    this.#guard?.watch(shard, replica);
-    const local = new LeaderShard(participantOf(replica.store), leadership, {
-      timeoutMs: leaderWaitMs,
-    });
+  /** Makes the next shard reachable, wherever its replicas are. */
+  addShard(): void {
+    const { env, replicas, leaderWaitMs } = this.#options;
+    const shard = this.#shards.size + 1;
+    const leadership = new Leadership({ shard, nodeId: replicas.get(1)!.nodeId }, env);
+    const { calls } = this;
     this.#leaderships.set(shard, leadership);
-    this.#led.set(shard, local);
     this.#shards.set(
       shard,
-      new ShardClient({ clock: env.clock, calls: this.calls, leadership, local, leaderWaitMs }),
+      new ShardClient({ clock: env.clock, calls, leadership, locals: this.#led, leaderWaitMs }),
     );
+  }
+
+  /** Serves a shard from a replica that this node has opened. */
+  attach(shard: number, replica: Replica): void {
+    const leadership = this.#leaderships.get(shard)!;
+    const timeoutMs = this.#options.leaderWaitMs;
+    this.#guard?.watch(shard, replica);
+    this.#led.set(shard, new LeaderShard(participantOf(replica.store), leadership, { timeoutMs }));
+    leadership.attach(replica);
   }
 }

@@ -20,8 +20,8 @@ export interface ShardClientOptions {
   readonly clock: Env['clock'];
   readonly calls: NodeCalls;
   readonly leadership: Leadership;
-  /** This node's replica. */
-  readonly local: Shard;
+  /** This node's replicas. The shard is among them whenever the node is one of its members. */
+  readonly locals: ReadonlyMap<number, Shard>;
   /** The longest time that a call looks for a leader. */
   readonly leaderWaitMs: number;
 }
@@ -45,11 +45,15 @@ export class ShardClient implements Shard {
   }
 
   get id(): number {
-    return this.#options.local.id;
+    return this.#options.leadership.shard;
   }
 
   get isLocal(): boolean {
     return this.#options.leadership.isLeading;
+  }
+
+  get isRemote(): boolean {
+    return !this.#options.leadership.isMember;
   }
 
   get outage(): Error | undefined {
@@ -57,7 +61,7 @@ export class ShardClient implements Shard {
   }
 
   read(request: ReadRequest): Promise<ReadResult> {
-    const { local, leadership } = this.#options;
+    const { leadership } = this.#options;
     const atLeader = (): Promise<ReadResult> =>
       this.#call(
         'read',
@@ -73,7 +77,7 @@ export class ShardClient implements Shard {
     // A strong read needs a leader in any case, and a replica that is catching up would delay it.
     const isBehind = leadership.leader === undefined || !leadership.hasCaughtUp;
     if (freshness.maxLagMs === 0 && isBehind) return atLeader();
-    return local.read(request).catch((error: unknown) => {
+    return this.#local.read(request).catch((error: unknown) => {
       if (hasCode(error, 'NOT_LEADER')) return atLeader();
       throw hasCode(error, 'NO_LEADER') && error.details['shard'] === undefined
         ? this.#noLeader(error)
@@ -151,7 +155,7 @@ export class ShardClient implements Shard {
     locally: (shard: Shard) => Promise<Result>,
     fromRemote: (result: ResultOf<Name>, node: number) => Result,
   ): Promise<Result> {
-    const { clock, calls, leadership, local, leaderWaitMs } = this.#options;
+    const { clock, calls, leadership, leaderWaitMs } = this.#options;
     const isOnce = notIdempotent.has(method);
     const endMs = clock.monotonicMs() + leaderWaitMs;
     for (;;) {
@@ -159,7 +163,7 @@ export class ShardClient implements Shard {
       if (node === undefined) throw (this.#outage = this.#noLeader());
       this.#outage = undefined;
       try {
-        if (node === leadership.replica.nodeId) return await locally(local);
+        if (node === leadership.nodeId) return await locally(this.#local);
         // A leader that is removed during the call may never respond, so a retry needs time of its own.
         const leftMs = endMs - clock.monotonicMs();
         const callMs = Math.max(isOnce ? leftMs : leftMs / 2, callMsMin);
@@ -174,10 +178,15 @@ export class ShardClient implements Shard {
         if (!hadNoEffect && isOnce && mayHaveTakenEffect(error)) throw unknownOutcome(error);
         if (!hadNoEffect && !hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT')) throw error;
         if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
-        leadership.setLeaderHint(undefined);
+        const named = hasCode(error, 'NOT_LEADER') ? error.details['leader'] : undefined;
+        leadership.setLeaderHint(typeof named === 'number' ? named : undefined);
         await leadership.awaitChange(retryMs, never);
       }
     }
+  }
+
+  get #local(): Shard {
+    return this.#options.locals.get(this.id)!;
   }
 
   #remote(node: number, handle: StateHandle): ShardSnapshot {

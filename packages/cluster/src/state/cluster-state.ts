@@ -4,7 +4,7 @@ import type { NodeAddress } from './node-address.ts';
 
 /**
  * The desired state of the cluster and the manager's decisions, stored as one JSON value in the metadata
- * store. Every node keeps a copy, so it can start and serve requests without the store. The authority on
+ * store. The manager also commits every version to shard 1, and nodes take it only from there. The authority on
  * which ring tokens a shard owns is that shard's own log, not this value.
  */
 export interface ClusterState {
@@ -21,8 +21,15 @@ export interface ClusterState {
   readonly nodes: readonly NodeAddress[];
   /** The number of shards. */
   readonly shards: number;
-  /** The initial voters of the newest shard, kept until every node has opened that shard. */
+  /** The initial voters of the newest shard, kept until they have all opened that shard. */
   readonly initialVoters?: readonly number[] | undefined;
+  /**
+   * The next replica id of shard 1 when the newest shard was added. A node with this id or a higher one has
+   * joined since, and is no initial voter even if it reuses the number of one.
+   */
+  readonly foundedBefore?: number | undefined;
+  /** Nodes that an operator has added, until they are members and have opened all shards. */
+  readonly joining?: readonly number[] | undefined;
   /** Nodes that are being drained or have been removed. */
   readonly leaving: readonly number[];
   /**

@@ -1,6 +1,5 @@
 /** The manager's settings. The configuration reference describes them under `cluster`. */
 export interface ManagerSettings {
-  readonly shards: number;
   readonly replicas: number;
   readonly replaceAfterMs: number;
   readonly moveLatencyMs: number;

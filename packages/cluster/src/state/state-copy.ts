@@ -4,7 +4,7 @@ import { tryClusterState, type ClusterState } from './cluster-state.ts';
 
 const file = 'cluster.json';
 
-/** This node's durable copy of the newest cluster state that it has seen. */
+/** This node's durable copy of the newest cluster state that it has read from shard 1. */
 export class StateCopy {
   /** Applies a newer state to the node. Runs before the state is saved, and runs again if saving fails. */
   #follow: (state: ClusterState) => Promise<void> = () => Promise.resolve();

@@ -366,6 +366,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   ): Promise<ReadResult> {
     const { shards, snapshots } = this.#deps;
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
+    if (isOnly && shards.get(shard)!.isRemote === true) this.#options.beforeRemoteRead?.(shard);
     const freshness = isOnly ? this.#freshness() : undefined;
     const isInteractive = this.#options.attempt === undefined;
     const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive };

@@ -92,7 +92,7 @@ export function denial(
   }
   const via =
     'via' in principal
-      ? `; the router that passed the request on may only ${principal.via.join(', ')}`
+      ? `; the node or router that passed the request on may only ${principal.via.join(', ')}`
       : '';
   return themisError('PERMISSION_DENIED', {
     message: `this needs the permission ${permission} in ${collection === undefined ? '' : `collection ${collection} of `}namespace ${namespace}${via}`,

@@ -13,6 +13,7 @@ test('a partitioned node trusts its cached permissions for 15 minutes', async ()
 
     loginIdleMs: 0,
     isSecured: true,
+    staleMs: 15 * 60_000,
     isCutOff: () => world.isCutOff,
     onRevoked: () => undefined,
   });

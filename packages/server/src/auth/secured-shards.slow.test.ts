@@ -1,12 +1,19 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { emptyBytes, silentLog, utf8Decode, utf8Encode } from '@themisdb/base';
+import { emptyBytes, silentLog, utf8Encode } from '@themisdb/base';
+import type { Peer } from '@themisdb/channel';
 import { ClusterNodes } from '@themisdb/cluster';
 import { expect, onTestFinished, test } from 'vitest';
 import { CertificateFolder } from '../env/certificate-folder.ts';
 import { makeNodeEnv } from '../env/index.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
+import {
+  decodeHead,
+  encodeHead,
+  splitBody,
+  type ResponseHead,
+} from '../http/forwarding/forward-codec.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import { signedRequest } from '../testing/test-signed-requests.ts';
@@ -59,6 +66,24 @@ async function start(
   return { cluster, certificates, first, order, connect };
 }
 
+/** Forwards a request in the name of an administrator, and resolves with the status of the response. */
+async function asAdmin(peer: Peer, method: string, url: string, json?: object): Promise<number> {
+  while (peer.state !== 'up') await sleep(20);
+  const { inline, chunks } = splitBody(
+    json === undefined ? emptyBytes : utf8Encode(JSON.stringify(json)),
+  );
+  const headers = {
+    host: '127.0.0.1',
+    'content-type': 'application/json',
+    'content-length': `${inline.length}`,
+  };
+  const principal = { type: 'operator', name: 'admin', certificate: '00' } as const;
+  const head = encodeHead({ method, url, headers, principal, address: '10.0.0.1' }, inline);
+  return decodeHead<ResponseHead>((await peer.duplex('request', head, chunks)).head).head.status;
+}
+
+const eve = { name: 'eve', grants: [{ role: 'admin', namespaces: ['*'] }] };
+
 async function until(
   node: TestNode,
   path: string,
@@ -72,7 +97,11 @@ async function until(
 
 test('a node stores only the shards and ranges in its certificate, and leaders verify each signed request', async () => {
   const limits = { shards: ['shard_002'], tokenRangeEnd: 'afffffffffffffff', datacenter: 'north' };
-  const { cluster, first, order } = await start(3, { 'cluster-shards': 3 }, new Map([[3, limits]]));
+  const { cluster, first, order, connect } = await start(
+    3,
+    { 'cluster-shards': 3 },
+    new Map([[3, limits]]),
+  );
   const { nodes } = await until(
     first,
     '/api/admin/cluster',
@@ -99,6 +128,10 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
       line.includes(`"who":"${shard}"`) && line.includes(done.job.signed_request.operation_id);
     while (!(await logs()).some(({ json }) => json.lines.some(isCheck))) await sleep(300);
   }
+  const limited = await connect(3, 'node');
+  expect(await asAdmin(limited, 'POST', '/api/admin/users', eve)).toBe(403);
+  expect(await asAdmin(limited, 'GET', '/api/admin/backup')).toBe(403);
+  expect(await asAdmin(limited, 'GET', '/collections')).toBe(200);
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
 });
@@ -121,12 +154,12 @@ test('the certificate of a router limits all its clients, and gives no direct sh
     await router.aql('REMOVE "k" IN c'),
     await router.send('GET', '/api/admin/backup'),
   ])
-    expect(refused.text).toMatch(/the router that passed the request on may only read/);
+    expect(refused.text).toMatch(/router that passed the request on may only read/);
   expect((await router.send('POST', '/auth/codes')).status).toBe(401);
 
-  const [thief, other] = [await connect(2, 'router'), await connect(3, 'node')];
-  while (thief.state !== 'up' || other.state !== 'up') await sleep(20);
-  for (const operation of ['shard', 'state', 'members'])
+  const thief = await connect(2, 'router');
+  while (thief.state !== 'up') await sleep(20);
+  for (const operation of ['shard', 'peers', 'members'])
     await expect(thief.call(operation, emptyBytes)).rejects.toMatchObject({
       code: 'NOT_IMPLEMENTED',
     });
@@ -135,8 +168,6 @@ test('the certificate of a router limits all its clients, and gives no direct sh
   ).rejects.toMatchObject({
     code: expect.stringMatching(/CONNECTION_FAILED|PROTOCOL_ERROR|REQUEST_TIMEOUT/),
   });
-  const change = utf8Encode(JSON.stringify({ shard: 1, change: { type: 'add', nodeId: 3 } }));
-  await expect(other.call('members', change)).rejects.toThrow(/only the manager changes members/);
 });
 
 test('people log in and certificates are revoked while another shard is down', async () => {
@@ -167,73 +198,51 @@ test('people log in and certificates are revoked while another shard is down', a
   }
 });
 
-test('a shard, member or job injected into the cluster state waits for an operator', async () => {
+test('a certificate that was never admitted gets nothing, and a member is named in the audit log', async () => {
   const { cluster, first, order, connect } = await start(2, { 'cluster-shards': 2 });
-  const thief = await connect(9, 'node');
-  while (thief.state !== 'up') await sleep(20);
+  const refused = { details: { isNotAdmitted: true } };
+  for (const role of ['node', 'router'] as const) {
+    const thief = await connect(9, role);
+    await expect(asAdmin(thief, 'POST', '/api/admin/users', eve)).rejects.toMatchObject(refused);
+    for (const operation of ['status', 'routes', 'logins', 'peers', 'leads', 'members', 'shard'])
+      await expect(thief.call(operation, emptyBytes)).rejects.toMatchObject(refused);
+    const snapshot = thief
+      .stream('snapshot', Uint8Array.of(0, 0, 0, 1, 0, 0))
+      [Symbol.asyncIterator]();
+    await expect(snapshot.next()).rejects.toMatchObject(refused);
+  }
+  const intruder = await connect(9, 'node');
+  while (intruder.state !== 'up') await sleep(20);
+  await intruder.call(
+    'introduce',
+    utf8Encode(JSON.stringify([{ id: 9, address: '127.0.0.1:1', url: '' }])),
+  );
+  await expect(intruder.call('status', emptyBytes)).rejects.toMatchObject(refused);
+
+  const member = await connect(2, 'node');
+  await asAdmin(member, 'POST', '/api/admin/users', eve);
+  await until(first, '/api/admin/audit', ({ lines }) =>
+    lines.some((line: string) => line.includes('"forwarded_by":"node 2"')),
+  );
+  await expect(member.call('state', emptyBytes)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' });
+
   const must = async (path: string, json = {}): Promise<void> => {
     const { status, text } = await order(path, json);
     expect(status, text).toBe(200);
   };
-  const forge = async (change: object): Promise<void> => {
-    let state;
-    while (!(state = JSON.parse(utf8Decode(await thief.call('state', emptyBytes)))))
-      await sleep(100);
-    await thief.call(
-      'state',
-      utf8Encode(JSON.stringify({ ...state, ...change, version: state.version + 100 })),
-    );
-    await must('/api/admin/metadata/restore');
-  };
-  const topology = '/api/admin/cluster';
-
-  await forge({ shards: 3, initialVoters: [1, 2] });
-  const refusing = await until(
-    first,
-    topology,
-    ({ nodes }) => nodes[0].refusal && nodes[1].refusal,
-  );
-  expect(refusing.nodes).toMatchObject([{ shard_count: 2 }, { shard_count: 2 }]);
-  await until(first, rebalance, ({ warning }) =>
-    /no operator has authorized shard-003/.test(warning),
-  );
   await must('/api/admin/shards', { shard_id: 'shard-003' });
-
   const third = await cluster.startUnlisted();
   await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
-  await forge({ leaving: [3], lost: [3] });
-  await until(await cluster.leader(), '/api/admin/audit', ({ lines }) =>
-    lines.some((line: string) => line.includes('"SIGNATURE_FAILED","who":"shard-001"')),
-  );
-  expect((await first.send('GET', topology)).json.nodes[0].members).toHaveLength(2);
   await must('/api/admin/members', { type: 'add', id: 3 });
-  await until(first, topology, ({ nodes }) => nodes[2].shards?.length === 3);
-
-  const moves = [{ from: 2, to: 3, first: 'f000000000000000', last: 'ffffffffffffffff' }];
-  const progress = { bytesPerSecond: 1e6, createdMs: 0, entities: 0, bytes: 0, done: 0 };
-  await forge({
-    jobs: [
-      {
-        id: 1,
-        type: 'move',
-        state: 'running',
-        moves,
-        order: { operation_id: 'unknown' },
-        ...progress,
-      },
-    ],
-  });
-  const stuck = await until(
-    first,
-    rebalance,
-    ({ job }) => job?.state === 'stuck' && /operator/.test(job.problem),
+  await until(first, '/api/admin/topology', ({ nodes }) => nodes[2].shards?.length === 3);
+  const change = utf8Encode(JSON.stringify({ shard: 1, change: { type: 'add', nodeId: 9 } }));
+  await expect((await connect(3, 'node')).call('members', change)).rejects.toThrow(
+    /only the manager changes members/,
   );
-  expect(stuck.job.problem).toMatch(/rebalance cancel, and request it again/);
-  await must(`${rebalance}/cancel`);
   // The second split adds a shard.
-  for (const id of [2, 3]) {
+  for (const id of [1, 2]) {
     await must('/api/v1/reshard/split', { from: 'shard-002' });
     await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
   }
-  await until(first, topology, ({ shards }) => shards.length === 4);
+  await until(first, '/api/admin/topology', ({ shards }) => shards.length === 4);
 });

@@ -275,6 +275,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 120_000,
     summary: 'Idle time after which a login expires. API keys are not affected.',
   },
+  'limits.stalePermissionsMs': {
+    type: 'duration',
+    default: 900_000,
+    min: 10_000,
+    summary:
+      'How long a node keeps serving users from its own copy of the permissions while the first shard has no leader.',
+  },
   'limits.userRequestsPerSecond': {
     type: 'integer',
     default: 0,
@@ -369,7 +376,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: shardsMax,
     summary:
-      'Number of shards, the same on every node. Raising it adds empty shards, like `themisdb add-shard`; `themisdb rebalance` then moves data to them. 0 keeps the existing number, or uses one shard for new data.',
+      'Number of shards of a new database, the same on all of its first nodes; 0 means one. A cluster ignores it afterwards and grows with `themisdb add-shard`, and a joining node learns the number. On a server without `cluster.node`, raising it adds empty shards.',
   },
   'cluster.replicas': {
     type: 'integer',

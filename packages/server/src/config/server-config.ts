@@ -19,6 +19,7 @@ export interface ServerLimits {
   readonly passwordCost: number;
   readonly firstPasswordMs: number;
   readonly loginIdleMs: number;
+  readonly stalePermissionsMs: number;
   readonly userRequestsPerSecond: number;
   readonly stallMs: number;
 }

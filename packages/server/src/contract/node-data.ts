@@ -11,7 +11,7 @@ export interface NodeData extends DatabaseDeps {
   /** Cluster time; the same object as `env.clock`. */
   readonly clock: ClusterClock;
   /**
-   * This node's replica of each shard, by shard number. On a standalone node, each is a single-member
+   * This node's replicas, by shard number. On a standalone node, each is a single-member
    * Raft group.
    */
   readonly shards: ReadonlyMap<number, Replica>;
@@ -19,8 +19,12 @@ export interface NodeData extends DatabaseDeps {
   readonly replica: Replica;
   /** This node's latest view of which shard owns which ring tokens. */
   readonly shardMap: ShardMap;
-  /** Opens this node's replica of a new shard, whose Raft group starts with these voters. */
-  addShard(initialVoters: readonly number[]): Promise<Replica>;
+  /** The number of shards that this node knows, with or without a replica. */
+  readonly shardCount: number;
+  /** Adds a shard whose Raft group starts with these voters. Returns its replica if this node is one of them. */
+  addShard(initialVoters: readonly number[]): Promise<Replica | undefined>;
+  /** Lets shards add this node from now on, and calls `listener` with each new replica. */
+  acceptJoins(listener: (shard: number, replica: Replica) => void): void;
   /** The same object as `store`. */
   readonly coordinator: Coordinator;
   /** Whether a manager places the replicas and can add shards. */

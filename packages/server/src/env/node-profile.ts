@@ -44,12 +44,13 @@ export function mismatchOf(identity: Identity, settings: NodeSettings): string |
   const ids = nodeIdsOf(Number(identity.name), processes);
   if (!isAlone && !(cluster.id === identity.cluster && ids.includes(cluster.node)))
     return `is for node ${identity.name} of ${identity.cluster}; the settings say node ${cluster.node} of ${cluster.id}`;
-  if (isRouter(settings)) return undefined;
+  if (isRouter(settings))
+    return identity.role === 'router'
+      ? undefined
+      : 'is for a member, and a router needs its own: create one with themisdb secure --add HOST --role router';
   if (identity.role === 'router')
     return 'is for a router, which stores nothing: start it with --roles router';
   const { shards, tokens } = limitsIn(identity);
-  const hasOneShard =
-    cluster.peers.length > 1 && cluster.shards < 2 && cluster.metadata === 'embedded';
-  if ((shards ?? tokens) === undefined || !(isAlone || hasOneShard)) return undefined;
+  if ((shards ?? tokens) === undefined || !isAlone) return undefined;
   return 'limits the node to some shards or tokens, which needs a cluster with several shards: set cluster.shards';
 }

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import {
   AuditForwarder,
@@ -63,9 +62,12 @@ import { keepLoginsAlive } from './keep-logins-alive.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
-import { envOf, openData, type OpenDataOptions, type OpenOptions } from './storage/open.ts';
+import { envOf, openData, type OpenDataOptions } from './storage/open.ts';
 
-export interface NodeOptions extends Pick<OpenOptions, 'env' | 'log' | 'rules'> {
+export interface NodeOptions extends Pick<
+  OpenDataOptions,
+  'env' | 'log' | 'rules' | 'openEngine' | 'openLog'
+> {
   /**
    * Called after a broken invariant was logged and its request has received an error. The node must not
    * keep serving. Default: exits the process with code 70.
@@ -123,14 +125,21 @@ export class DatabaseNode {
   private constructor(deps: NodeDeps) {
     const { config, data, nodes } = deps;
     const { env } = data;
-    const run = shortId();
+    const run = randomId(env, 3);
     const { leaderWaitMs } = config.cluster;
     this.#data = data;
     this.#watchdog = deps.watchdog;
     this.certificates = deps.certificates;
     const shards = deps.shards.leaderships;
     this.#shardServer = deps.shards.server;
-    this.#cluster = new Cluster({ env, nodes, shards, run, leaderWaitMs });
+    this.#cluster = new Cluster({
+      env,
+      nodes,
+      shards,
+      run,
+      leaderWaitMs,
+      joins: config.cluster.join,
+    });
     // Every request in progress may add a listener.
     setMaxListeners(0, this.#stopping.signal, this.#stopNow.signal);
     this.#services = makeServices(deps, this.#cluster, {
@@ -144,7 +153,7 @@ export class DatabaseNode {
         [...config.hosts, ...(this.certificates?.current.hosts ?? [])],
         config.origins,
       ),
-      idPrefix: `${randomBytes(5).toString('base64url')}-`,
+      idPrefix: `${randomId(env, 5)}-`,
     });
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
@@ -199,8 +208,8 @@ export class DatabaseNode {
     nodes.setRegistered(copy.state?.nodes ?? []);
     const { leaderWaitMs } = config.cluster;
     let shards!: ShardAccess;
-    const connectShards: OpenDataOptions['connectShards'] = (replicas) => {
-      shards = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
+    const connectShards: OpenDataOptions['connectShards'] = (replicas, shardCount) => {
+      shards = new ShardAccess({ env, nodes, replicas, shardCount, leaderWaitMs });
       return shards.shards;
     };
     try {
@@ -261,13 +270,12 @@ export class DatabaseNode {
     const { nodes } = this.#cluster;
     nodes.setOwnUrl(url);
     nodes.service = {
+      ...this.#cluster.service,
       take: forwardedRequestHandler((transport) => this.handle(transport)),
-      status: () => ownStatus(this.#services),
+      status: (known) => ownStatus(this.#services, known),
       shard: this.#shardServer,
       routes: () => routingTableOf(this.#services),
       logins: () => this.#services.access.loginActivity.unsaved(),
-      copy: this.#services.sharded?.copy,
-      changeMembers: (body, context) => this.#cluster.takeMemberChange(body, context),
     };
   }
 
@@ -394,7 +402,7 @@ function memberOf(nodes: ClusterNodes, { cluster }: ServerConfig): OpenDataOptio
   const listed = [...new Set([nodeId, ...cluster.peers.map(({ id }) => id)])];
   return {
     nodeId,
-    grows: listed.length === 1 || cluster.metadata !== 'embedded',
+
     replicas,
     // A node that is waiting to be added does not know the members yet.
     members: cluster.join ? [] : listed,
@@ -414,12 +422,13 @@ function makeServices(
   const { limits } = config;
   const database = new OpenDatabase(data, {
     limits,
-    makeId: () => cluster.ids.make(randomBytes(18).toString('base64url')),
+    makeId: () => cluster.ids.make(randomId(env, 18)),
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
   });
   const access = new AuthState({
     loginIdleMs: limits.loginIdleMs,
+    staleMs: limits.stalePermissionsMs,
     isSecured: config.certs !== '',
     isCutOff: () => !data.replica.status().leader,
     env,
@@ -440,7 +449,7 @@ function makeServices(
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const sharded = data.isManaged
-    ? new ShardedNode({ ...given, config, data, database, cluster, signedRequests, audit })
+    ? new ShardedNode({ ...given, config, data, cluster, signedRequests, audit })
     : undefined;
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
@@ -522,6 +531,6 @@ function failedInBackground(
   if (broken !== undefined) onBrokenInvariant(broken);
 }
 
-function shortId(): string {
-  return randomBytes(3).toString('base64url');
+function randomId({ random }: Env, bytes: number): string {
+  return Buffer.from(random.bytes(bytes)).toString('base64url');
 }

@@ -1,6 +1,6 @@
 import { allNodes, type NodeAddress } from '@themisdb/cluster';
 import { tokenText } from '@themisdb/sharding';
-import { refreshShardMap, ownStatus } from '../http/routes/admin/topology.ts';
+import { refreshShardMapIfMoved, ownStatus } from '../http/routes/admin/topology.ts';
 import type { Services } from '../http/routing/services.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function routingTableOf(services: Services): Promise<RoutingTable> 
   const { cluster, data, access } = services;
   const [all] = await Promise.all([
     allNodes(cluster.nodes, ownStatus(services)),
-    refreshShardMap(services),
+    refreshShardMapIfMoved(services),
   ]);
   const { members } = data.replica.status();
   return {

@@ -37,6 +37,7 @@ const verbs = new Map<string, 'rebalance' | 'split' | 'merge'>([
 export const capabilitiesFor: Readonly<Record<MemberChange['type'], readonly Capability[]>> = {
   add: ['add_shard'],
   'add-learner': ['add_shard'],
+  demote: ['remove_shard'],
   remove: ['remove_shard'],
   replace: ['add_shard', 'remove_shard'],
 };

@@ -267,6 +267,11 @@ export class ServerMetrics {
       'Reads of this replica that needed a ReadIndex round.',
       () => bySeries(counters, (shard) => shard.leadershipChecks),
     );
+    registry.counted(
+      'themis_shard_read_limit_raises_total',
+      'Log entries that raised the read timestamp limit, for reads of several shards.',
+      () => bySeries(counters, (shard) => shard.readLimitRaises),
+    );
   }
 
   /** With several shards there is a series for each, with the label `shard`. */

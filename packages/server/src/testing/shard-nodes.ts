@@ -16,7 +16,7 @@ import { ShardedNode } from '../node/cluster/sharded-node.ts';
 import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv, nodeNetwork } from '../env/index.ts';
 import type { NodeData } from '../contract/node-data.ts';
-import { embedded, openData } from '../node/storage/open.ts';
+import { openData } from '../node/storage/open.ts';
 import { sleep } from './test-cluster.ts';
 
 const timing = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
@@ -71,8 +71,14 @@ export async function startNode({
     env,
     shards: shardCount,
     member: { nodeId: id, replicas, members, peers, transport, timing },
-    connectShards: (opened) => {
-      access = new ShardAccess({ env, nodes: links, replicas: opened, leaderWaitMs: 5000 });
+    connectShards: (opened, shardCount) => {
+      access = new ShardAccess({
+        env,
+        nodes: links,
+        replicas: opened,
+        shardCount,
+        leaderWaitMs: 5000,
+      });
       return access.shards;
     },
   });
@@ -88,7 +94,6 @@ export async function startNode({
   const sharded = new ShardedNode({
     config: { ...config, cluster: { ...config.cluster, replicas } },
     data,
-    database: embedded(data),
     cluster,
     shards: access!,
     copy,
@@ -96,19 +101,21 @@ export async function startNode({
     onReplica: () => undefined,
   });
   links.service = {
+    ...cluster.service,
     take: () => Promise.reject(new Error('no requests here')),
     shard: access!.server,
-    copy,
-    status: () => ({
+    status: (knownShardsVersion) => ({
       ...nodeStatus({
         replicas: data.shards,
+        shardCount: data.shardCount,
         readiness: cluster.readiness,
         store: data.store,
         version: 'test',
+        shardsVersion: cluster.shardsVersion,
+        knownShardsVersion,
       }),
       ...sharded.report(),
     }),
-    changeMembers: (body, context) => cluster.takeMemberChange(body, context),
   };
   return { id, data, cluster };
 }
@@ -122,7 +129,9 @@ export async function stop({ data, cluster }: TestNode): Promise<void> {
 /** The leader of each shard, once all these nodes agree on all of them. */
 export async function leaders(of: readonly TestNode[]): Promise<number[]> {
   for (;;) {
-    const views = of.map(({ cluster }) =>
+    // A node that waits to be added knows no leader.
+    const members = of.filter(({ cluster }) => cluster.leadership.isMember);
+    const views = members.map(({ cluster }) =>
       [...cluster.shards.values()].map(({ leader }) => leader ?? 0),
     );
     const [first] = views;

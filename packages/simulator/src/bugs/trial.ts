@@ -11,7 +11,7 @@ const { drawSettings } = await import('../config/settings.ts');
 
 let found: { seeds: number; invariant: string; text: string } | undefined;
 for (let n = 0; n < Number(seedsMax) && found === undefined; n++) {
-  const { failure } = await runSeed(drawSettings(Number(from) + n, bug.fixed));
+  const { failure } = await runSeed(drawSettings(Number(from) + n, { servers: 0, ...bug.fixed }));
   if (failure !== undefined)
     found = { seeds: n + 1, invariant: failure.invariant, text: failure.text };
 }

@@ -10,6 +10,8 @@ const described = {
   seed: 'the seed for all random choices',
   nodes: 'initial voters',
   shards: 'number of shards',
+  servers:
+    '1 to run complete servers with their manager and SDK clients, instead of watched replicas',
   seconds: 'virtual seconds during which faults are injected',
   clients: 'client sessions, each with one operation at a time',
   thinkMs: 'mean pause between two operations of a session',
@@ -169,6 +171,7 @@ export function drawSettings(
     edges: 0,
     places: 0,
     series: 0,
+    servers: prng.chance(0.25) ? 1 : 0,
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };
@@ -197,7 +200,7 @@ export function parseScenario(text: string): Settings {
     fixed[name as SettingName] = number;
   }
   assert(fixed.seed !== undefined, 'a scenario needs a seed');
-  return drawSettings(fixed.seed, fixed);
+  return drawSettings(fixed.seed, { servers: 0, ...fixed });
 }
 
 export function formatScenario(settings: Settings, comment: string): string {

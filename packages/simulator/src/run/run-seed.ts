@@ -2,9 +2,10 @@ import { invariants, probes } from '@themisdb/base';
 import { Workloads } from '../work/workloads.ts';
 import { Faults } from '../world/faults.ts';
 import { Repairs } from '../world/repairs.ts';
-import { Violation } from '../world/violation.ts';
+import { stackOf, Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
-import { stackOf } from '../world/node.ts';
+import { ServerRun } from '../servers/server-run.ts';
+
 import { prepare } from './prepare.ts';
 import { settleDown } from './settle-down.ts';
 import type { Settings } from '../config/settings.ts';
@@ -22,27 +23,25 @@ export interface RunResult {
     | undefined;
 }
 
-/**
- * Simulates a replica group from its first start to the final checks. Equal settings give equal
- * results.
- */
+/** One run, in either kind of simulation. */
+interface Run {
+  readonly world: Pick<World, 'scheduler' | 'trace' | 'violations' | 'marks' | 'nowMs'>;
+  readonly live: () => Promise<void>;
+  readonly count: () => Pick<RunResult, 'operations' | 'commands'>;
+}
+
+/** Simulates a cluster from its first start to the final checks. Equal settings give equal results. */
 export async function runSeed(settings: Settings): Promise<RunResult> {
   const before = { invariants: invariants.enabled, listener: probes.listener };
   invariants.enabled = true;
-  const world = new World(settings);
-  const workloads = new Workloads(world);
+  const run = settings.servers > 0 ? onServers(settings) : onReplicas(settings);
+  const { world } = run;
   const onUnhandled = (error: unknown): void =>
     world.violations.report('no unhandled rejections', stackOf(error));
   process.on('unhandledRejection', onUnhandled);
   let failure: Violation | undefined;
   try {
-    await world.scheduler.run(
-      () => Promise.race([live(world, workloads), world.violations.found]),
-      {
-        virtualMsMax: 3_600_000,
-        eventsMax: 20_000_000,
-      },
-    );
+    await run.live();
     failure = world.violations.first;
   } catch (error) {
     failure =
@@ -57,14 +56,37 @@ export async function runSeed(settings: Settings): Promise<RunResult> {
     traceHash: world.trace.hash(),
     virtualMs: world.nowMs,
     events: world.scheduler.events,
-    operations: workloads.size,
-    commands: world.watches.committed,
+    ...run.count(),
     marks: world.marks.names(),
     failure: failure && {
       invariant: failure.invariant,
       text: failure.message,
       tail: world.trace.tail(),
     },
+  };
+}
+
+function onReplicas(settings: Settings): Run {
+  const world = new World(settings);
+  const workloads = new Workloads(world);
+  const limits = { virtualMsMax: 3_600_000, eventsMax: 20_000_000 };
+  return {
+    world,
+    live: () =>
+      world.scheduler.run(
+        () => Promise.race([live(world, workloads), world.violations.found]),
+        limits,
+      ),
+    count: () => ({ operations: workloads.size, commands: world.watches.committed }),
+  };
+}
+
+function onServers(settings: Settings): Run {
+  const run = new ServerRun(settings);
+  return {
+    world: run.cluster,
+    live: () => run.cluster.run(() => run.live()),
+    count: () => ({ operations: run.clients.size, commands: 0 }),
   };
 }
 

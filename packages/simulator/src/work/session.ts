@@ -2,7 +2,7 @@ import { hasCode, type Prng } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadMode } from '@themisdb/replication';
 import type { NodeEnv } from '../world/node-env.ts';
-import { stackOf } from '../world/node.ts';
+import { stackOf } from '../world/violation.ts';
 import type { NodeRequest, Work } from '../world/service.ts';
 import type { World } from '../world/world.ts';
 

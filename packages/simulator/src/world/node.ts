@@ -13,7 +13,7 @@ import type { NodeEnv } from './node-env.ts';
 import { SlowEngine } from './slow-engine.ts';
 import { leaderWaitMs, NodeService, type ShardedNode } from './service.ts';
 import { shardCallsOver } from './shard-calls.ts';
-import type { Violations } from './violation.ts';
+import { stackOf, type Violations } from './violation.ts';
 import type { Watches } from './watches.ts';
 import { entriesIn, hardStateIn, WatchedWal } from './watched-wal.ts';
 import type { Endpoint, Network } from './network.ts';
@@ -333,7 +333,3 @@ const markedLines: ReadonlySet<string> = new Set([
   'cut an incomplete batch off the end of the log',
   'lost leadership',
 ]);
-
-export function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error);
-}

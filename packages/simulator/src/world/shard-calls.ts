@@ -1,6 +1,6 @@
 import type { ShardCalls, ShardService } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
-import type { Shard } from '@themisdb/storage';
+
 import type { NodeEnv } from './node-env.ts';
 import type { Endpoint, Network } from './network.ts';
 
@@ -25,12 +25,15 @@ export function shardCallsOver(network: Network, end: Endpoint, { timers }: Node
   };
 }
 
-/** Returns a wrapper around `shard` that intercepts the given methods. */
-export function overriding(shard: Shard, methods: Partial<Shard>): Shard {
-  return new Proxy(shard, {
-    get(_, name: keyof Shard) {
-      const member = methods[name] ?? shard[name];
-      return typeof member === 'function' ? member.bind(shard) : member;
+/** Returns a wrapper around `target` that intercepts the given methods. */
+export function overriding<Target extends object>(
+  target: Target,
+  methods: Partial<Target>,
+): Target {
+  return new Proxy(target, {
+    get(_, name) {
+      const member = methods[name as keyof Target] ?? target[name as keyof Target];
+      return typeof member === 'function' ? member.bind(target) : member;
     },
   });
 }

@@ -37,3 +37,7 @@ export class Violations {
     if (!condition) this.report(invariant, what());
   }
 }
+
+export function stackOf(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

@@ -45,6 +45,11 @@ export interface TransactionOptions {
    * priority. Called only if the commit has to wait. Default: no limit.
    */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
+  /**
+   * Called before the first read, if that is likely to be of the only shard and this node has no replica of it.
+   * It may throw, so that the request is forwarded whole instead of sending one RPC for each read.
+   */
+  readonly beforeRemoteRead?: ((shard: number) => void) | undefined;
 }
 
 /**
@@ -416,4 +421,7 @@ export interface AttributeReader {
 }
 
 /** The consistency that a request demands. See `TransactionOptions`. */
-export type Consistency = Pick<TransactionOptions, 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs'>;
+export type Consistency = Pick<
+  TransactionOptions,
+  'beforeRemoteRead' | 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs'
+>;

@@ -81,6 +81,8 @@ export const metaName = {
   readLimit: 'h',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
+  /** `x` + name: the cluster's metadata (`log/metadata-records.ts`). `x` alone: when it last changed. */
+  metadata: 'x',
   /** `w` + version u64: the history keys that arrived with a range move (`mvcc/moved-history.ts`). */
   movedHistory: 'w',
   /** `e` + collection u32: a virtual key, served from memory (`mvcc/collection-versions.ts`). */

@@ -77,6 +77,10 @@ export class Participant implements Shard {
     return this.#context.keys.shard;
   }
 
+  get readLimitRaises(): number {
+    return this.#readLimit.raises;
+  }
+
   get isLocal(): boolean {
     return this.#context.pipeline.isLeading;
   }

@@ -13,6 +13,8 @@ import { exceedsReadLimit } from './rules.ts';
  * and every replica advances its clock past it. It is only written while there are reads across shards.
  */
 export class ReadTimestampLimit {
+  /** The number of log entries that this replica has proposed to raise the limit. */
+  raises = 0;
   readonly #context: ParticipantContext;
   #reached: Timestamp = 0n;
   #inFlight: Promise<void> | undefined;
@@ -52,6 +54,7 @@ export class ReadTimestampLimit {
       command.put(keys.meta(metaName.readLimit), timestampBytes(readLimit));
       return { command: command.finish(), written: [] };
     };
+    this.raises++;
     await pipeline.submit({ build, sizeHint: 64 });
     this.#reached = readLimit;
   }

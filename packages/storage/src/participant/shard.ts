@@ -24,6 +24,8 @@ export interface Shard {
   readonly id: number;
   /** Whether the leader is on this node. */
   readonly isLocal: boolean;
+  /** True if this node has no replica of the shard. */
+  readonly isRemote?: boolean | undefined;
   /** The NO_LEADER error of the last call, until a leader is known again. */
   readonly outage?: Error | undefined;
 

@@ -281,6 +281,11 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
  * @throws WRITE_CONFLICT, so that the mover reads the step again.
  */
 export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
+  // A node could otherwise forge the cluster state in shard 1.
+  if (operations.some((operation) => operation.type === 'put' && isMetadataKey(operation.key)))
+    throw themisError('MOVE_REFUSED', {
+      message: "a range move cannot write the cluster's metadata",
+    });
   let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
   for (const operation of operations)
     if (operation.type === 'put' && spaceOf(operation.key) === space.record)
@@ -289,6 +294,10 @@ export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
   throw themisError('WRITE_CONFLICT', {
     message: `${missing} records of the range did not arrive with their checksum`,
   });
+}
+
+function isMetadataKey(key: Uint8Array): boolean {
+  return spaceOf(key) === space.meta && String.fromCharCode(key[5]!) === metaName.metadata;
 }
 
 function isWhole(envelope: Uint8Array): boolean {

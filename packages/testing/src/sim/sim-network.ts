@@ -44,6 +44,8 @@ export class SimNetwork {
   readonly #paths: SimPaths;
   readonly #hosts = new Map<string, Host>();
   #connections: SimConnection[] = [];
+  /** The number of connections at which the forgotten ones are next removed. */
+  #sweepAt = 0;
   #waiting: (() => void)[] = [];
 
   constructor(
@@ -205,7 +207,10 @@ export class SimNetwork {
       if (onConnection === undefined) return back(failed(address, 'ECONNREFUSED'));
       const here = `${from}:${this.#hostOf(from).nextPort++}`;
       const [near, far] = SimConnection.pair(this.#wire, [from, address], [to, here]);
-      this.#connections = this.#connections.filter(({ isForgotten }) => !isForgotten);
+      if (this.#connections.length >= this.#sweepAt) {
+        this.#connections = this.#connections.filter(({ isForgotten }) => !isForgotten);
+        this.#sweepAt = 2 * this.#connections.length;
+      }
       this.#connections.push(near, far);
       onConnection(far);
       back(near);

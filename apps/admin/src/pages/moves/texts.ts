@@ -62,6 +62,7 @@ export const words = {
     replicaChanges: {
       add: 'joins node',
       'add-learner': 'is copied to node',
+      demote: 'stops voting on node',
       remove: 'leaves node',
       replace: 'moves from node',
     },
@@ -146,6 +147,7 @@ export const words = {
     replicaChanges: {
       add: 'kommt auf Knoten',
       'add-learner': 'wird kopiert auf Knoten',
+      demote: 'stimmt nicht mehr ab auf Knoten',
       remove: 'verlässt Knoten',
       replace: 'wird verschoben von Knoten',
     },

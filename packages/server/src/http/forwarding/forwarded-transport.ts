@@ -14,6 +14,7 @@ export class ForwardedTransport implements RequestTransport {
   readonly headers: IncomingHttpHeaders;
   readonly forwardedBy: number | undefined;
   readonly isRouted: boolean;
+  readonly relayedBy: string;
   readonly principal: Principal | undefined;
   readonly via: readonly string[] | undefined;
   readonly address: string;
@@ -39,6 +40,7 @@ export class ForwardedTransport implements RequestTransport {
     this.address = request.address;
     const { nodeId, role, capabilities } = context.peer;
     this.via = capabilities;
+    this.relayedBy = `${role} ${nodeId}`;
     this.forwardedBy = role === 'node' ? nodeId : undefined;
     this.isRouted = role === 'router';
     // A forwarding node sends the authenticated principal instead of the credentials.

@@ -59,7 +59,12 @@ export function countRefused(
   { status, error: { code } }: Problem,
 ): void {
   const { audit, access } = services;
-  const facts = { who: nameOf(principal), address: transport.address, method };
+  const facts = {
+    who: nameOf(principal),
+    address: transport.address,
+    method,
+    ...relayOf(transport),
+  };
   if (code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED')
     return audit.count('ACCESS_DENIED', facts);
   if (access.snapshot.isOpen) return;
@@ -73,9 +78,15 @@ function factsOf({ principal, transport, method, path, requestId }: RequestConte
     who: nameOf(principal),
     ...('certificate' in principal ? { certificate: principal.certificate } : {}),
     address: transport.address,
+    ...relayOf(transport),
     request: `${method} ${path}`,
     request_id: requestId,
   };
+}
+
+/** Names the node that vouched for the principal and the address of a forwarded request. */
+export function relayOf({ relayedBy }: RequestContext['transport']): AuditDetails {
+  return relayedBy === undefined ? {} : { forwarded_by: relayedBy };
 }
 
 function changeFacts(body: unknown): AuditDetails {

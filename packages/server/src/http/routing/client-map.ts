@@ -5,7 +5,7 @@ import type { Services } from './services.ts';
 
 interface CachedMap {
   readonly map: ShardMap;
-  readonly leaders: readonly (string | undefined)[];
+  readonly version: string;
   readonly response: ShardMapResponse;
 }
 
@@ -22,15 +22,14 @@ export function clientMap({ cluster, data: { shardMap: map } }: Services): Shard
     return leader === undefined ? undefined : cluster.nodes.urlOf(leader);
   };
   const last = cachedMaps.get(cluster);
-  if (last?.map === map && map.shards.every((shard, n) => leaderOf(shard) === last.leaders[n])) {
-    return last.response;
-  }
+  const version = `${cluster.shardsVersion} ${cluster.nodes.addressesVersion}`;
+  if (last?.map === map && last.version === version) return last.response;
   const ranges = map.ranges.map(({ start, shard }) => ({
     first: tokenText(start),
     shard_id: shardName(shard),
     leader_url: leaderOf(shard),
   }));
   const response = { version: crc32c(utf8Encode(JSON.stringify(ranges))).toString(16), ranges };
-  cachedMaps.set(cluster, { map, leaders: map.shards.map(leaderOf), response });
+  cachedMaps.set(cluster, { map, version, response });
   return response;
 }

@@ -7,6 +7,7 @@ import { sendStream, sendWhole, type HttpResponse } from '../transport/response.
 import { HttpTransport, type RequestTransport } from '../transport/request-transport.ts';
 import { countRefused } from './audited.ts';
 import { clientMap } from './client-map.ts';
+import { principalVia } from './limited-node.ts';
 import { RequestContext } from './request-context.ts';
 import type { HostGuard } from '../transport/host-guard.ts';
 import { problemType } from '../transport/media-type.ts';
@@ -108,6 +109,7 @@ export class Listener {
         transport.principal ?? this.#services.authenticator.authenticate(credentialOf(transport));
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
+      if (forwardedBy !== undefined) ctx.principal = principalVia(forwardedBy, target.route, ctx);
       if (forwardedBy === undefined && 'name' in ctx.principal)
         this.#traffic.admit(ctx.principal, transport.address, startedMs);
       // Validates the header even for routes that never look at the deadline.

@@ -7,11 +7,9 @@ const waitMsMax = 120_000;
 /** Returns the cluster manager. @throws MOVE_REFUSED if the database is not sharded. */
 export function managerOf({ services: { cluster } }: RequestContext): Manager {
   if (cluster.manager !== undefined) return cluster.manager;
-  const way = cluster.nodes.hasOthers
-    ? 'start every node again with cluster.shards 2 or more'
-    : 'start it again with --cluster-node 1 --cluster-listen HOST:PORT, or with cluster.shards 2 or more';
   throw themisError('MOVE_REFUSED', {
-    message: `this database was started for a single shard: ${way}; after that, shards can be added without a restart`,
+    message:
+      'this server is not part of a cluster: start it with --cluster-node 1 --cluster-listen HOST:PORT, or with cluster.shards 2 or more; after that, nodes and shards can be added without a restart',
   });
 }
 

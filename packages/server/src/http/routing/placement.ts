@@ -26,6 +26,8 @@ export type Placement =
       readonly type: 'read';
       readonly consistency?: string | undefined;
       readonly ringToken?: bigint | undefined;
+      /** Whether to forward the request if it turns out to read one shard, of which this node has no replica. */
+      readonly followsData?: boolean | undefined;
     }
   | {
       readonly type: 'write';
@@ -70,7 +72,10 @@ export function nearToken(placement: Placement, ringToken: bigint | undefined): 
     : { type: 'write', ringToken: () => ringToken };
 }
 
-/** Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection. */
+/**
+ * Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection, and
+ * `X-Themis-Shard-Key`, the percent-encoded attribute by which they route an entity that has no key yet.
+ */
 export function withPlacementRule(
   { services: { data }, namespace }: RequestContext,
   reference: string | undefined,
@@ -81,5 +86,11 @@ export function withPlacementRule(
   const collection = data.store.catalog().find(namespace, name);
   if (collection === undefined) return response;
   const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
-  return { ...response, headers: { ...response.headers, 'x-themis-placement': rule } };
+  const { shardKey } = collection;
+  const attribute =
+    shardKey === undefined ? {} : { 'x-themis-shard-key': encodeURIComponent(shardKey) };
+  return {
+    ...response,
+    headers: { ...response.headers, 'x-themis-placement': rule, ...attribute },
+  };
 }

@@ -1,6 +1,7 @@
 import { andThen, hasCode, isThemisError, type Awaitable, type ThemisError } from '@themisdb/base';
 import { tokenAhead } from '@themisdb/cluster';
 import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
 import type { HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
@@ -70,12 +71,18 @@ export async function runRoute(
       return await withReadToken(ctx, execute);
     case 'read': {
       const read = (): Promise<HttpResponse> => withReadToken(ctx, execute, isCatalogError);
-      const { ringToken } = placement;
-      if (ringToken === undefined || ctx.consistency!.maxLagMs !== 0) return await read();
-      return await cluster.requests.nearShard(
-        new RoutedRequest(ctx, read),
-        ctx.services.data.shardMap.shardOf(ringToken),
-      );
+      const { ringToken, followsData } = placement;
+      const { data } = ctx.services;
+      if (ringToken !== undefined && ctx.consistency!.maxLagMs === 0)
+        return await cluster.requests.nearShard(
+          new RoutedRequest(ctx, read),
+          data.shardMap.shardOf(ringToken),
+        );
+      const mayForward =
+        followsData === true &&
+        data.shards.size < data.shardCount &&
+        ctx.transport.forwardedBy === undefined;
+      return await (mayForward ? nearFirstRead(ctx, read) : read());
     }
     case 'write':
       return await cluster.requests.nearShard(
@@ -97,6 +104,31 @@ export async function runRoute(
         },
       );
   }
+}
+
+/** Runs a read on this node, or forwards it once it needs a shard that this node does not hold. */
+async function nearFirstRead(
+  ctx: RequestContext,
+  read: () => Promise<HttpResponse>,
+): Promise<HttpResponse> {
+  const consistency = ctx.consistency!;
+  let remote: number | undefined;
+  let hasReturned = false;
+  const beforeRemoteRead = (shard: number): void => {
+    // The later pages of a cursor stay on this node.
+    if (hasReturned) return;
+    remote = shard;
+    throw themisError('NOT_LEADER', { message: `this node has no replica of shard ${shard}` });
+  };
+  ctx.consistency = { ...consistency, beforeRemoteRead };
+  try {
+    return await read();
+  } catch (error) {
+    if (remote === undefined) throw error;
+  } finally {
+    hasReturned = true;
+  }
+  return await ctx.services.cluster.requests.nearShard(new RoutedRequest(ctx, read), remote);
 }
 
 function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<HttpResponse> {

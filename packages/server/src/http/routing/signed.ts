@@ -3,6 +3,7 @@ import { hasCode } from '@themisdb/base';
 import { nameOf } from '@themisdb/database';
 import { operatorCertificateHeader, themisError, type Capability } from '@themisdb/protocol';
 import { jsonType } from '../transport/media-type.ts';
+import { relayOf } from './audited.ts';
 import type { RequestContext } from './request-context.ts';
 import type { Route } from './route.ts';
 
@@ -28,7 +29,11 @@ export async function mustBeSigned(
   if (orders === undefined || isDryRun || ctx.signedRequest !== undefined) return;
   const needed = route.capabilities?.(body) ?? ['rebalance'];
   if (ctx.header('signature') === undefined) throw unsigned(needed, orders.cluster);
-  const facts = { who: nameOf(ctx.principal), address: ctx.transport.address };
+  const facts = {
+    who: nameOf(ctx.principal),
+    address: ctx.transport.address,
+    ...relayOf(ctx.transport),
+  };
   try {
     ctx.signedRequest = await orders.accept(await readSignedRequest(ctx, orders.cluster), needed);
   } catch (error) {

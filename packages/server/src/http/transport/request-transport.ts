@@ -21,6 +21,8 @@ export interface RequestTransport {
    * should keep using it.
    */
   readonly isRouted?: boolean;
+  /** The node or router that passed the request on and vouches for its principal, such as `node 4`. */
+  readonly relayedBy?: string;
   /**
    * The sender of the request, if a client certificate or a forwarding node has already authenticated
    * it.

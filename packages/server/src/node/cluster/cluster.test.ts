@@ -342,7 +342,7 @@ describe('the operator endpoints', () => {
     const change = (json: object): Promise<{ code: string | undefined }> =>
       follower.send('POST', '/api/admin/members', { json });
     expect((await change({ type: 'add', id: 9 })).code).toBe('MEMBER_CHANGE_REFUSED');
-    expect((await change({ type: 'add', id: 1 })).code).toBe('MEMBER_CHANGE_REFUSED');
+    expect((await change({ type: 'replace', id: 1, by: 1 })).code).toBe('MEMBER_CHANGE_REFUSED');
     expect((await change({ type: 'replace', id: 1 })).code).toBe('INVALID_FIELD');
     expect((await change({ type: 'remove', id: 9 })).code).toBe('MEMBER_CHANGE_REFUSED');
   });

@@ -54,12 +54,13 @@ test('a flipped bit in a table is found, and the node gets its state from a peer
   await cluster.stopNode(damaged);
   const folder = cluster.folderOf(damaged);
   expect(flipBits(join(folder, 'state'))).toBeGreaterThan(0);
-  // The damage is found either at startup, and repaired at once, or by the first read.
+  // The damage is found either at startup, and repaired at once, or by the first read, which may be the node's own.
   await cluster.startNode(damaged);
-  await cluster.untilReady(damaged);
-  const first = await count(damaged);
-  if (first.status !== 200) {
-    expect(first.code).toBe('DATA_CORRUPT');
+  while (damaged.failed === undefined && (await damaged.send('GET', '/readyz')).status !== 200)
+    await sleep(10);
+  const first = damaged.failed === undefined ? await count(damaged) : undefined;
+  if (first?.status !== 200) {
+    if (first !== undefined) expect(first.code).toBe('DATA_CORRUPT');
     while (damaged.failed === undefined) await sleep(10);
     expect(damaged.failed).toMatchObject({ role: 'failed', failureCode: 'DATA_CORRUPT' });
     expect(existsSync(join(folder, 'state.damaged'))).toBe(true);

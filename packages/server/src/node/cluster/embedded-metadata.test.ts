@@ -1,9 +1,10 @@
 import { silentLog } from '@themisdb/base';
+import { EmbeddedMetadata, Leadership } from '@themisdb/cluster';
 import { runMetadataContract } from '@themisdb/metadata/testing';
-import { embedded, openData } from '../storage/open.ts';
-import { EmbeddedMetadata } from './embedded-metadata.ts';
+import { openData } from '../storage/open.ts';
 
 runMetadataContract('embedded', async () => {
-  const database = embedded(await openData('', { engine: 'memory', shards: 3, log: silentLog }));
-  return Object.assign(new EmbeddedMetadata(database), { close: () => database.close() });
+  const data = await openData('', { engine: 'memory', log: silentLog });
+  const store = new EmbeddedMetadata(Leadership.of(data.replica, data.env));
+  return Object.assign(store, { close: () => data.close() });
 });

@@ -69,7 +69,6 @@ test('a job is paused, outlives its manager, and is undone', async () => {
 
   const back = { from: 'shard-002', to: 'shard-001' };
   await operator.expectRefusal('/api/v1/reshard/merge', back, /holds shard-001, does not respond/);
-  await operator.expectRefusal('shards', {}, /every node has to learn of a new shard/);
   await operator.order('rebalance/undo');
   await operator.until('topology', ({ shards }) => shards[1].ranges.length === 0);
   await operator.expectAllItems();

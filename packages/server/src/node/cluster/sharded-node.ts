@@ -11,7 +11,6 @@ import {
   type ShardAccess,
   type StateCopy,
 } from '@themisdb/cluster';
-import type { OpenDatabase } from '@themisdb/database';
 import type { MetadataStore } from '@themisdb/metadata';
 import { openMetadata } from '@themisdb/metadata/servers';
 import type { Replica } from '@themisdb/replication';
@@ -19,13 +18,11 @@ import { shardName } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
-import { EmbeddedMetadata } from './embedded-metadata.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 
 export interface ShardedNodeDeps {
   readonly config: ServerConfig;
   readonly data: NodeData;
-  readonly database: OpenDatabase;
   readonly cluster: Cluster;
   readonly shards: ShardAccess;
   readonly copy: StateCopy;
@@ -55,7 +52,7 @@ export function externalMetadata({
 }
 
 /**
- * Connects a node to the manager of a sharded cluster: applies the cluster state it sends, and reports
+ * Connects a node to the manager of a sharded cluster: applies the cluster state from shard 1, and reports
  * back.
  */
 export class ShardedNode {
@@ -67,11 +64,12 @@ export class ShardedNode {
   #timer: TimerHandle | undefined;
 
   constructor(deps: ShardedNodeDeps) {
-    const { config, data, database, cluster, copy, external } = deps;
+    const { config, data, cluster, copy, external } = deps;
     const settings = config.cluster;
     this.#deps = deps;
     copy.onAdopt((state) => this.#follow(state));
-    const embedded = new EmbeddedMetadata(database);
+    data.acceptJoins((shard, replica) => this.#serve(shard, replica));
+    const embedded = cluster.embeddedMetadata;
     const [kind] = /^(etcd|postgres)/.exec(settings.metadata) ?? ['embedded'];
     const metadata = {
       kind,
@@ -94,10 +92,6 @@ export class ShardedNode {
       everyMs: settings.manageMs,
     });
     void this.#measureDisk();
-  }
-
-  get copy(): StateCopy {
-    return this.#deps.copy;
   }
 
   /** Returns the status fields that only the nodes of a sharded cluster have. */
@@ -128,26 +122,32 @@ export class ShardedNode {
   }
 
   async #follow(state: ClusterState): Promise<void> {
-    const { nodes, initialVoters = [] } = state;
-    const { data, cluster, shards, onReplica } = this.#deps;
+    const { nodes, initialVoters = [], foundedBefore = 0 } = state;
+    const { data, cluster, shards } = this.#deps;
     cluster.nodes.setRegistered(nodes);
     const count = await this.#shardsAdmitted(state);
-    for (let shard = data.shards.size + 1; shard <= count; shard++) {
-      // A node that is not a member yet may be reusing the ID of an initial voter that lost its disk.
-      const isInitial = shard === state.shards && data.replica.status().replicaId > 0;
+    for (let shard = data.shardCount + 1; shard <= count; shard++) {
+      const isInitial = shard === state.shards && data.replica.status().replicaId < foundedBefore;
       const replica = await data.addShard(isInitial ? initialVoters : []);
-      shards.add(shard, replica);
-      data.coordinator.addReplica(replica.store);
-      onReplica(replica);
+      shards.addShard();
+      if (replica !== undefined) this.#serve(shard, replica);
+      cluster.track(shard);
     }
     this.#addElectedShards();
+  }
+
+  #serve(shard: number, replica: Replica): void {
+    const { data, shards, onReplica } = this.#deps;
+    data.coordinator.addReplica(replica.store);
+    shards.attach(shard, replica);
+    onReplica(replica);
   }
 
   async #shardsAdmitted(state: ClusterState): Promise<number> {
     const { data, audit, cluster } = this.#deps;
     if (this.#admissions === undefined) return state.shards;
     const before = this.#admissions.refusal;
-    const count = await this.#admissions.review(state, data.shards.size);
+    const count = await this.#admissions.review(state, data.shardCount);
     const reason = this.#admissions.refusal;
     if (reason !== undefined && reason !== before)
       audit?.count('SIGNATURE_FAILED', { who: `node ${cluster.nodes.nodeId}`, reason });
@@ -172,16 +172,16 @@ export class ShardedNode {
   }
 
   /**
-   * Adds new shards to the coordinator once they have a leader. Reads wait for every shard, so adding
+   * Adds new shards to the coordinator once they have had a leader. Reads wait for every shard, so adding
    * one earlier would block them.
    */
   #addElectedShards(): void {
-    const { data, shards } = this.#deps;
+    const { data, shards, cluster } = this.#deps;
     const ranges = data.coordinator;
     this.#timer?.cancel();
     for (let shard = ranges.shardCount + 1; shard <= shards.shards.size; shard++) {
       const { leader } = shards.leaderships.get(shard)!;
-      if (leader === undefined) {
+      if (leader === undefined && cluster.directory[shard] === undefined) {
         this.#timer = data.env.timers.after(pollMs, () => this.#addElectedShards());
         return;
       }

@@ -185,6 +185,8 @@ test('a new node replaces a dead one in every shard', async () => {
   const change = { type: 'replace', nodeId: dead.id, by: fresh.id } as const;
   const options = { timeoutMs: 20_000, signal: new AbortController().signal };
   // As if an earlier attempt had ended after one shard.
+  const learn = { type: 'add-learner', nodeId: fresh.id } as const;
+  await atLeader([first, third], 1, ({ data }) => data.replica.changeMembers(learn));
   await atLeader([first, third], 2, ({ data }) => data.shards.get(2)!.changeMembers(change));
   await atLeader([first, third], 1, ({ cluster }) => cluster.changeMembers(change, options));
   for (const replica of fresh.data.shards.values()) {
@@ -198,7 +200,7 @@ test('the change feed consumer received each change exactly once throughout', as
   const [first, , third, fresh] = nodes as [TestNode, TestNode, TestNode, TestNode];
   await writeToAll([first, third, fresh], 'end');
   await follow(fresh);
-  const { points, votes, cluster: _metadata, ...rest } = Object.fromEntries(reported);
+  const { points, votes, ...rest } = Object.fromEntries(reported);
   expect(rest).toEqual({ before: 40, during: 40, after: 40, end: 40 });
   expect([points, votes], 'the inserts and the drop').toEqual([61, 5]);
 });

@@ -1,5 +1,5 @@
-import { Cancellation, type Disk } from '@themisdb/base';
-import { firstMembers } from '@themisdb/cluster';
+import { Cancellation, isThemisError, Serial, type Disk, type Log } from '@themisdb/base';
+import { firstLearners, firstMembers } from '@themisdb/cluster';
 import type { NodeReplicas, Replica, ReplicaOptions } from '@themisdb/replication';
 import { equalArcs } from '@themisdb/sharding';
 import { mustNotShrink, readShardList, writeShardList, type ShardList } from './shard-list.ts';
@@ -21,29 +21,37 @@ export interface ShardMember {
   readonly replicas?: number | undefined;
   /** All other nodes, including non-members. Damaged state is fetched from one of them. */
   readonly peers: readonly number[];
-  /** Whether to open even a single shard in sharded mode, so that shards can be added without a restart. */
-  readonly grows?: boolean | undefined;
 }
 
-/** Tracks the shards of a node and opens its replica of each. */
+/**
+ * Tracks the shards of the cluster, and opens this node's replicas: those of shard 1, of the shards of which
+ * it is an initial member, and of the shards that have added it since. Other shards cost it no memory or disk.
+ */
 export class NodeShards {
   readonly replicas: Map<number, Replica> = new Map<number, Replica>();
-  /** False for a single-shard database that needs a restart to add shards. */
+  /** False for a standalone database with one shard, which has no manager. */
   readonly isSharded: boolean;
   readonly #options: NodeShardsOptions;
   /** The minimum number of shards after `open`. */
   readonly #count: number;
   #list: ShardList;
   #open!: (options: ReplicaOptions) => Promise<Replica>;
+  #log!: Log;
+  readonly #changes = new Serial();
+  /** The shards that have addressed this node, and whose replica is being opened. */
+  readonly #opening = new Set<number>();
+  #onJoined: ((shard: number, replica: Replica) => void) | undefined;
 
   private constructor(options: NodeShardsOptions, kept: ShardList | undefined, isNew: boolean) {
     const { wanted = 1, member } = options;
     this.#options = options;
-    this.isSharded = kept !== undefined || wanted > 1 || member?.grows === true;
-    this.#list = kept ?? this.#firstList(isNew ? wanted : 1);
+    this.isSharded = kept !== undefined || wanted > 1 || member !== undefined;
+    // A joining node learns the number of shards from the cluster.
+    const joins = member?.members.length === 0;
+    this.#list = kept ?? this.#firstList(isNew && !joins ? wanted : 1);
     if (!isNew && kept === undefined) this.#list = { ...this.#list, first: 1 };
     // In a sharded cluster only the manager adds shards, so that all nodes agree on their initial voters.
-    this.#count = kept !== undefined && member !== undefined ? 0 : wanted;
+    this.#count = (kept !== undefined && member !== undefined) || (joins && isNew) ? 0 : wanted;
   }
 
   /**
@@ -58,7 +66,7 @@ export class NodeShards {
     // list.
     const isNew = disk === undefined || !(await disk.exists('log'));
     const kept = isNew ? undefined : await readShardList(disk);
-    if (kept !== undefined) mustNotShrink(kept, wanted);
+    if (kept !== undefined && options.member === undefined) mustNotShrink(kept, wanted);
     const shards = new NodeShards(options, kept, isNew);
     if (isNew) await shards.#saveList();
     return shards;
@@ -69,8 +77,14 @@ export class NodeShards {
     return this.#list.first || undefined;
   }
 
+  /** The number of shards that this node knows. */
+  get count(): number {
+    return this.#list.initialVoters.length;
+  }
+
   /** Opens all replicas. If one fails to open, the others are closed again. */
-  async open(host: NodeReplicas, shared: ReplicaOptions): Promise<void> {
+  async open(host: NodeReplicas, shared: ReplicaOptions, log: Log): Promise<void> {
+    this.#log = log;
     const map = this.first === undefined ? undefined : equalArcs(this.first);
     this.#open = (options) =>
       host.open({ ...shared, initialRanges: map?.rangesOf(options.shard!) ?? [], ...options });
@@ -83,15 +97,62 @@ export class NodeShards {
     await this.#openListed(false);
   }
 
-  /** Opens the next shard. */
-  async add(initialVoters: readonly number[]): Promise<Replica> {
-    const shard = this.replicas.size + 1;
-    if (this.#list.initialVoters.length < shard) this.#list = this.#withShard(initialVoters);
-    await this.#saveList();
-    const members = this.#list.initialVoters[shard - 1];
+  /** Adds the next shard. Returns its replica if this node is one of the initial voters. */
+  add(initialVoters: readonly number[]): Promise<Replica | undefined> {
+    return this.#changes.run(async () => {
+      const list = this.#withShard(initialVoters);
+      const shard = list.initialVoters.length;
+      await this.#saveList(list);
+      if (this.#holds(shard, list)) await this.#openLater(shard, list);
+      this.#list = list;
+      return this.replicas.get(shard);
+    });
+  }
+
+  /** Lets shards add this node from now on. `listener` is called with each replica that is opened for that reason. */
+  acceptJoins(listener: (shard: number, replica: Replica) => void): void {
+    this.#onJoined = listener;
+  }
+
+  /** Opens the replica of a shard that has added this node. Returns false if the shard is unknown. */
+  join(shard: number): boolean {
+    if (!(shard >= 1 && shard <= this.count)) return false;
+    if (this.#onJoined === undefined || this.#opening.has(shard)) return true;
+    this.#opening.add(shard);
+    void this.#changes.run(() => this.#join(shard)).finally(() => this.#opening.delete(shard));
+    return true;
+  }
+
+  /** Waits for replicas that are being opened, and opens no further ones. */
+  close(): Promise<void> {
+    this.#onJoined = undefined;
+    return this.#changes.run(() => Promise.resolve());
+  }
+
+  async #join(shard: number): Promise<void> {
+    if (this.#onJoined === undefined || this.replicas.has(shard)) return;
+    try {
+      // The list comes first: log records of a replica that is not opened at the next start would never be released.
+      const list = { ...this.#list, joined: [...new Set([...this.#list.joined, shard])] };
+      await this.#saveList(list);
+      this.#list = list;
+      const replica = await this.#openLater(shard, list);
+      this.#onJoined?.(shard, replica);
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      this.#log.write('warn', 'could not open a new replica', { shard, reason: error.message });
+    }
+  }
+
+  async #openLater(shard: number, list: ShardList): Promise<Replica> {
+    const members = list.initialVoters[shard - 1];
     const replica = await this.#open({ shard, members, rebuild: false });
     this.replicas.set(shard, replica);
     return replica;
+  }
+
+  #holds(shard: number, { initialVoters, joined }: ShardList): boolean {
+    return shard === 1 || initialVoters[shard - 1]!.length > 0 || joined.includes(shard);
   }
 
   #firstList(count: number): ShardList {
@@ -99,7 +160,7 @@ export class NodeShards {
     const initialVoters = Array.from({ length: count }, (_, n) =>
       this.#ifIncluded(firstMembers(members, n + 1, replicas)),
     );
-    return { first: members.length === 0 && this.isSharded ? 0 : count, initialVoters };
+    return { first: members.length === 0 && this.isSharded ? 0 : count, initialVoters, joined: [] };
   }
 
   #withShard(initialVoters: readonly number[]): ShardList {
@@ -113,21 +174,24 @@ export class NodeShards {
     return initialVoters.includes(this.#options.member?.nodeId ?? 1) ? initialVoters : [];
   }
 
-  async #saveList(): Promise<void> {
+  async #saveList(list: ShardList = this.#list): Promise<void> {
     const { disk } = this.#options;
-    if (disk !== undefined) await writeShardList(disk, this.isSharded ? this.#list : undefined);
+    if (disk !== undefined) await writeShardList(disk, this.isSharded ? list : undefined);
   }
 
   /** Opens the remaining replicas concurrently, so that they share one pass over the log. */
   async #openListed(rebuild: boolean): Promise<void> {
     const { peers } = this.#options.member ?? {};
     const failing = new Cancellation();
-    const from = this.replicas.size + 1;
+    const listed = this.#list.initialVoters
+      .map((initialVoters, n) => ({ shard: n + 1, initialVoters }))
+      .filter(({ shard }) => this.#holds(shard, this.#list) && !this.replicas.has(shard));
     const opened = await Promise.all(
-      this.#list.initialVoters.slice(from - 1).map((initialVoters, n) =>
+      listed.map(({ shard, initialVoters }) =>
         this.#open({
-          shard: from + n,
+          shard,
           members: initialVoters,
+          learners: shard === 1 ? firstLearners(initialVoters) : [],
           peers,
           rebuild,
           signal: failing.signal,
@@ -136,7 +200,8 @@ export class NodeShards {
           .catch((error: unknown) => failing.abort(error)),
       ),
     );
-    for (const [n, replica] of opened.entries()) if (replica) this.replicas.set(from + n, replica);
+    for (const [n, replica] of opened.entries())
+      if (replica) this.replicas.set(listed[n]!.shard, replica);
     if (!failing.signal.aborted) return;
     for (const replica of this.replicas.values()) await replica.close();
     throw failing.signal.reason;

@@ -77,7 +77,11 @@ export interface OpenDataOptions extends OpenOptions {
   readonly shards?: number | undefined;
   /** Returns a connection to the leader of each shard. Default: all leaders are on this node. */
   readonly connectShards?:
-    ((replicas: ReadonlyMap<number, Replica>) => ReadonlyMap<number, Shard>) | undefined;
+    | ((replicas: ReadonlyMap<number, Replica>, shardCount: number) => ReadonlyMap<number, Shard>)
+    | undefined;
+  /** These replace the storage engine and the log, for example by simulated ones. */
+  readonly openEngine?: (() => Promise<KvEngine>) | undefined;
+  readonly openLog?: (() => Promise<Wal>) | undefined;
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
 }
@@ -133,8 +137,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const env = { ...machine, clock };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustFitProcesses(env.disk, 1);
-  const openEngine = async (): Promise<KvEngine> =>
-    isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0);
+  const {
+    openEngine = async () =>
+      isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0),
+  } = options;
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
     openReplicasOn(env, engine, { ...options, rebuild });
   // `members` cannot be used here, because it is empty on a node that joined later.
@@ -145,9 +151,9 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const { engine, parts } = await openAll(env, openEngine, openOn);
   const { wal, held } = parts;
   const shards = held.replicas;
-  const firstMap = equalArcs(held.first ?? shards.size);
+  const firstMap = equalArcs(held.first ?? held.count);
   const replica = shards.get(1)!;
-  const store = openCoordinator(env, shards, firstMap, options);
+  const store = openCoordinator(env, held, firstMap, options);
   cipher.keyrings.followCatalogOf(store);
   const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
@@ -162,6 +168,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     coordinator: store,
     isManaged: held.isSharded,
     addShard: (initialVoters) => held.add(initialVoters),
+    acceptJoins: (listener) => held.acceptJoins(listener),
+    get shardCount() {
+      return held.count;
+    },
     get shardMap() {
       return store.shardMap;
     },
@@ -174,6 +184,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false,
     },
     close: async () => {
+      await held.close();
       await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));
       for (const part of [clock, wal, engine]) await part.close();
@@ -186,14 +197,14 @@ type WithRules = OpenDataOptions & { readonly rules: RulesFactory };
 /** Opens the coordinator, which presents all shards as one store. */
 function openCoordinator(
   env: Env,
-  replicas: ReadonlyMap<number, Replica>,
+  { replicas, count }: NodeShards,
   map: ShardMap,
   { connectShards = localShards, leaderWaitMs: timeoutMs = 5000 }: OpenDataOptions,
 ): Coordinator {
   return new Coordinator({
     env,
     map,
-    shards: connectShards(replicas),
+    shards: connectShards(replicas, count),
     stores: new Map([...replicas].map(([shard, { store }]) => [shard, store])),
     firstReplica: firstReplicaOf(replicas.get(1)!, timeoutMs),
   });
@@ -229,12 +240,19 @@ async function openReplicasOn(
   const isMemory = options.engine === 'memory';
   const { rules, rebuild, retention, member, shards: wanted } = options;
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
-  const wal = isMemory ? makeMemoryWal() : await openWal(env, { directory: 'log' });
+  const wal = await (options.openLog?.() ??
+    (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log' })));
   try {
-    const replicas = new NodeReplicas({ env, engine, wal, ...member });
+    const replicas = new NodeReplicas({
+      env,
+      engine,
+      wal,
+      ...member,
+      onUnopened: (shard) => held.join(shard),
+    });
     const { indexMemoryBytes: given = 0 } = options;
     const indexMemoryBytes = new MemoryBudget(given > 0 ? given : defaultIndexMemoryBytes());
-    await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes });
+    await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes }, env.log);
     return { wal, held };
   } catch (error) {
     await wal.close();

@@ -3,7 +3,6 @@ import { silentLog, type Env } from '@themisdb/base';
 import { Restore, type RestoreOptions } from '@themisdb/database';
 import { restoreRules } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import { EmbeddedMetadata } from '../cluster/embedded-metadata.ts';
 import { embedded, envOf, openData } from './open.ts';
 import { whileRestoring } from './restore-marker.ts';
 
@@ -44,7 +43,6 @@ async function restoreOn(
     const restore = new Restore(database, options);
     for (const part of parts) await restore.read(part);
     const count = await restore.finish(onIndex);
-    await new EmbeddedMetadata(database).clear();
     await data.store.checkpoint();
     return count;
   } finally {

@@ -1,13 +1,11 @@
 import { readTextFile, replaceTextFile, type Disk } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { z } from 'zod';
 
-/**
- * Holds a `ShardList` as JSON, with `initialVoters` under the name `founders`. Unsharded data does not
- * have this file.
- */
+/** Holds a `ShardList` as JSON. A standalone database with one shard does not have this file. */
 const file = 'shards';
 
-/** The shards that a node has opened. */
+/** The shards that a node knows. */
 export interface ShardList {
   /** The number of shards with which the cluster was created; 0 if this node joined later. */
   readonly first: number;
@@ -17,28 +15,34 @@ export interface ShardList {
    * Raft group for the shard.
    */
   readonly initialVoters: readonly (readonly number[])[];
+  /** The shards that have added this node later. Their replicas are opened at every start, like the initial ones. */
+  readonly joined: readonly number[];
 }
+
+const ids = z.array(z.int().positive());
+const shardList = z.object({
+  first: z.int().nonnegative(),
+  initialVoters: z.array(ids).min(1),
+  joined: ids,
+});
 
 /** @throws FORMAT_UNKNOWN if the file is malformed. */
 export async function readShardList(disk: Disk): Promise<ShardList | undefined> {
   const text = await readTextFile(disk, file);
   if (text === undefined) return undefined;
-  if (/^\{"first":\d+,"founders":\[[\d,[\]]+\]\}\n$/.test(text)) {
-    const { first, founders } = JSON.parse(text) as { first: number; founders: number[][] };
-    return { first, initialVoters: founders };
+  try {
+    return shardList.parse(JSON.parse(text));
+  } catch (cause) {
+    throw themisError('FORMAT_UNKNOWN', {
+      message: `the file ${file} in the data folder should list the shards, but has ${JSON.stringify(text.slice(0, 60))}`,
+      cause,
+    });
   }
-  throw themisError('FORMAT_UNKNOWN', {
-    message: `the file ${file} in the data folder should list the shards, but has ${JSON.stringify(text.slice(0, 60))}`,
-  });
 }
 
 export function writeShardList(disk: Disk, list: ShardList | undefined): Promise<void> {
   if (list === undefined) return disk.remove(file);
-  return replaceTextFile(
-    disk,
-    file,
-    `${JSON.stringify({ first: list.first, founders: list.initialVoters })}\n`,
-  );
+  return replaceTextFile(disk, file, `${JSON.stringify(list)}\n`);
 }
 
 /**

@@ -20,7 +20,7 @@ const rangeMove = z
 const replicaMove = z
   .object({
     shard_id: shardId,
-    type: z.enum(['add', 'add-learner', 'remove', 'replace']),
+    type: z.enum(['add', 'add-learner', 'demote', 'remove', 'replace']),
     id: z.int(),
     by: z.int().optional(),
   })
@@ -140,7 +140,9 @@ export async function balanceOf({ cluster: { manager }, data }: Services): Promi
   const last = state?.jobs.at(-1);
   const problem = noMetadata ?? (running && jobs.task.problem) ?? placing.problem;
   const isDone =
-    running === undefined && placing.moves.length === 0 && placing.problem === undefined;
+    running === undefined &&
+    placing.moves.length + placing.joining.length === 0 &&
+    placing.problem === undefined;
   const left = (running?.moves ?? []).flatMap((move) => movesOfRange(data.shardMap, moveOf(move)));
   return {
     state: state?.isPaused ? 'paused' : isDone ? 'balanced' : problem ? 'stuck' : 'moving',

@@ -1,4 +1,4 @@
-import { roles, statusOfNode } from '@themisdb/cluster';
+import { roles } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
@@ -49,6 +49,9 @@ const status = {
     .meta({
       description: 'The replicas on this node. The top-level fields describe the first shard.',
     }),
+  shards_version: z.string().meta({
+    description: 'Changes whenever the role, leader or members of one of these replicas change.',
+  }),
   shard_count: z.int().meta({ description: 'How many shards the cluster has.' }),
   token: z.string(),
   members: z.array(member).meta({
@@ -153,7 +156,7 @@ export const clusterRoutes: readonly Route[] = [
     runs: manager,
     summary: 'Add, replace or remove a member of the cluster.',
     description:
-      'Only one change can run at a time. The response is sent once the change has taken effect; `add` and `replace` wait until the new node has caught up. A removed node can be added again, even if it lost its disk. The new node must be running with `cluster.join`, and must be listed in `cluster.peers` on all other nodes or registered with `POST /api/admin/nodes`.',
+      'The change is stored first, and continues in the background if the request times out or the manager changes. The response is sent once it is complete: a new node has caught up, and a removed node holds nothing. A removed node can be added again, even if it lost its disk. The new node must be running with `cluster.join`, and must be listed in `cluster.peers` on all other nodes or registered with `POST /api/admin/nodes`.',
     body: { schema: change },
     capabilities: ({ type }) => capabilitiesFor[type],
     responses: {
@@ -195,15 +198,13 @@ export const clusterRoutes: readonly Route[] = [
   }),
 ];
 
-const comingMs = 10_000;
-
 async function changeMembers(
   ctx: RequestContext,
   body: z.infer<typeof change>,
 ): Promise<HttpResponse> {
   const wanted = checkedChange(body);
   const { cluster } = ctx.services;
-  if (cluster.manager === undefined) await mustBeAbleToJoin(ctx, wanted);
+  if (cluster.manager === undefined) mustHaveOthers(ctx);
   await cluster.changeMembers(wanted, waitOf(ctx), ctx.signedRequest && proofOf(ctx.signedRequest));
   return {
     ...json(200, { members: ownStatus(ctx.services).members }),
@@ -221,50 +222,10 @@ function checkedChange({ type, id: nodeId, by }: z.infer<typeof change>): Member
   return { type, nodeId, by } as MemberChange;
 }
 
-/** Validates a membership change in a single-shard cluster, which has no manager to do so. */
-async function mustBeAbleToJoin(ctx: RequestContext, wanted: MemberChange): Promise<void> {
-  mustHaveOthers(ctx);
-  if (wanted.type === 'remove') return;
-  const { nodes } = ctx.services.cluster;
-  const comes = wanted.type === 'replace' ? wanted.by : wanted.nodeId;
-  if (comes === nodes.nodeId) return;
-  if (await isReached(ctx, comes)) return mustHaveOneShard(ctx, comes);
-  throw themisError('MEMBER_CHANGE_REFUSED', {
-    message:
-      nodes.peerOf(comes) === undefined
-        ? `node ${comes} is not among cluster.peers of node ${nodes.nodeId}, the leader: add it to that setting on every node, and restart the nodes one by one`
-        : `node ${comes} cannot be reached from node ${nodes.nodeId}, the leader: start it first, with cluster.join`,
-  });
-}
-
-/**
- * Waits a few seconds for the node to become reachable, because operators often add a node right after
- * starting it.
- */
-async function isReached(ctx: RequestContext, node: number): Promise<boolean> {
-  const { cluster, env } = ctx.services;
-  const endMs = env.clock.monotonicMs() + Math.min(comingMs, ctx.remainingMs() / 2);
-  for (;;) {
-    const peer = cluster.nodes.peerOf(node);
-    if (peer?.state === 'up') return true;
-    if (peer === undefined || env.clock.monotonicMs() > endMs) return false;
-    await env.timers.sleep(50, ctx.signal);
-  }
-}
-
-/** Rejects a new node that is configured for several shards. */
-async function mustHaveOneShard({ services }: RequestContext, node: number): Promise<void> {
-  const status = await statusOfNode(services.cluster.nodes, node);
-  if (status?.state === undefined) return;
-  throw themisError('MEMBER_CHANGE_REFUSED', {
-    message: `node ${node} was started for a cluster with shards, but this one has a single one: start it again in an empty folder, with cluster.peers and without cluster.shards`,
-  });
-}
-
 async function transfer(ctx: RequestContext, to: number | undefined): Promise<HttpResponse> {
   mustHaveOthers(ctx);
   const { cluster, data } = ctx.services;
-  if (data.shards.size > 1) {
+  if (data.shardCount > 1) {
     throw themisError('NOT_IMPLEMENTED', {
       message:
         'with several shards, leaders are balanced across the nodes automatically; stop a node to move its leaders',

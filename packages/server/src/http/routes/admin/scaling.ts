@@ -79,7 +79,7 @@ export const scalingRoutes: readonly Route[] = [
     },
     errors,
     async handle(ctx, { body: { shard_id } }) {
-      const shard = shard_id === undefined ? ctx.services.data.shards.size + 1 : shardOf(shard_id);
+      const shard = shard_id === undefined ? ctx.services.data.shardCount + 1 : shardOf(shard_id);
       await managerOf(ctx).addShard(
         shard,
         waitOf(ctx),

@@ -1,5 +1,11 @@
 import { isThemisError } from '@themisdb/base';
-import { allNodes, nodeStatus, type NodeBody, type NodeStatus } from '@themisdb/cluster';
+import {
+  allNodes,
+  nodeStatus,
+  runningJob,
+  type NodeBody,
+  type NodeStatus,
+} from '@themisdb/cluster';
 import { version } from '@themisdb/protocol';
 import { shardName, tokenText } from '@themisdb/sharding';
 import type { Services } from '../../routing/services.ts';
@@ -26,15 +32,26 @@ export interface Topology {
 }
 
 /** The status that this node reports to clients and other nodes. */
-export function ownStatus({
-  cluster,
-  data,
-  database,
-  audit,
-  sharded,
-}: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>): NodeStatus {
-  const { readiness } = cluster;
-  const parts = { replicas: data.shards, readiness, store: database.store, version };
+export function ownStatus(
+  {
+    cluster,
+    data,
+    database,
+    audit,
+    sharded,
+  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>,
+  knownShardsVersion?: string,
+): NodeStatus {
+  const { readiness, shardsVersion } = cluster;
+  const parts = {
+    replicas: data.shards,
+    shardCount: data.shardCount,
+    readiness,
+    store: database.store,
+    version,
+    shardsVersion,
+    knownShardsVersion,
+  };
   return {
     ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
     ...sharded?.report(),
@@ -63,7 +80,7 @@ export async function topologyOf(services: Services): Promise<Topology> {
  * Refreshes the shard map, because ranges may have moved since the last read. Keeps the known map if a
  * leader is unavailable.
  */
-export async function refreshShardMap({ data: { coordinator, env } }: Services): Promise<void> {
+async function refreshShardMap({ data: { coordinator, env } }: Services): Promise<void> {
   if (coordinator.shardCount === 1) return;
   const refreshing = coordinator.refreshMap();
   const heard = refreshing.catch((error: unknown) => {
@@ -72,16 +89,33 @@ export async function refreshShardMap({ data: { coordinator, env } }: Services):
   await Promise.race([heard, env.timers.sleep(writeTimeoutMs)]);
 }
 
+/**
+ * Refreshes the shard map if it differs from the manager's, or ranges are moving. A refresh asks all shards, so clients and routers must not
+ * cause one in a cluster at rest.
+ */
+export async function refreshShardMapIfMoved(services: Services): Promise<void> {
+  const { cluster } = services;
+  const state = cluster.manager?.state;
+  if (state === undefined) return;
+  const { ranges } = services.data.shardMap;
+  const isSame =
+    state.map?.length === ranges.length &&
+    state.map.every(
+      ({ first, shard }, n) => shard === ranges[n]!.shard && first === tokenText(ranges[n]!.start),
+    );
+  if (isSame && runningJob(state) === undefined) return;
+  await refreshShardMap(services);
+}
+
 const writeTimeoutMs = 300;
 
 function shardPlaces(services: Services): ShardPlacement[] {
-  const { shards, shardMap } = services.data;
-  return [...shards].map(([shard, replica]) => {
-    const { term } = replica.status();
-    const leader = services.cluster.shards.get(shard)?.leader ?? null;
+  const { cluster, data } = services;
+  const { shardMap } = data;
+  return [...cluster.shards].map(([shard, { leader = null, isMember, localReplica }]) => {
     return {
       shard_id: shardName(shard),
-      term,
+      term: isMember ? localReplica!.status().term : (cluster.directory[shard]?.term ?? 0),
       leader,
       leader_url: urlOf(services, leader),
       ranges: shardMap

@@ -121,7 +121,12 @@ export const batchRoutes: readonly Route[] = [
       const request = body as BatchPutRequest;
       checkCount(ctx, request.items.length);
       const written = await writeEntities(ctx.session, request);
-      return responseToWrite(written, (results) => json(200, results));
+      const [first] = request.items;
+      return withPlacementRule(
+        ctx,
+        first?.ref ?? first?.collection,
+        responseToWrite(written, (results) => json(200, results)),
+      );
     },
   }),
   defineRoute({

@@ -17,11 +17,14 @@ interface QueryInput {
   };
 }
 
-/** A query runs on the leader of its shard key. Without one, a read runs on the node that received it. */
+/**
+ * A query runs on the leader of its shard key. Without one, a read runs on the node that received it,
+ * unless it begins with a shard that this node does not hold. */
 export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = ctx.services.database;
   const read: Placement = {
     type: 'read',
+    followsData: true,
     consistency: body.consistency ?? body.options?.consistency,
   };
   const ringToken = ringTokenOf(ctx, body);

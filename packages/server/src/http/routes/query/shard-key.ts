@@ -7,7 +7,7 @@ import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson, jsonObject } from '../../routing/schemas.ts';
 import { json } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
-import { refreshShardMap } from '../admin/topology.ts';
+import { refreshShardMapIfMoved } from '../admin/topology.ts';
 import { wholeFormat } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
 import {
@@ -158,7 +158,7 @@ export const shardKeyRoutes: readonly Route[] = [
     },
     errors: [],
     async handle({ services }) {
-      await refreshShardMap(services);
+      await refreshShardMapIfMoved(services);
       return json(200, clientMap(services));
     },
   }),

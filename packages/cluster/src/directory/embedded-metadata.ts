@@ -1,0 +1,56 @@
+import { hasCode, Serial } from '@themisdb/base';
+import type { MetadataEntry, MetadataStore } from '@themisdb/metadata';
+import { themisError } from '@themisdb/protocol';
+import { metadataOf, type MetadataRecords } from '@themisdb/storage';
+import type { Leadership } from '../leadership/leadership.ts';
+
+const confirmMsMax = 5000;
+
+/**
+ * Stores the cluster's metadata in the log of shard 1, and needs no other shard. Only the leader of shard 1
+ * can use it; elsewhere both methods reject with NOT_LEADER. No RPC leads here, so other nodes cannot write.
+ */
+export class EmbeddedMetadata implements MetadataStore {
+  readonly description = 'the embedded metadata store';
+  readonly #leadership: Leadership;
+  readonly #records: MetadataRecords;
+  readonly #writes = new Serial();
+
+  /** @param leadership The leadership of shard 1. */
+  constructor(leadership: Leadership) {
+    this.#leadership = leadership;
+    this.#records = metadataOf(leadership.replica.store);
+  }
+
+  get(key: string): Promise<MetadataEntry | undefined> {
+    return this.#asLeader(async (term) => {
+      await this.#leadership.confirm(term, { timeoutMs: confirmMsMax });
+      const found = await this.#records.get(key);
+      return found && { value: found.text, revision: String(found.timestamp) };
+    });
+  }
+
+  put(key: string, value: string, expected: string | undefined): Promise<string | undefined> {
+    const swap = async (term: number): Promise<string | undefined> => {
+      if ((await this.get(key))?.revision !== expected) return undefined;
+      // Within one term this object is the only writer, so the comparison still holds.
+      if (this.#leadership.replica.status().term !== term) throw this.#leadership.notLeader();
+      return String(await this.#records.put(key, value));
+    };
+    return this.#writes.run(() => this.#asLeader(swap));
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  async #asLeader<Result>(work: (term: number) => Promise<Result>): Promise<Result> {
+    try {
+      return await work(this.#leadership.replica.status().term);
+    } catch (error) {
+      if (!hasCode(error, 'NO_LEADER', 'UNKNOWN_OUTCOME')) throw error;
+      const message = `${this.description} cannot be used: ${error.message}`;
+      throw themisError('METADATA_UNAVAILABLE', { message, cause: error });
+    }
+  }
+}

@@ -1,0 +1,52 @@
+import type { CallContext, ChannelHandlers, PeerIdentity } from '@themisdb/channel';
+import { themisError } from '@themisdb/protocol';
+
+/**
+ * Wraps handlers so that they serve only the peers that `mayCall` accepts. Other calls fail as if they had
+ * not been sent, because a new member may call a node that has not yet applied its admission. Other
+ * messages are dropped.
+ */
+export function admitting(
+  { call, stream, duplex, message }: ChannelHandlers,
+  mayCall: (peer: PeerIdentity, operation: string) => boolean,
+): ChannelHandlers {
+  const check = ({ peer }: CallContext, operation: string): void => {
+    if (!mayCall(peer, operation)) throw notAdmitted(peer);
+  };
+  return {
+    call: wrapped(call, (handle, name) => (body, context) => {
+      check(context, name);
+      return handle(body, context);
+    }),
+    stream: wrapped(stream, (handle, name) => (body, context) => {
+      check(context, name);
+      return handle(body, context);
+    }),
+    duplex: wrapped(duplex, (handle, name) => (head, chunks, context) => {
+      check(context, name);
+      return handle(head, chunks, context);
+    }),
+    message: wrapped(message, (handle, name) => (body, peer) => {
+      if (mayCall(peer, name)) handle(body, peer);
+    }),
+  };
+}
+
+function wrapped<Handler>(
+  handlers: Readonly<Record<string, Handler>> | undefined,
+  wrap: (handle: Handler, name: string) => Handler,
+): Record<string, Handler> {
+  return Object.fromEntries(
+    Object.entries(handlers ?? {}).map(([name, handle]) => [name, wrap(handle, name)]),
+  );
+}
+
+function notAdmitted({ nodeId, role }: PeerIdentity): Error {
+  return themisError('CONNECTION_FAILED', {
+    message:
+      role === 'router'
+        ? `router ${nodeId} may only pass on requests, and in a secured cluster needs a certificate with the role router`
+        : `node ${nodeId} is not a member of the cluster: add it with themisdb node add ${nodeId}`,
+    details: { sent: false, isNotAdmitted: true },
+  });
+}

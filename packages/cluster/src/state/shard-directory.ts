@@ -1,0 +1,36 @@
+/**
+ * The members and the leader of each shard, by shard number, as the shard's leader last reported them to the
+ * manager. For routing the directory is a hint, because a shard's own log says who its members are.
+ */
+export type ShardDirectory = Readonly<Record<number, DirectoryEntry | undefined>>;
+
+export interface DirectoryEntry {
+  /** Node ids. */
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+  /** Greater than the id of every replica that the shard had added when the entry was made. */
+  readonly nextReplica: number;
+  readonly leader: number;
+  readonly term: number;
+}
+
+/** The names under which the manager commits the cluster state and the directory to shard 1. */
+export const recordName = { state: 'state', directory: 'directory' } as const;
+
+export function membersOf({
+  voters,
+  learners,
+}: Pick<DirectoryEntry, 'voters' | 'learners'>): readonly number[] {
+  return [...voters, ...learners];
+}
+
+/**
+ * Whether an entry proves that a replica was removed. Replica ids are assigned once and in order, so an entry
+ * that is older than the replica proves nothing.
+ */
+export function provesRemoval(
+  entry: DirectoryEntry,
+  { nodeId, replicaId }: { readonly nodeId: number; readonly replicaId: number },
+): boolean {
+  return entry.nextReplica > replicaId && !membersOf(entry).includes(nodeId);
+}

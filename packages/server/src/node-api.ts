@@ -1,0 +1,4 @@
+// A server without its HTTP port, which the simulator runs on simulated devices.
+export { makeConfig, type ConfigInput } from './config/config.ts';
+export type { RequestTransport } from './http/transport/request-transport.ts';
+export { DatabaseNode } from './node/node.ts';

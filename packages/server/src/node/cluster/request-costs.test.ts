@@ -1,3 +1,0 @@
-import { describeRequestCosts } from '../../testing/request-costs.ts';
-
-describeRequestCosts(3, 4);

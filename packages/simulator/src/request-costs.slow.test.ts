@@ -1,0 +1,4 @@
+import { describeRequestCosts } from './testing/request-costs.ts';
+
+describeRequestCosts({ nodes: 3, shards: 1000 });
+describeRequestCosts({ nodes: 100, shards: 400 });

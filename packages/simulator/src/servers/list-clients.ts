@@ -1,0 +1,175 @@
+import { hasCode, isThemisError, type Prng } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import { checkTransactions, type Step, type Transaction } from '../check/index.ts';
+import type { ServerCluster } from './server-cluster.ts';
+
+interface List {
+  readonly _key: string;
+  readonly values: readonly number[];
+}
+
+const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+const scan = 'FOR list IN lists RETURN list';
+const append = `FOR list IN lists FILTER list._key IN @keys
+  UPDATE list WITH { values: PUSH(list.values, @value) } IN lists RETURN OLD`;
+
+/**
+ * SDK clients that append to lists and read them. The checks are the guarantees of
+ * `docs/explanation/consistency.md`:
+ *
+ * 1. All transactions are serializable.
+ * 2. Writes, reads of one key and `strict` reads are strictly serializable.
+ * 3. Every strong read sees all writes that were acknowledged before it began.
+ * 4. The change feed has every append once, and those of one list in order.
+ */
+export class ListClients {
+  readonly #cluster: ServerCluster;
+  readonly #strict: Transaction[] = [];
+  /** Reads that may be served from a snapshot of several shards. */
+  readonly #snapshots: Transaction[] = [];
+  #next = 1;
+
+  constructor(cluster: ServerCluster) {
+    this.#cluster = cluster;
+  }
+
+  get size(): number {
+    return this.#strict.length + this.#snapshots.length;
+  }
+
+  async prepare(client: ThemisClient): Promise<void> {
+    await client.createCollection({ name: 'lists' }, { ifNotExists: true });
+    for (const key of keys) await client.put(`lists/${key}`, { values: [] });
+  }
+
+  /** Runs one operation at a time, until `isRunning` returns false. */
+  async run(process: string, thinkMs: number, isRunning: () => boolean): Promise<void> {
+    const prng = this.#cluster.prng.fork();
+    const client = this.#cluster.client({ timeoutMs: 8000 });
+    while (isRunning()) {
+      await this.#cluster.sleep(2 * thinkMs * prng.float());
+      await this.#operate(process, client, prng);
+    }
+  }
+
+  async check(client: ThemisClient): Promise<void> {
+    const { violations } = this.#cluster;
+    const call = this.#cluster.nowMs;
+    const lists = await client.query<List>(scan).all();
+    const returned = this.#cluster.nowMs;
+    const steps = lists.map(readOf);
+    this.#strict.push({ process: 'last', call, returned, outcome: 'committed', steps });
+    violations.check(lists.length === keys.length, 'no list is lost', () => JSON.stringify(lists));
+    for (const [history, level] of [
+      [[...this.#strict, ...this.#snapshots], 'serializable'],
+      [this.#strict, 'strict-serializable'],
+    ] as const) {
+      const { type, text } = checkTransactions(history, level);
+      violations.check(type === 'valid', `${level} transactions`, () => text);
+    }
+    this.#checkRecency();
+    await this.#checkFeed(client, lists);
+  }
+
+  async #operate(process: string, client: ThemisClient, prng: Prng): Promise<void> {
+    const [first, second] = prng.shuffle([...keys]) as [string, string];
+    const value = this.#next++;
+    const appendTo = (key: string): Step => ({ type: 'append', key, value });
+    const record = (into: Transaction[], writes: Step[], run: () => Promise<Step[]>) =>
+      this.#record(into, process, writes, run);
+    switch (prng.pick(['skew', 'skew', 'query', 'get', 'batch', 'scan', 'strict'] as const)) {
+      case 'skew':
+        return record(this.#strict, [appendTo(second)], () =>
+          client.transaction(async (transaction) => {
+            const read = (await transaction.get<List>(`lists/${first}`))!;
+            const written = (await transaction.get<List>(`lists/${second}`))!;
+            await transaction.put(`lists/${second}`, { values: [...written.values, value] });
+            return [readOf(read), readOf(written), appendTo(second)];
+          }),
+        );
+      case 'query':
+        return record(this.#strict, [first, second].map(appendTo), async () => {
+          const old = await client.query<List>(append, { keys: [first, second], value }).all();
+          return [...old.map(readOf), appendTo(first), appendTo(second)];
+        });
+      case 'get':
+        return record(this.#strict, [], async () => [
+          readOf((await client.get<List>(`lists/${first}`))!),
+        ]);
+      case 'batch':
+        return record(this.#snapshots, [], async () =>
+          (await client.batchGet<List>([`lists/${first}`, `lists/${second}`])).map((list) =>
+            readOf(list!),
+          ),
+        );
+      case 'scan':
+        return record(this.#snapshots, [], async () =>
+          (await client.query<List>(scan).all()).map(readOf),
+        );
+      case 'strict':
+        return record(this.#strict, [], async () =>
+          (await client.query<List>(scan, {}, { consistency: 'strict' }).all()).map(readOf),
+        );
+    }
+  }
+
+  async #record(
+    history: Transaction[],
+    process: string,
+    writes: readonly Step[],
+    run: () => Promise<Step[]>,
+  ): Promise<void> {
+    const cluster = this.#cluster;
+    const call = cluster.nowMs;
+    try {
+      const steps = await run();
+      history.push({ process, call, returned: cluster.nowMs, outcome: 'committed', steps });
+      cluster.note(`${process} committed`);
+    } catch (error) {
+      if (!isThemisError(error) || error.kind === 'invalid' || error.kind === 'not-found')
+        if (!hasCode(error, 'TRANSACTION_NOT_FOUND', 'TRANSACTION_ENDED')) throw error;
+      cluster.note(`${process} ${error.code}`);
+      // An earlier attempt of the SDK may have taken effect.
+      if (writes.length > 0)
+        history.push({ process, call, returned: Infinity, outcome: 'unknown', steps: writes });
+    }
+  }
+
+  #checkRecency(): void {
+    const writes = this.#strict.filter(({ outcome }) => outcome === 'committed');
+    for (const { call, steps } of this.#snapshots) {
+      const seen = new Map(steps.map((step) => [step.key, step.type === 'read' && step.values]));
+      for (const { returned, steps: written } of writes)
+        for (const step of returned < call ? written : []) {
+          const values = seen.get(step.key);
+          if (step.type === 'append' && values && !values.includes(step.value))
+            this.#cluster.violations.report(
+              'a strong read sees acknowledged writes',
+              `a read that began at ${call} lacks ${step.value} in ${step.key}, acknowledged at ${returned}`,
+            );
+        }
+    }
+  }
+
+  async #checkFeed(client: ThemisClient, lists: readonly List[]): Promise<void> {
+    const appended = new Map(keys.map((key) => [key, [] as number[]]));
+    for (let after: string | undefined, hasMore = true; hasMore;) {
+      const page = await client.readChanges({ collection: 'lists', after, waitMs: 0 });
+      for (const { document } of page.changes) {
+        const { _key, values } = document as unknown as List;
+        appended.get(_key)!.push(...values.slice(-1));
+      }
+      [after, hasMore] = [page.next, page.has_more];
+    }
+    for (const { _key, values } of lists)
+      this.#cluster.violations.check(
+        String(appended.get(_key)) === String(values),
+        'the change feed has every change once',
+        () => `${_key} is ${values.join()}, but the feed has ${appended.get(_key)!.join()}`,
+      );
+  }
+}
+
+function readOf({ _key: key, values }: List): Step {
+  return { type: 'read', key, values };
+}

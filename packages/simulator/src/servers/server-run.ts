@@ -1,0 +1,111 @@
+import type { Prng } from '@themisdb/base';
+import type { Settings } from '../config/settings.ts';
+import { ListClients } from './list-clients.ts';
+import { Operator } from './operator.ts';
+import { ServerCluster } from './server-cluster.ts';
+import type { SimServer } from './sim-server.ts';
+
+/** The least pause between two operations of a client, because a complete server is slow to simulate. */
+const thinkMsMin = 100;
+
+/** One seed on complete servers: clients, faults and an operator at the same time, and then the checks. */
+export class ServerRun {
+  readonly cluster: ServerCluster;
+  readonly clients: ListClients;
+  readonly #settings: Settings;
+  readonly #operator: Operator;
+  #isCalm = false;
+
+  constructor(settings: Settings) {
+    const { seed, nodes, shards, delayMs, engineMs } = settings;
+    this.#settings = settings;
+    this.cluster = new ServerCluster({
+      seed,
+      nodes: Math.max(3, nodes),
+      shards,
+      latencyMs: [0.05, Math.min(10, 2 * delayMs)],
+      engineMs: Math.min(5, engineMs),
+    });
+    this.clients = new ListClients(this.cluster);
+    this.#operator = new Operator(this.cluster, shards);
+  }
+
+  async live(): Promise<void> {
+    const { cluster, clients } = this;
+    const { seconds, thinkMs, clients: count } = this.#settings;
+    await cluster.start();
+    await clients.prepare(cluster.client());
+    const isRunning = (): boolean => !this.#isCalm;
+    const work = Array.from({ length: count }, (_, n) =>
+      clients.run(`c${n}`, Math.max(thinkMsMin, thinkMs), isRunning),
+    );
+    const calm = cluster.sleep(seconds * 1000).then(() => (this.#isCalm = true));
+    await Promise.all([...work, ...this.#faults(), this.#operate(), calm]);
+    await this.#operator.checkPlacement();
+    await clients.check(cluster.client());
+  }
+
+  async #operate(): Promise<void> {
+    const { churn, moveRange } = this.#settings;
+    // Some changes in every run, because the manager is the reason for these seeds.
+    await this.#repeat(10 + churn + moveRange, (prng) =>
+      prng.chance(0.6) ? this.#operator.changeNodes() : this.#operator.addShard(),
+    );
+  }
+
+  #faults(): Promise<void>[] {
+    const { crash, kill, pause, cutNode, cutHalf, cutOneWay, clog } = this.#settings;
+    const { network, servers } = this.cluster;
+    const others = (own: readonly string[]): string[] =>
+      servers.map(({ host }) => host).filter((host) => !own.includes(host));
+    const stop = (how: 'kill' | 'power failure') => (server: SimServer) => {
+      server.stop(how);
+      return () => void (this.#operator.retired.has(server) || server.start());
+    };
+    const cut = (hosts: readonly string[], oneWay = false): (() => void) => {
+      const fault = network.partition(hosts, others(hosts), { oneWay });
+      return () => fault.heal();
+    };
+    const faults: [number, (server: SimServer, prng: Prng) => () => void][] = [
+      [crash, stop('power failure')],
+      [kill, stop('kill')],
+      [cutNode, ({ host }) => cut([host])],
+      [cutOneWay, ({ host }) => cut([host], true)],
+      [cutHalf, (_, prng) => cut(others([]).filter(() => prng.chance(0.5)))],
+      [
+        pause,
+        ({ host, env }) => {
+          const heal = cut([host]);
+          env.scheduler.pause();
+          return () => void (heal(), env.scheduler.resume());
+        },
+      ],
+      [
+        clog,
+        ({ host }, prng) => {
+          const fault = network.clog([host], others([host]), 2000 * prng.float());
+          return () => fault.heal();
+        },
+      ],
+    ];
+    return faults.map(([perMinute, begin]) =>
+      this.#repeat(perMinute, async (prng) => {
+        const end = begin(prng.pick(this.#operator.members), prng);
+        await this.cluster.sleep(prng.pick([200, 2000, 6000]) * prng.float());
+        end();
+      }),
+    );
+  }
+
+  /** Runs `act` at random times until the faults end, and waits for the last one. */
+  async #repeat(perMinute: number, act: (prng: Prng) => Promise<void>): Promise<void> {
+    const prng = this.cluster.prng.fork();
+    const endMs = this.cluster.nowMs + this.#settings.seconds * 1000;
+    while (perMinute > 0) {
+      const pauseMs = (-Math.log(1 - prng.float()) * 60_000) / perMinute;
+      if (this.cluster.nowMs + pauseMs >= endMs) return;
+      await this.cluster.sleep(pauseMs);
+      await act(prng);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import type { Prng } from '@themisdb/base';
+import type { TransportRequest, TransportResponse } from '@themisdb/client';
+import { DatabaseNode, makeConfig, type ConfigInput } from '@themisdb/server/node';
+import type { SimNetwork } from '@themisdb/testing';
+import { openWal, type Wal } from '@themisdb/wal';
+import type { NodeEnv } from '../world/node-env.ts';
+import { overriding } from '../world/shard-calls.ts';
+import { SlowEngine } from '../world/slow-engine.ts';
+import { stackOf, type Violations } from '../world/violation.ts';
+import { connectionFailed, SimRequest } from './sim-request.ts';
+
+export interface SimServerDeps {
+  readonly id: number;
+  readonly env: NodeEnv;
+  readonly prng: Prng;
+  readonly network: SimNetwork;
+  readonly violations: Violations;
+  readonly settings: ConfigInput['flags'];
+  /** The longest duration of an engine write. */
+  readonly engineMs: number;
+  /** The time that is added to every write to the log. Concurrent writes do not wait for each other. */
+  readonly syncMs: number;
+}
+
+/** Servers without certificates accept only loopback addresses. */
+export const hostOf = (id: number): string => `127.0.0.${id}`;
+export const addressOf = (id: number): string => `${hostOf(id)}:7000`;
+export const urlOf = (id: number): string => `http://${hostOf(id)}:8080`;
+
+/** A machine that runs the complete server, with its manager and its HTTP routes, on simulated devices. */
+export class SimServer {
+  readonly id: number;
+  readonly host: string;
+  readonly env: NodeEnv;
+  readonly #deps: SimServerDeps;
+  readonly #inFlight = new Set<SimRequest>();
+  #engine: SlowEngine;
+  #node: DatabaseNode | undefined;
+  #life = 0;
+  #isRunning = false;
+
+  constructor(deps: SimServerDeps) {
+    const { id, env, prng, engineMs: writeMs } = deps;
+    this.#deps = deps;
+    this.id = id;
+    this.host = hostOf(id);
+    this.env = env;
+    const { scheduler } = env;
+    this.#engine = new SlowEngine({ scheduler, prng, writeMs, isFull: () => false, onChange() {} });
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  start(): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    const { id, env, network, violations, settings } = this.#deps;
+    const life = ++this.#life;
+    const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
+    network.restart(this.host);
+    DatabaseNode.open(makeConfig({ ...settings, ...own }), {
+      env,
+      log: env.log,
+      network: network.host(this.host),
+      openEngine: () => Promise.resolve(this.#engine),
+      openLog: () => this.#openLog(),
+      onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
+      onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),
+    }).then(
+      (node) => {
+        if (life !== this.#life) return;
+        node.serveAt(urlOf(id));
+        this.#node = node;
+      },
+      (error: unknown) => {
+        if (life === this.#life) violations.report('a node can reopen its data', stackOf(error));
+      },
+    );
+  }
+
+  /** Ends the process. After a power failure unsynced data is lost, and peers notice only by timeout. */
+  stop(how: 'kill' | 'power failure'): void {
+    if (!this.#isRunning) return;
+    const { env, network, prng } = this.#deps;
+    this.#life++;
+    this.#isRunning = false;
+    this.#node = undefined;
+    env.timers.crash();
+    network.crash(this.host, how === 'kill' ? 'reset' : 'silent');
+    if (how === 'kill') env.disk.kill();
+    else env.disk.crash(prng);
+    this.#engine = this.#engine.crash(prng);
+    env.scheduler.resume();
+    for (const request of this.#inFlight) request.abort();
+    this.#inFlight.clear();
+  }
+
+  /** Serves a request at once. @throws CONNECTION_FAILED if the server is down, or ends meanwhile. */
+  serve(given: Omit<TransportRequest, 'origin'>): Promise<TransportResponse> {
+    const node = this.#node;
+    if (node === undefined) return Promise.reject(connectionFailed({ sent: false }));
+    const request = new SimRequest(given);
+    const disconnect = (): void => void (this.#inFlight.has(request) && request.disconnect());
+    given.signal?.addEventListener('abort', disconnect, { once: true });
+    this.#inFlight.add(request);
+    void node.handle(request).then(() => {
+      this.#inFlight.delete(request);
+      given.signal?.removeEventListener('abort', disconnect);
+      if (!request.isSent) request.abort();
+    });
+    return request.response;
+  }
+
+  async #openLog(): Promise<Wal> {
+    const { env, syncMs } = this.#deps;
+    const sizes = { segmentBytes: 256 * 1024, firstSegmentBytes: 16 * 1024 };
+    const wal = await openWal(env, { directory: 'log', ...sizes });
+    if (syncMs === 0) return wal;
+    const append: Wal['append'] = (records) =>
+      wal.append(records).then(() => env.timers.sleep(syncMs));
+    return overriding(wal, { append });
+  }
+}

@@ -1,0 +1,306 @@
+import { isThemisError } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { ServerCluster } from '../servers/server-cluster.ts';
+import { urlOf } from '../servers/sim-server.ts';
+
+/** What the whole cluster did for one request, according to its metrics and the virtual clock. */
+interface Cost {
+  /** The shards that served a call. */
+  readonly shards: number;
+  /** The calls to all shards but the busiest one, which is on the node that runs the request. */
+  readonly calls: number;
+  /** The RPCs between nodes, each of which may carry many calls. Forwarding is not counted. */
+  readonly rpcs: number;
+  readonly entries: number;
+  readonly checks: number;
+  /** The consecutive log writes that the client waited for. */
+  readonly syncs: number;
+  /** The read timestamp limits that were raised. Each shard does that at most once in three seconds. */
+  readonly raises: number;
+}
+
+type Counters = ReadonlyMap<string, number>;
+
+/** A sync takes far longer than everything else, so the duration of a request counts its syncs. */
+const syncMs = 20;
+/** The time after which a two-phase commit has deleted its decision, which is not counted. */
+const cleanUpMs = 150;
+const attemptsMax = 30;
+const counted = /^(themis_shard_\w+_total|themis_raft_last_index)(?:\{shard="(\w+)"\})? (\d+)$/gm;
+
+async function metricsOf({ servers }: ServerCluster): Promise<string[]> {
+  const running = servers.filter(({ isRunning }) => isRunning);
+  return Promise.all(
+    running.map(async (server) =>
+      (await server.serve({ method: 'GET', path: '/metrics', headers: {} })).text(),
+    ),
+  );
+}
+
+async function countersOf(cluster: ServerCluster): Promise<Counters> {
+  const counters = new Map<string, number>();
+  for (const text of await metricsOf(cluster))
+    for (const [, name, shard = '1', value] of text.matchAll(counted)) {
+      const key = `${name} ${shard}`;
+      const before = counters.get(key) ?? 0;
+      const isIndex = name === 'themis_raft_last_index';
+      counters.set(key, isIndex ? Math.max(before, Number(value)) : before + Number(value));
+    }
+  return counters;
+}
+
+function costBetween(before: Counters, after: Counters, durationMs: number): Cost {
+  const growth = (name: string): number[] =>
+    [...after].flatMap(([key, value]) =>
+      key.startsWith(`${name} `) ? value - (before.get(key) ?? 0) : [],
+    );
+  const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+  const calls = growth('themis_shard_calls_total');
+  return {
+    shards: calls.filter((count) => count > 0).length,
+    calls: sum(calls) - Math.max(...calls),
+    rpcs: sum(growth('themis_shard_rpcs_total')),
+    entries: sum(growth('themis_raft_last_index')),
+    checks: sum(growth('themis_shard_leadership_checks_total')),
+    raises: sum(growth('themis_shard_read_limit_raises_total')),
+    syncs: Math.floor(durationMs / syncMs),
+  };
+}
+
+export interface Layout {
+  readonly nodes: number;
+  readonly shards: number;
+  /** Nodes that are stopped once the data is loaded, so that some shards have no leader. */
+  readonly stopped?: readonly number[];
+}
+
+/** Tests the limits that `docs/explanation/scaling.md` states, through an SDK client with default settings. */
+export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): void {
+  const isWhole = stopped.length === 0;
+  const title = `${shards} shards on ${nodes} nodes${isWhole ? '' : `, without nodes ${stopped.join(', ')}`}`;
+  describe(title, () => {
+    const cluster = new ServerCluster({ seed: 1, nodes, shards, syncMs });
+    const tenants = 20;
+    const samplesWanted = shards < 100 ? 4 : 1;
+    let client: ThemisClient;
+    let serial = 0;
+
+    const aql = (text: string, options = {}): Promise<unknown[]> =>
+      client.query(text, {}, options).all();
+
+    /** Waits until the logs stop growing, which means that the leaders are balanced. */
+    async function untilIdle(): Promise<void> {
+      for (let before = await countersOf(cluster); ;) {
+        await cluster.sleep(3000);
+        const after = await countersOf(cluster);
+        if (costBetween(before, after, 0).entries === 0) return;
+        before = after;
+      }
+    }
+
+    async function measure(request: () => Promise<unknown>): Promise<Cost | undefined> {
+      const before = await countersOf(cluster);
+      const startMs = cluster.nowMs;
+      const error = await request().then(() => undefined, errorOfLostShard);
+      const durationMs = cluster.nowMs - startMs;
+      // The second phase of a commit follows the response.
+      await cluster.sleep(2 * syncMs);
+      const cost = costBetween(before, await countersOf(cluster), durationMs);
+      if (cost.shards > 1 && cost.entries > 0) await cluster.sleep(cleanUpMs);
+
+      return error === undefined ? cost : undefined;
+    }
+
+    /**
+     * Measures `request` with different keys. Keys that happen to share a shard, or that lie on a lost one, are
+     * skipped. A request on several shards is repeated if it has raised a read timestamp limit.
+     */
+    function expectCost(
+      limits: Partial<Cost>,
+      request: (n: number) => Promise<unknown>,
+    ): Promise<void> {
+      const excessOf = (cost: Cost): unknown[] =>
+        Object.entries(cost).filter(
+          ([name, value]) => value > (limits[name as keyof Cost] ?? Infinity),
+        );
+      return cluster.run(async () => {
+        let samples = 0;
+        for (let attempt = 0; attempt < attemptsMax && samples < samplesWanted; attempt++) {
+          const n = serial++;
+          let cost = await measure(() => request(n));
+          if (cost === undefined || cost.shards < (limits.shards ?? 0)) continue;
+          for (let repeats = 0; cost.raises > 0 && repeats < 3 && limits.shards !== 1; repeats++)
+            cost = (await measure(() => request(n)))!;
+          expect(excessOf(cost)).toEqual([]);
+          samples++;
+        }
+        expect(samples).toBe(samplesWanted);
+      });
+    }
+
+    function errorOfLostShard(error: unknown): string {
+      if (isWhole || !isThemisError(error)) throw error;
+      return error.message;
+    }
+
+    beforeAll(() =>
+      cluster.run(async () => {
+        await cluster.start();
+        client = cluster.client();
+        await client.createCollection({ name: 'notes' });
+        const people = await client.createCollection({ name: 'people' });
+        const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+        await client.createCollection({ name: 'lines', shardKey: 'tenant' });
+        await client.createCollection({
+          name: 'next',
+          type: 'edge',
+          shardKey: 'tenant',
+          disjoint: true,
+        });
+        await people.createIndex({ fields: ['email'], unique: true });
+        await people.createIndex({ fields: ['code'] });
+        await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
+        await aql('FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people');
+        const each = `FOR t IN 0..${tenants - 1} FOR n IN 1..5 LET tenant = CONCAT("t", t)`;
+        await aql(`${each} INSERT { _key: CONCAT(tenant, ":", n), tenant, number: n } INTO orders`);
+        await aql(`${each} INSERT { tenant, order: n } INTO lines`);
+        await aql(`${each} FILTER n < 5 INSERT { tenant, _from: CONCAT("orders/", tenant, ":", n),
+          _to: CONCAT("orders/", tenant, ":", n + 1) } INTO next`);
+        await untilIdle();
+        // The client learns the shard map, and the shard key of each collection, from its first responses.
+        await client.get('orders/t0:1');
+        await client.get('people/p0');
+        for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
+        if (isWhole) return;
+
+        await cluster.sleep(10_000);
+        client = cluster.client({
+          urls: cluster.servers.filter(({ isRunning }) => isRunning).map(({ id }) => urlOf(id)),
+          timeoutMs: 500,
+        });
+        for (let n = 0; n < tenants; n++)
+          await client.get(`orders/t${n}:1`).catch(errorOfLostShard);
+      }),
+    );
+
+    // After a request for a lost shard has failed, the client avoids that node for a while, which costs one hop.
+    const rpcs = isWhole ? 0 : 1;
+    const oneRead = { shards: 1, calls: 0, rpcs, entries: 0, checks: 1, syncs: 0 };
+    const oneWrite = { shards: 1, calls: 0, rpcs: 0, entries: 1, checks: 0, syncs: 1 };
+    const person = (n: number): string => `people/p${n % 20}`;
+    const tenantOf = (n: number): string => `t${n % tenants}`;
+    const batchKeys = (n: number): string[] => [1, 2, 3].map((i) => `notes/${n}-${i}`);
+    const join = (n: number): string => `FOR o IN orders
+      FILTER o.tenant == "${tenantOf(n)}" AND o.number > 3
+      FOR l IN lines FILTER l.tenant == o.tenant AND l.order == o.number RETURN l`;
+
+    test('a get, or a query by key, reads one shard', async () => {
+      await expectCost(oneRead, (n) => client.get(person(n)));
+      await expectCost(oneRead, (n) =>
+        aql(`FOR p IN people FILTER p._key == "p${n % 20}" RETURN p`),
+      );
+    });
+
+    test('a write of one entity is one log entry', async () => {
+      await expectCost(oneWrite, (n) => client.put(`notes/k${n}`, {}));
+      await expectCost(oneWrite, (n) => client.patch(person(n), { n }));
+      await expectCost(oneWrite, () => client.collection('notes').insert({}));
+      await expectCost(oneWrite, (n) => client.collection('notes').insert({ _key: `k${n}` }));
+      await expectCost(oneWrite, (n) =>
+        client.collection('orders').insert({ tenant: tenantOf(n), number: 100 + n }),
+      );
+      await cluster.run(async () => {
+        for (let n = serial; n < serial + (isWhole ? samplesWanted : 0); n++)
+          await client.put(`notes/gone${n}`, {});
+      });
+      if (isWhole) await expectCost(oneWrite, (n) => client.delete(`notes/gone${n}`));
+    });
+
+    test.runIf(isWhole)('an insert with a unique value involves two shards', () =>
+      expectCost({ shards: 2, calls: 3, entries: 3, checks: 0, syncs: 2 }, (n) =>
+        client.put(`people/new${n}`, { email: `new${n}` }),
+      ),
+    );
+
+    test('a lookup by a unique value reads two shards', () =>
+      expectCost({ shards: 2, calls: 3, entries: 0, checks: 2, syncs: 0 }, (n) =>
+        aql(`FOR p IN people FILTER p.email == ${n % 20} RETURN p`),
+      ));
+
+    test('a batch costs the shards of its entities', async () => {
+      await expectCost({ shards: 3, calls: 6, entries: 5, checks: 0, syncs: 2 }, (n) =>
+        client.batchPut(batchKeys(n).map((ref) => ({ ref, entity: { n } }))),
+      );
+      await expectCost({ shards: 3, calls: 6, entries: 0, checks: 3, syncs: 0 }, (n) =>
+        client.batchGet(batchKeys(n)),
+      );
+    });
+
+    test('an eventual read needs no leader', async () => {
+      const local = { ...oneRead, checks: 0 };
+      await expectCost(local, (n) => client.get(person(n), { consistency: 'eventual' }));
+      await expectCost(local, (n) =>
+        aql(join(n), { consistency: 'eventual', shardKey: tenantOf(n) }),
+      );
+    });
+
+    test.runIf(isWhole)('a read of all shards costs a few RPCs for each node', async () => {
+      const limits = { rpcs: 4 * nodes, entries: 0, checks: shards, syncs: 0 };
+      await expectCost(limits, () => aql('FOR p IN people FILTER p.code == 3 RETURN p'));
+      await expectCost(limits, () => aql('FOR p IN people FILTER p.absent == 1 RETURN p'));
+    });
+
+    // The idempotency record that the SDK asks for is on a second shard.
+    test.runIf(isWhole)('shards that a write only reads log nothing', () =>
+      expectCost({ rpcs: 5 * nodes + 4, entries: 4, checks: 2 * shards, syncs: 2 }, (n) =>
+        aql(`FOR p IN people FILTER p.code == 3 UPDATE p WITH { n: ${n} } IN people`),
+      ),
+    );
+
+    test.runIf(isWhole)('a new collection is one log entry', () =>
+      expectCost({ calls: 0, rpcs: 0, entries: 1, syncs: 1 }, (n) =>
+        client.createCollection({ name: `c${n}` }),
+      ),
+    );
+
+    test('a join or a traversal within one shard key value reads one shard', async () => {
+      await expectCost(oneRead, (n) => aql(join(n)));
+      await expectCost(oneRead, async (n) => {
+        const found = await aql(
+          `FOR o IN 1..3 ANY "orders/${tenantOf(n)}:1" next RETURN o.number`,
+          {
+            shardKey: tenantOf(n),
+          },
+        );
+        expect(found).toEqual([2, 3, 4]);
+      });
+    });
+
+    test('a transaction within one shard key value is one log entry, with its unique values', () =>
+      expectCost({ ...oneWrite, checks: 4 }, (n) => {
+        const tenant = tenantOf(n);
+        return client.transaction(
+          async (transaction) => {
+            await transaction.get(`orders/${tenant}:1`);
+            await transaction.query(join(n)).all();
+            await transaction.collection('orders').insert({ tenant, number: 100 + n });
+            await transaction.put(`lines/${tenant}:new${n}`, { tenant, order: 100 + n });
+          },
+          { shardKey: tenant },
+        );
+      }));
+
+    test('a query without collections, and ten idle seconds, involve no shard', async () => {
+      const nothing = { shards: 0, rpcs: 0, entries: 0, checks: 0 };
+      await expectCost({ ...nothing, syncs: 0 }, () => aql('RETURN 1'));
+      await expectCost(nothing, () => cluster.sleep(10_000));
+    });
+
+    test('every running node is ready', () =>
+      cluster.run(async () => {
+        for (const server of cluster.servers.filter(({ isRunning }) => isRunning))
+          expect(await cluster.isReady(server), `node ${server.id}`).toBe(true);
+      }));
+  });
+}

@@ -140,7 +140,12 @@ export class Caller {
   async #attempts(call: Call, deadline: Deadline, read: Read): Promise<Received> {
     const { retry, endpoints, authorization } = this.#options;
     if (call.placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
-      await this.routes.refresh((origin) => this.#fetchMap(origin, call, deadline));
+      // An outdated map only costs a hop, so no call waits for a node that may be slow to send a new one.
+      const isFirst = !this.routes.hasMap;
+      const refreshing = this.routes.refresh((origin) =>
+        this.#fetchMap(origin, call, isFirst ? deadline : undefined),
+      );
+      if (isFirst) await refreshing;
     }
     let renewals = authorization?.renewals;
     for (let attempt = 1; ; attempt++) {
@@ -171,8 +176,15 @@ export class Caller {
   }
 
   /** Fetches the shard map, using at most a quarter of the waiting call's remaining time. */
-  async #fetchMap(origin: string, { namespace }: Call, outer: Deadline): Promise<ShardMapResponse> {
-    const deadline = new Deadline(Math.min(mapTimeoutMs, outer.remainingMs / 4), outer.signal);
+  async #fetchMap(
+    origin: string,
+    { namespace }: Call,
+    outer?: Deadline,
+  ): Promise<ShardMapResponse> {
+    const deadline = new Deadline(
+      Math.min(mapTimeoutMs, (outer?.remainingMs ?? Infinity) / 4),
+      outer?.signal,
+    );
     const call = { method: 'GET', path: '/v1/shard-map', namespace, isRepeatable: true };
     try {
       return (await this.#once(call, deadline, { origin, read: readText }))

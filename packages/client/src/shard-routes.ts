@@ -33,7 +33,8 @@ const tokenLength = 16;
  * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
  */
 export class ShardRoutes {
-  #isSharded = false;
+  /** Undefined until the first response. */
+  #isSharded: boolean | undefined;
   #map: { version: string; routes: readonly ShardRoute[]; hash: TokenHash } | undefined;
   /** The node that reported a different shard map version. */
   #source: string | undefined;
@@ -44,13 +45,17 @@ export class ShardRoutes {
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
   recordVersion(origin: string, version: string | undefined): void {
+    this.#isSharded ||= version !== undefined;
     if (version === undefined) return;
-    this.#isSharded = true;
     if (version !== this.#map?.version) this.#source = origin;
   }
 
   get isSharded(): boolean {
-    return this.#isSharded;
+    return this.#isSharded === true;
+  }
+
+  get hasMap(): boolean {
+    return this.#map !== undefined;
   }
 
   get isRefreshDue(): boolean {
@@ -78,7 +83,7 @@ export class ShardRoutes {
    * there is only one shard or the reference is malformed.
    */
   placementOf(namespace: string, reference: string): string | undefined {
-    if (!this.#isSharded) return undefined;
+    if (this.#isSharded === false) return undefined;
     if (looksLikeUrn(reference)) {
       const uuid = tryUuid(reference.slice(-36));
       const isKeyed = this.#withShardKey.has(`${namespace}/${reference.split(':')[4]}`);
@@ -94,7 +99,7 @@ export class ShardRoutes {
 
   /** Returns a reference that is placed like the entity of a batch item. Undefined if any shard will do. */
   referenceOf(namespace: string, item: BatchPutItem | undefined): string | undefined {
-    if (!this.#isSharded || item === undefined || item === null) return undefined;
+    if (this.#isSharded === false || item === undefined || item === null) return undefined;
     if (typeof item.ref === 'string') return item.ref;
     const entity = (item.entity ?? {}) as Readonly<Record<string, Value | undefined>>;
     if (typeof entity['_key'] === 'string') return `${item.collection}/${entity['_key']}`;
@@ -106,7 +111,7 @@ export class ShardRoutes {
 
   /** Returns the ring token of a shard key value, or undefined if there is only one shard. */
   async placementOfValue(shardKey: string): Promise<string | undefined> {
-    const isKnown = this.#isSharded && typeof shardKey === 'string' && (await canHash());
+    const isKnown = this.isSharded && typeof shardKey === 'string' && (await canHash());
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
   }
 

@@ -67,7 +67,7 @@ export class WriteCoalescer {
       const placement = this.#session.placementOf(reference);
       const shard = this.#session.caller.routes.routeOf(placement)?.shard;
       // Without a shard map, the put is sent by itself, which fetches one.
-      if (placement !== undefined && shard === undefined) return resolve(undefined);
+      if (this.#session.caller.routes.isSharded && shard === undefined) return resolve(undefined);
       const batch = this.#waiting.get(shard) ?? [];
       this.#waiting.set(shard, batch);
       const count = batch.push({ item, placement, resolve, reject });

@@ -1,4 +1,4 @@
-import { assert, probe } from '@themisdb/base';
+import { assert, probe, type TimerHandle } from '@themisdb/base';
 import {
   asConfChangeV2,
   ConfChangeType,
@@ -17,10 +17,13 @@ import {
 } from './membership.ts';
 import type { Reads } from './reads.ts';
 
+const commitSaveMs = 500;
+
 /** Applies committed entries to the store, and membership changes to the Raft core as well. */
 export class Applier {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
+  #saveTimer: TimerHandle | undefined;
 
   constructor(context: ReplicaContext, reads: Reads) {
     this.#context = context;
@@ -38,6 +41,21 @@ export class Applier {
     probe('replica applies', { nodeId, shard, entries: fresh });
     await machine.apply(this.#withMembership(fresh, before));
     if (fresh.some(({ membership }) => membership !== undefined)) this.compactInitialEntries();
+    if (shard === 1 && !this.#context.group.isAlone) this.#saveCommitIndexSoon();
+  }
+
+  /**
+   * Every node reads the catalog, the users and the directory from its replica of shard 1, also while that shard
+   * has no leader. After a crash it must therefore know by itself how much of its log is committed.
+   */
+  #saveCommitIndexSoon(): void {
+    const context = this.#context;
+    const { env, log, machine } = context;
+    this.#saveTimer ??= env.timers.after(commitSaveMs, () => {
+      this.#saveTimer = undefined;
+      if (context.isStopped || log.isGivenUp || log.state.installing !== undefined) return;
+      log.saveState({ changedAt: machine.applied.index }).catch(context.fail);
+    });
   }
 
   /**

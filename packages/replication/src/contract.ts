@@ -219,4 +219,6 @@ export interface MemberStatus {
   readonly matchIndex?: number | undefined;
   readonly state?: 'probe' | 'replicate' | 'snapshot' | undefined;
   readonly isActive?: boolean | undefined;
+  /** Whether the member's node has recently paused for half an election timeout or more. */
+  readonly isUnsteady?: boolean | undefined;
 }

@@ -56,6 +56,8 @@ export class PeerNode {
   last: NodeHeartbeat | undefined;
   heardTick: number = Number.NEGATIVE_INFINITY;
   heardMs: number = Number.NEGATIVE_INFINITY;
+  /** The tick at which the peer last resumed after a pause, other than a restart. */
+  resumedTick: number = Number.NEGATIVE_INFINITY;
   /** How many heartbeats have matched `followed`, and the tick of the last. */
   matches = 0;
   matchedTick: number = Number.NEGATIVE_INFINITY;
@@ -113,6 +115,13 @@ export class NodeHeartbeats {
     return this.#now - heardTick >= this.#ticks.election;
   }
 
+  /** Whether a node has paused within the last ten election timeouts, and so is likely to do it again. */
+  isUnsteady(node: number): boolean {
+    return (
+      this.#now - (this.#peers.get(node)?.resumedTick ?? -Infinity) < 10 * this.#ticks.election
+    );
+  }
+
   membersChanged(): void {
     this.#sharing = undefined;
   }
@@ -143,6 +152,7 @@ export class NodeHeartbeats {
     const isNewProcess = peer.last?.process !== heartbeat.process;
     const hasReturned = isNewProcess || this.isSilent(peer);
     if (isNewProcess) peer.followed.wake();
+    else if (2 * (this.#now - peer.heardTick) >= this.#ticks.election) peer.resumedTick = this.#now;
     if (hasReturned) this.#deps.onReturn(node);
     if (heartbeat.asksToWake) peer.led.wake();
     peer.last = heartbeat;

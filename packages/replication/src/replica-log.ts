@@ -115,7 +115,7 @@ export class ReplicaLog implements Storage {
     const { term, vote } = this.#state;
     // The commit index is not persisted. Applied entries are known to be committed.
     const known = Math.max(this.#options.applied().index, this.cache.before.index);
-    // So is a membership change that was applied before the restart.
+    // So are the entries up to `changedAt`, which were applied before the restart.
     const commit = Math.max(known, Math.min(this.#state.changedAt, this.cache.lastIndex));
     return { hardState: { term, vote, commit }, confState: this.#options.confState() };
   }

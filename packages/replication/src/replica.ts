@@ -188,7 +188,7 @@ export class RaftReplica implements Replica {
   }
 
   status(): ReplicaStatus {
-    return statusOf(this.#context, this.#quiescence.isQuiesced);
+    return statusOf(this.#context, this.#quiescence.isQuiesced, this.#deps.ticker.heartbeats);
   }
 
   async awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void> {

@@ -3,7 +3,13 @@ import { confStateOf, StateType } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { MemberStatus, ReplicaStatus, Role } from './contract.ts';
 
-export function statusOf(context: ReplicaContext, isQuiesced: boolean): ReplicaStatus {
+import type { NodeHeartbeats } from './node-heartbeats.ts';
+
+export function statusOf(
+  context: ReplicaContext,
+  isQuiesced: boolean,
+  heartbeats: NodeHeartbeats,
+): ReplicaStatus {
   const { shard, nodeId, log, machine, group, state, core, failure } = context;
   const { hardState, softState } = core.basicStatus();
   // An elected replica is not reported as the leader until it has applied all earlier commits.
@@ -19,7 +25,7 @@ export function statusOf(context: ReplicaContext, isQuiesced: boolean): ReplicaS
     appliedIndex: machine.applied.index,
     lastIndex: state.lastIndex,
     firstIndex: log.firstIndex(),
-    members: membersOf(context),
+    members: membersOf(context, heartbeats),
     isQuiesced,
     isMember: group.knows(log.state.replicaId),
     nextReplica: group.membership.nextReplica,
@@ -36,7 +42,7 @@ function roleOf({ core, state, group, log, failure }: ReplicaContext): Role {
   return raftState === StateType.Follower ? 'follower' : 'candidate';
 }
 
-function membersOf({ core, group }: ReplicaContext): MemberStatus[] {
+function membersOf({ core, group }: ReplicaContext, heartbeats: NodeHeartbeats): MemberStatus[] {
   const { config, progress } = core.status();
   const { voters, votersOutgoing } = confStateOf(config);
   const voting = new Set([...voters, ...votersOutgoing]);
@@ -46,7 +52,8 @@ function membersOf({ core, group }: ReplicaContext): MemberStatus[] {
       const known = progress.get(replicaId);
       if (known === undefined) return member;
       const isActive = group.isActive(replicaId);
-      return { ...member, matchIndex: known.match, state: known.state, isActive };
+      const isUnsteady = heartbeats.isUnsteady(nodeId);
+      return { ...member, matchIndex: known.match, state: known.state, isActive, isUnsteady };
     })
     .sort((a, b) => a.nodeId - b.nodeId);
 }

@@ -107,7 +107,11 @@ export class LeaderSpread {
       );
     // A follower can catch up without a new version, so the balance is judged as if all had.
     if (offers(() => true).length === 0) this.#balancedAt = version();
-    return offers(({ isActive, state }) => isActive === true && state === 'replicate');
+    // A stuttering node would get its shards back between two pauses, and delay their requests in each.
+    return offers(
+      ({ isActive, isUnsteady, state }) =>
+        isActive === true && isUnsteady !== true && state === 'replicate',
+    );
   }
 
   async #isTaken({ shard, to }: Offer): Promise<boolean> {

@@ -13,7 +13,7 @@ let change: (status: Partial<ReplicaStatus>) => void;
 beforeEach(() => {
   waiting = [];
   committedReads = 0;
-  let status = { role: 'leader', term: 1, leader: 1, isMember: true } as ReplicaStatus;
+  let status = { nodeId: 1, role: 'leader', term: 1, leader: 1, isMember: true } as ReplicaStatus;
   const listeners: ((status: ReplicaStatus) => void)[] = [];
   change = (next) => {
     status = { ...status, ...next };

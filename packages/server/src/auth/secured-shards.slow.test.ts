@@ -234,7 +234,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   const third = await cluster.startUnlisted();
   await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
   await must('/api/admin/members', { type: 'add', id: 3 });
-  await until(first, '/api/admin/topology', ({ nodes }) => nodes[2].shards?.length === 3);
+  await until(first, '/api/admin/cluster', ({ nodes }) => nodes[2].shards?.length === 3);
   const change = utf8Encode(JSON.stringify({ shard: 1, change: { type: 'add', nodeId: 9 } }));
   await expect((await connect(3, 'node')).call('members', change)).rejects.toThrow(
     /only the manager changes members/,
@@ -244,5 +244,5 @@ test('a certificate that was never admitted gets nothing, and a member is named 
     await must('/api/v1/reshard/split', { from: 'shard-002' });
     await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
   }
-  await until(first, '/api/admin/topology', ({ shards }) => shards.length === 4);
+  await until(first, '/api/admin/cluster', ({ shards }) => shards.length === 4);
 });

@@ -49,7 +49,12 @@ const guard = new ShardGuard({
     addressOf: () => undefined,
     service: { status },
   } as never,
-  shards: new Map([...data.shards].map(([shard, replica]) => [shard, { replica } as never])),
+  shards: new Map(
+    [...data.shards].map(([shard, replica]) => [
+      shard,
+      { replica, localReplica: replica } as never,
+    ]),
+  ),
   ranges,
   copy: world as never,
   read: (proof) => readProof(proof, trust),

@@ -77,7 +77,7 @@ export class Operator {
       return balance.state === 'balanced' ? undefined : JSON.stringify(balance);
     });
     await this.#until('the placement', async () =>
-      this.#faultOf(await this.#client().request<Topology>('GET', '/api/admin/topology')),
+      this.#faultOf(await this.#client().request<Topology>('GET', '/api/admin/cluster')),
     );
     for (const { id } of this.members) {
       const { shards } = await this.#cluster

@@ -77,7 +77,10 @@ export class ServerRun {
         ({ host, env }) => {
           const heal = cut([host]);
           env.scheduler.pause();
-          return () => void (heal(), env.scheduler.resume());
+          return () => {
+            heal();
+            env.scheduler.resume();
+          };
         },
       ],
       [

@@ -26,7 +26,7 @@ const nameOf = (isolation: Isolation): string => `lists-${isolation}`;
 
 /**
  * Runs transactions that append to lists and read them. Serializable transactions with strong reads
- * must be strictly serializable on one shard. Snapshot transactions, which may read any replica's current state,
+ * must be strictly serializable. Snapshot transactions, which may read any replica's current state,
  * must keep snapshot isolation.
  */
 export class Lists implements Workload {
@@ -114,8 +114,8 @@ export class Lists implements Workload {
   async check(): Promise<void> {
     this.#checkVersions();
     const levels: Record<Isolation, IsolationLevel> = {
-      // With several shards, independent transactions may be serialized against their real-time order.
-      serializable: this.#world.settings.shards > 1 ? 'serializable' : 'strict-serializable',
+      // These transactions read by key, so none needs a snapshot of several shards.
+      serializable: 'strict-serializable',
       snapshot: 'snapshot',
     };
     for (const isolation of ['serializable', 'snapshot'] as const) {

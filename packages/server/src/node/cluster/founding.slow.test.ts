@@ -7,7 +7,7 @@ afterEach(() => cluster.stop());
 test('of six initial nodes five vote in shard 1, and the sixth serves as a learner', async () => {
   cluster = await TestCluster.start(6, { 'cluster-shards': 2, 'cluster-manage-ms': 300 });
   const last = cluster.nodes[5]!;
-  const { members } = (await last.send('GET', '/api/admin/topology')).json.nodes[5];
+  const { members } = (await last.send('GET', '/api/admin/cluster')).json.nodes[5];
   expect(members.map(({ is_voter }: { is_voter: boolean }) => is_voter)).toEqual([
     true,
     true,

@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import { objectFrom, silentLog } from '@themisdb/base';
+import { hasCode, objectFrom, silentLog } from '@themisdb/base';
 import type { NodeAddress } from '@themisdb/cluster';
 import { makeQueryEngine, type QueryRun } from '@themisdb/query';
 import { runTransaction, type ResumeToken } from '@themisdb/storage';
@@ -187,7 +187,12 @@ test('a new node replaces a dead one in every shard', async () => {
   // As if an earlier attempt had ended after one shard.
   const learn = { type: 'add-learner', nodeId: fresh.id } as const;
   await atLeader([first, third], 1, ({ data }) => data.replica.changeMembers(learn));
-  await atLeader([first, third], 2, ({ data }) => data.shards.get(2)!.changeMembers(change));
+  await atLeader([first, third], 2, ({ data }) => data.shards.get(2)!.changeMembers(change)).catch(
+    (error: unknown) => {
+      // The manager may already be moving a replica of that shard to the new member.
+      if (!hasCode(error, 'MEMBER_CHANGE_REFUSED')) throw error;
+    },
+  );
   await atLeader([first, third], 1, ({ cluster }) => cluster.changeMembers(change, options));
   for (const replica of fresh.data.shards.values()) {
     await replica.awaitReadable({ type: 'strong' }, { timeoutMs: 5000 });

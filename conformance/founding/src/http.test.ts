@@ -48,8 +48,23 @@ describe.each([1, 4])('with %i shards', (shards) => {
     expect((await send('PUT', path, {}, { 'If-Match': '*' })).status).toBe(404);
     expect((await send('PUT', '/entity/typo/a', {})).status).toBe(404);
     expect((await send('GET', '/collections/typo')).status).toBe(404);
+    const noVector = { embedding: ['a'] };
+    expect((await send('PUT', path.replace('document', 'vector'), noVector)).status).toBe(404);
     const explicit = { name: 'typo', model: 'relational' };
     expect((await send('POST', '/collections', explicit)).status).toBe(400);
+  });
+
+  test('columns can be declared later, if all rows fit them', async () => {
+    const path = `/entity/urn:themis:relational:default:staff:${randomUUID()}`;
+    await json('PUT', path, { name: 'Alice', age: 30 });
+    const name = { name: 'name', type: 'string' };
+    const declare = async (...columns: object[]): Promise<number> =>
+      (await send('PATCH', '/collections/staff', { columns })).status;
+    expect(await declare(name)).toBeGreaterThanOrEqual(400);
+    expect(await declare(name, { name: 'age', type: 'uuid' })).toBeGreaterThanOrEqual(400);
+    expect(await declare(name, { name: 'age', type: 'int' })).toBe(200);
+    expect(await json('GET', path)).toMatchObject({ name: 'Alice', age: 30 });
+    expect((await send('PUT', path, { age: 'old' })).ok).toBe(false);
   });
 
   test('roadmap 3.1 and 4.2.1: queries', async () => {

@@ -138,7 +138,8 @@ export class Alteration {
       kept,
       spec: { columns },
     } = this.#plan;
-    if (columns === undefined) return document;
+    // The first columns drop nothing: the insert refuses an attribute that they do not declare.
+    if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
     for (const name of ['_key', '_from', '_to'])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;

@@ -183,7 +183,9 @@ function changesRows(
   const isFilled = (column: ColumnSpec): boolean =>
     !kept.has(column.name) &&
     (column.default ?? column.defaultExpression ?? column.generated) !== undefined;
-  return old.columns !== undefined && (!old.columns.every(isSame) || columns.some(isFilled));
+  // Rows that were written without columns have never been checked or normalized.
+  if (old.columns === undefined) return columns.length > 0;
+  return !old.columns.every(isSame) || columns.some(isFilled);
 }
 
 function encryptionAfter(

@@ -17,7 +17,7 @@ export function impliedCollection(
     case 'graph':
       return { name, model, type: _from === undefined && _to === undefined ? 'document' : 'edge' };
     case 'vector':
-      return Array.isArray(embedding)
+      return Array.isArray(embedding) && embedding.every((each) => typeof each === 'number')
         ? { name, model, vector: { dimension: embedding.length } }
         : undefined;
     case 'timeseries':

@@ -28,7 +28,7 @@ export function mustCollection(catalog: Catalog, namespace: string, name: string
 function namespaceNotFound(catalog: Catalog, namespace: string): Error {
   const hint = suggest(namespace, catalog.namespaces());
   return themisError('NAMESPACE_NOT_FOUND', {
-    message: `there is no namespace ${namespace}${hint === undefined ? '' : `; did you mean ${hint}?`} A namespace begins with its first collection`,
+    message: `there is no namespace ${namespace}${hint === undefined ? '.' : `; did you mean ${hint}?`} A namespace begins with its first collection`,
     details: { namespace, ...(hint === undefined ? {} : { suggestion: hint }) },
   });
 }

@@ -240,3 +240,9 @@ def test_a_token_that_cannot_be_sent_is_refused_and_not_quoted(url: str, token: 
         client.get("things/a")
     assert "thk_secret" not in str(raised.value)
     assert raised.value.code == "INVALID_FIELD"
+
+
+def test_an_edge_without_the_weight_has_the_default_weight(client: ThemisClient) -> None:
+    client.create_collection("v").batch_put([{"_key": "a"}, {"_key": "b"}])
+    client.create_collection("e", type="edge").insert({"_from": "v/a", "_to": "v/b"})
+    assert client.shortest_path("v/a", "v/b", "km", default_weight=4)[0]["weight"] == 4

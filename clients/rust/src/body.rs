@@ -91,7 +91,7 @@ impl Serializer for Check {
     }
 
     fn serialize_bytes(self, _: &[u8]) -> Result<(), Refused> {
-        Err(ser::Error::custom("bytes cannot be represented in JSON; send a string, such as base64"))
+        Err(ser::Error::custom("bytes cannot be represented in JSON; use themisdb::Bytes"))
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Refused> {

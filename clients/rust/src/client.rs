@@ -278,6 +278,12 @@ impl ThemisClient {
     ///
     /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
+        // Only the response tells which transaction must be rolled back.
+        let (client, options) = (self.clone(), options.clone());
+        crate::finish(Box::pin(async move { client.start_transaction(&options).await })).await
+    }
+
+    async fn start_transaction(&self, options: &Value) -> Result<Transaction> {
         // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let find_home = || self.caller.routes.placement_of_value(options.get("shard_key"));
@@ -477,8 +483,10 @@ impl Transaction {
     }
 
     async fn end(&mut self, call: &Call) -> Result<()> {
+        // A call that is dropped may not have been sent, so the transaction counts as open until it returns.
+        let outcome = self.session.call::<TransactionState>(call).await;
         self.is_open = false;
-        self.session.call::<TransactionState>(call).await.map(|_| ())
+        outcome.map(|_| ())
     }
 }
 

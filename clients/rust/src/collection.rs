@@ -167,6 +167,15 @@ impl Collection {
         self.session.call::<Response>(&call).await.map(|response| response.count)
     }
 
+    /// Changes the collection's definition atomically, converting existing documents, and returns the new
+    /// definition. The call times out after ten minutes.
+    ///
+    /// - `change`: The change: `addColumns`, `dropColumns`, `renameColumns`, `alterColumns`, `name` and so on.
+    pub async fn alter(&self, change: &Value) -> Result<Value> {
+        let call = Call::write(Method::PATCH, self.path.clone()).json(change);
+        self.session.call(&call.timeout(Some(Duration::from_secs(600)))).await
+    }
+
     /// Creates and builds an index. The call times out after ten minutes.
     ///
     /// - `spec`: The index definition: `fields`, `type`, `unique` and so on.

@@ -123,13 +123,18 @@ impl Endpoints {
     }
 }
 
-/// Normalizes an address to scheme, host and port. The scheme defaults to `http`.
+/// Normalizes an address to scheme, host, port and path. The scheme defaults to `http`.
 fn origin_of(address: &str) -> Result<String> {
     let text = address.trim();
     let full = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
     match Url::parse(&full) {
         Ok(url) if matches!(url.scheme(), "http" | "https") && url.has_host() => {
-            Ok(url.origin().ascii_serialization())
+            if url.query().or(url.fragment()).or(url.password()).is_none() && url.username().is_empty() {
+                return Ok(url.origin().ascii_serialization() + url.path().trim_end_matches('/'));
+            }
+            let host = url.host_str().unwrap_or_default();
+            let advice = "must not have a query, a fragment or a password; pass credentials as options";
+            Err(Error::new(ErrorCode::InvalidField, format!("the address of {host} {advice}")))
         }
         _ => Err(Error::new(
             ErrorCode::InvalidField,

@@ -95,6 +95,11 @@ impl ShortestPaths {
         self.with("weight", json!(attribute))
     }
 
+    /// Sets the weight of an edge that lacks the weight attribute.
+    pub fn default_weight(self, weight: f64) -> Self {
+        self.with("default_weight", json!(weight))
+    }
+
     /// Sets the maximum number of paths, which are ordered by weight. Defaults to 1.
     pub fn k(self, count: u32) -> Self {
         self.with("k", json!(count))

@@ -28,6 +28,8 @@ interface CaseSource {
     | 'secured';
   /** The client is given `https` for `http`, or the reverse. */
   readonly wrong_scheme?: boolean;
+  /** Is appended to each address that the client is given. */
+  readonly address_suffix?: string;
   /** Kills the leader of the cluster when the attribute `n` of `things/counter` has this value. */
   readonly leader_dies_at?: number;
   /** The responses that the scripted server sends, in order. */

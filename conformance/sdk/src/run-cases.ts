@@ -98,7 +98,8 @@ async function runOn(stage: Stage, language: Language, run: CasesRun): Promise<s
     const signer = each.signs === true ? foreignSigner(run.folder) : {};
     const options = { protocol: protocolOf(language), ...each.client, ...signer };
     const client = stage.secured?.optionsOf(options) ?? options;
-    const endpoints = each.wrong_scheme === true ? stage.urls.map(withOtherScheme) : stage.urls;
+    const urls = each.wrong_scheme === true ? stage.urls.map(withOtherScheme) : stage.urls;
+    const endpoints = urls.map((url) => url + (each.address_suffix ?? ''));
     return { ...forRunner(each), endpoints, client };
   });
   writeFileSync(file, stringifyJson(sources));

@@ -45,5 +45,8 @@ export class SavedLogins {
 
 function keyOf(url: string): string {
   const full = url.includes('://') ? url : `http://${url}`;
-  return URL.canParse(full) ? new URL(full).origin : url;
+  if (!URL.canParse(full)) return url;
+  // Two databases may share a host, and must not see each other's tokens.
+  const { origin, pathname } = new URL(full);
+  return origin + pathname.replace(/\/+$/, '');
 }

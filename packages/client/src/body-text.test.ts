@@ -4,10 +4,8 @@ import { bodyText } from './body-text.ts';
 test.each([
   [{ a: [1, { b: NaN }] }, 'NUMBER_OUT_OF_RANGE', 'a[1].b'],
   [-Infinity, 'NUMBER_OUT_OF_RANGE', '-Infinity'],
-  [{ a: new Uint8Array([1]) }, 'INVALID_FIELD', 'Uint8Array at "a"'],
-  [{ a: Buffer.from('x') }, 'INVALID_FIELD', 'Buffer at "a"'],
+  [{ a: new Int16Array([1]) }, 'INVALID_FIELD', 'Int16Array at "a"'],
   [{ a: new Set([1]) }, 'INVALID_FIELD', 'Set at "a"'],
-  [{ a: new ArrayBuffer(1) }, 'INVALID_FIELD', 'base64'],
   [{ a: new Float32Array(1) }, 'INVALID_FIELD', 'Array.from'],
   [{ a: Promise.resolve(1) }, 'INVALID_FIELD', 'await'],
   [{ a: new Date(NaN) }, 'INVALID_FIELD', 'a valid date'],
@@ -32,4 +30,9 @@ test('an object that occurs twice is no cycle, nor is one that toJSON leaves out
   const row = { self: {}, toJSON: () => ({ a: null }) };
   row.self = row;
   expect(bodyText([row, row])).toBe('[{"a":null},{"a":null}]');
+});
+
+test('bytes become hexadecimal digits', () => {
+  const value = [Uint8Array.of(0, 255), { b: Buffer.from('x'), n: 1n }, new ArrayBuffer(0)];
+  expect(bodyText(value)).toBe('["00ff",{"b":"78","n":1},""]');
 });

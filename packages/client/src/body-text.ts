@@ -1,11 +1,13 @@
+import { toHex } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { stringifyJson } from './json.ts';
 
 /**
- * Serializes a request body, rejecting values that `JSON.stringify` would silently alter.
+ * Serializes a request body, rejecting values that `JSON.stringify` would silently alter. Bytes become
+ * hexadecimal digits, as in a `bytes` column.
  *
  * @throws NUMBER_OUT_OF_RANGE for NaN and infinities.
- * @throws INVALID_FIELD for bytes, maps, sets, promises, invalid dates and cycles.
+ * @throws INVALID_FIELD for typed arrays, maps, sets, promises, invalid dates and cycles.
  */
 export function bodyText(value: unknown): string {
   let text: string;
@@ -15,8 +17,25 @@ export function bodyText(value: unknown): string {
     rejectLossy(value, '', []);
     throw error;
   }
-  if (lossMarkers.some((marker) => text.includes(marker))) rejectLossy(value, '', []);
-  return text;
+  if (!lossMarkers.some((marker) => text.includes(marker))) return text;
+  return rejectLossy(value, '', []) ? stringifyJson(withHex(value)) : text;
+}
+
+function isBytes(value: object): value is Uint8Array | ArrayBuffer {
+  return value instanceof Uint8Array || value instanceof ArrayBuffer;
+}
+
+function withHex(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (isBytes(value)) return toHex(new Uint8Array(value));
+  const written = writtenFormOf(value);
+  if (written !== value) return withHex(written);
+  if (Array.isArray(value)) return value.map(withHex);
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, withHex(item)]));
+}
+
+function writtenFormOf(value: object): unknown {
+  return 'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
 }
 
 /** Well above the server's default nesting limit, but low enough to avoid a stack overflow. */
@@ -25,12 +44,14 @@ const depthMax = 1000;
 /** Substrings that lossy values serialize to. Output without them skips the slow check. */
 const lossMarkers = ['null', '{}', '{"0":', '"Buffer"'];
 
-function rejectLossy(value: unknown, path: string, parents: object[]): void {
+/** Returns whether the value contains bytes. */
+function rejectLossy(value: unknown, path: string, parents: object[]): boolean {
   if (typeof value === 'number' && !Number.isFinite(value)) {
     const message = `the number ${value}${locationOf(path)} cannot be represented in JSON; use null`;
     throw themisError('NUMBER_OUT_OF_RANGE', { message });
   }
-  if (typeof value !== 'object' || value === null) return;
+  if (typeof value !== 'object' || value === null) return false;
+  if (isBytes(value)) return true;
   const hint = replacementOf(value);
   if (hint !== undefined) {
     const type = value.constructor.name;
@@ -38,15 +59,18 @@ function rejectLossy(value: unknown, path: string, parents: object[]): void {
     throw themisError('INVALID_FIELD', { message });
   }
   rejectCyclic(value, path, parents);
-  const written: unknown =
-    'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
+  const written = writtenFormOf(value);
   parents.push(value);
-  if (written !== value) rejectLossy(written, path, parents);
-  else if (Array.isArray(value))
-    value.forEach((item, i) => rejectLossy(item, `${path}[${i}]`, parents));
-  else
-    for (const [name, item] of Object.entries(value)) rejectLossy(item, `${path}.${name}`, parents);
+  const found =
+    written !== value
+      ? [rejectLossy(written, path, parents)]
+      : Array.isArray(value)
+        ? value.map((item, i) => rejectLossy(item, `${path}[${i}]`, parents))
+        : Object.entries(value).map(([name, item]) =>
+            rejectLossy(item, `${path}.${name}`, parents),
+          );
   parents.pop();
+  return found.includes(true);
 }
 
 function rejectCyclic(value: object, path: string, parents: readonly object[]): void {
@@ -63,7 +87,7 @@ function rejectCyclic(value: object, path: string, parents: readonly object[]): 
 /** Suggests a replacement for an object that JSON cannot represent. */
 function replacementOf(value: object): string | undefined {
   if (value instanceof Float32Array || value instanceof Float64Array) return 'Array.from() of it';
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 'a string, such as base64';
+  if (ArrayBuffer.isView(value)) return 'a Uint8Array';
   if (value instanceof Map || value instanceof Set) return 'an object or an array';
   if (value instanceof Promise) return 'its result, with await';
   return value instanceof Date && Number.isNaN(value.getTime()) ? 'a valid date' : undefined;

@@ -110,11 +110,13 @@ export class Caller {
     } finally {
       deadline.end();
     }
+    if (call.signal !== undefined) deadline.follow(call.signal);
     let isDone = false;
     try {
       yield* response.chunks();
       isDone = true;
     } finally {
+      deadline.end();
       if (!isDone) response.discard();
     }
   }
@@ -219,7 +221,7 @@ export class Caller {
         transport.send({ ...request, signal: deadline.signal }));
       text = await (isSuccess(response) ? read : readText)(response);
     } catch (error) {
-      endpoints.failed(origin);
+      if (call.signal?.aborted !== true) endpoints.failed(origin);
       throw error;
     }
     this.#observe(response, origin);

@@ -93,14 +93,19 @@ export class Endpoints {
 }
 
 /**
- * Normalizes an address to its origin. The scheme defaults to `http`. Throws INVALID_FIELD if the
- * address is malformed.
+ * Normalizes an address to its origin and the path under which a proxy serves the database. The scheme
+ * defaults to `http`. Throws INVALID_FIELD if the address is malformed, or has a part that would be ignored.
  */
 export function originOf(address: string): string {
   const full = address.includes('://') ? address : `http://${address.trim()}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
-  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url.origin;
-  throw themisError('INVALID_FIELD', {
-    message: `${JSON.stringify(address)} is not a valid server address; expected a URL like http://127.0.0.1:8080`,
-  });
+  if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
+    throw themisError('INVALID_FIELD', {
+      message: `${JSON.stringify(address)} is not a valid server address; expected a URL like http://127.0.0.1:8080`,
+    });
+  if (url.search + url.hash + url.username + url.password !== '')
+    throw themisError('INVALID_FIELD', {
+      message: `the address of ${url.hostname} must not have a query, a fragment or a password; pass credentials as options`,
+    });
+  return url.origin + url.pathname.replace(/\/+$/, '');
 }

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { getEventListeners } from 'node:events';
 import { request } from 'node:http';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { promisify } from 'node:util';
@@ -60,6 +61,44 @@ test('everything but the opening travels in frames', async () => {
   await client.close();
   relay.server.close();
 });
+
+test('the path of the address stands before the upgrade and before each route', async () => {
+  const relay = await proxy(() => false);
+  const client = framesOf(`${relay.url}/db/`, 'path');
+  await expect(client.collections()).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
+  expect(new Set(relay.heads)).toEqual(
+    new Set(['GET /db/frames HTTP/1.1', 'GET /db/collections HTTP/1.1']),
+  );
+  await client.close();
+  relay.server.close();
+  for (const url of ['http://host/?db=1', 'http://ada:secret@host'])
+    expect(() => new ThemisClient({ url })).toThrow('must not have a query');
+});
+
+test.each(['http', 'frames'] as const)(
+  'a call over %s that is aborted at any turn leaves no connection or listener behind',
+  async (protocol) => {
+    const relay = await proxy(() => true);
+    const client = new ThemisClient({ url: relay.url, protocol, connectionsMax: 2 });
+    for (let round = 0; round < 40; round++) {
+      const controller = new AbortController();
+      const { signal } = controller;
+      const call = client.query('RETURN 1', {}, { signal }).first();
+      for (let turn = 0; turn < round % 20; turn++)
+        await (turn < 10 ? Promise.resolve() : new Promise(setImmediate));
+      controller.abort();
+      expect([1, signal.reason]).toContain(await call.catch((error: unknown) => error));
+      expect(getEventListeners(signal, 'abort')).toEqual([]);
+    }
+    expect(await client.query('RETURN 1').first()).toBe(1);
+    const open = (): number => relay.sockets.filter((socket) => !socket.destroyed).length;
+    await expect.poll(open, { timeout: 10_000 }).toBeLessThanOrEqual(2);
+    await client.close();
+    await expect.poll(open, { timeout: 10_000 }).toBe(0);
+    relay.server.close();
+  },
+  30_000,
+);
 
 test('a program continues after it has closed its client', async () => {
   const program = `

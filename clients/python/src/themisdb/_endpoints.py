@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from .errors import InvalidField
 
@@ -80,7 +80,7 @@ class Endpoints:
 
 
 def origin_of(address: str) -> str:
-    """Normalizes an address to scheme, host and port. The scheme defaults to `http`."""
+    """Normalizes an address to scheme, host, port and path. The scheme defaults to `http`."""
     full = address.strip() if "://" in address else f"http://{address.strip()}"
     try:
         url = urlsplit(full)
@@ -91,6 +91,12 @@ def origin_of(address: str) -> str:
         raise InvalidField(
             f"{address!r} is not a valid server address; expected a URL like http://127.0.0.1:8080"
         )
+    if url.query or url.fragment or "@" in url.netloc:
+        raise InvalidField(
+            f"the address of {url.hostname} must not have a query, a fragment or a password; "
+            "pass credentials as options"
+        )
+    path = quote(url.path.rstrip("/"), safe="/%:@!$&'()*+,;=")
     host = f"[{url.hostname}]" if ":" in url.hostname else url.hostname
     usual = {"http": 80, "https": 443}[url.scheme]
-    return f"{url.scheme}://{host}" + ("" if port in (None, usual) else f":{port}")
+    return f"{url.scheme}://{host}" + ("" if port in (None, usual) else f":{port}") + path

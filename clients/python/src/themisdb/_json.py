@@ -8,6 +8,7 @@ import json
 import math
 from collections.abc import Mapping
 from datetime import date, datetime, timezone
+from decimal import Decimal
 from typing import Any, cast
 from uuid import UUID
 
@@ -18,8 +19,10 @@ from .errors import BadUtf8, InvalidField, NumberOutOfRange
 def encode(value: object) -> bytes:
     """Encodes `value` as UTF-8 JSON.
 
-    Dates become ISO 8601 strings, UUIDs become strings, and NumPy values become lists and
-    numbers. Raises `NumberOutOfRange` for NaN and infinities, `BadUtf8` for lone
+    Dates become ISO 8601 strings, UUIDs become strings, bytes become hexadecimal digits, a
+    `Decimal` keeps its digits, and NumPy values become lists and numbers.
+
+    Raises `NumberOutOfRange` for NaN and infinities, `BadUtf8` for lone
     surrogates, and `InvalidField` for other unsupported values. The message names the
     value's path.
     """
@@ -36,12 +39,40 @@ def _other(value: Any) -> object:
         return value.isoformat()
     if isinstance(value, UUID):
         return str(value)
+    if isinstance(value, Decimal):
+        return _exact(value)
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return value.hex()
+    if _numpy_kind(value) in ("M", "m"):
+        return _numpy_days(value)
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, object]", value))
-    if hasattr(value, "tolist") and not isinstance(value, memoryview):
+    if hasattr(value, "tolist"):
         # NumPy scalars and arrays.
         return value.tolist()
     raise TypeError
+
+
+def _exact(value: Decimal) -> object:
+    """Returns a number if one holds the value exactly, and otherwise a string."""
+    if not value.is_finite():
+        return math.nan
+    number = float(value)
+    digits = "".join(map(str, value.as_tuple().digits)).strip("0")
+    is_exact = len(digits) <= 15 and abs(number) < 1e15 and Decimal(repr(number)) == value
+    return number if is_exact else str(value)
+
+
+def _numpy_kind(value: Any) -> str | None:
+    is_numpy = type(value).__module__.startswith("numpy")
+    return getattr(getattr(value, "dtype", None), "kind", None) if is_numpy else None
+
+
+def _numpy_days(value: Any) -> object:
+    """Converts dates. NumPy's times have no zone, and `tolist` would make some of them integers."""
+    if value.dtype.name != "datetime64[D]":
+        raise TypeError
+    return value.tolist()
 
 
 def _text_of_time(time: datetime) -> str:
@@ -49,6 +80,9 @@ def _text_of_time(time: datetime) -> str:
         raise TypeError
     utc = time.astimezone(timezone.utc)
     parts = "milliseconds" if utc.microsecond % 1000 == 0 else "microseconds"
+    if getattr(time, "nanosecond", 0) != 0:
+        # A pandas Timestamp.
+        parts = "nanoseconds"
     return utc.isoformat(timespec=parts).replace("+00:00", "Z")
 
 
@@ -105,7 +139,11 @@ def _search_other(value: object, path: str, location: str) -> ThemisError | None
     try:
         return _search(_other(value), path)
     except TypeError:
-        hint = "; send a string, such as base64" if isinstance(value, (bytes, bytearray)) else ""
+        hints = {
+            "M": "; it has no time zone, so use pandas.to_datetime(value, utc=True)",
+            "m": "; send a number of seconds",
+        }
+        hint = hints.get(_numpy_kind(value) or "", "")
         return InvalidField(
             f"a value of type {type(value).__name__}{location} cannot be represented in JSON{hint}"
         )

@@ -8,6 +8,7 @@ from importlib import import_module
 from typing import Any, TypeAlias
 
 from ._types import Array
+from .errors import InvalidField
 
 #: A timezone-aware datetime, an ISO 8601 string, or milliseconds since the Unix epoch.
 Time: TypeAlias = datetime | str | int
@@ -23,6 +24,8 @@ def times_in_json(times: Times) -> object:
         return times
     numpy: Any = import_module("numpy")
     millis = numpy.asarray(times, dtype="datetime64[ms]")
+    if numpy.isnat(millis).any():
+        raise InvalidField("a time is missing (NaT); drop such points first")
     fine = numpy.asarray(times, dtype="datetime64[us]")
     if (fine > millis).any():
         # The server rounds these itself, and reports the points that fall together.

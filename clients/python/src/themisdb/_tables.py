@@ -1,8 +1,13 @@
+"""Converts between documents and pandas DataFrames, without losing data."""
+
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from importlib import import_module
-from typing import Any, Protocol
+from typing import Any, Protocol, cast
+
+from .errors import InvalidField
 
 
 class DataFrame(Protocol):
@@ -26,13 +31,71 @@ def documents_of(
 
 
 def _rows(frame: Any) -> Iterator[dict[str, object]]:
+    if frame.columns.nlevels > 1:
+        raise InvalidField(
+            "the columns of the DataFrame have several levels; give each a single name, "
+            'as in frame.columns = frame.columns.map("_".join)'
+        )
+    columns = [(str(name), values) for name, values in frame.items()]
+    columns = [*_index_columns(frame), *columns]
+    for name, count in Counter(name for name, _ in columns).items():
+        if count > 1:
+            raise InvalidField(
+                f"the DataFrame has {count} columns or index levels named {name!r}; rename one"
+            )
+    cells = [(name, list(values), values.isna().tolist()) for name, values in columns]
+    for row in range(len(frame)):
+        yield {name: values[row] for name, values, missing in cells if not missing[row]}
+
+
+def _index_columns(frame: Any) -> Iterator[tuple[str, Any]]:
+    """Yields the levels of the index that hold data. Unnamed integers are row numbers."""
+    for level, name in enumerate(frame.index.names):
+        values = frame.index.get_level_values(level)
+        if name is not None:
+            # `set_index(drop=False)` keeps a copy of the column.
+            if (
+                name not in frame.columns
+                or frame[name].to_numpy().tolist() != values.to_numpy().tolist()
+            ):
+                yield str(name), values
+        elif values.dtype.kind not in "iu" and len(values) > 0:
+            raise InvalidField(
+                "the index of the DataFrame has values but no name; store it with "
+                'rename_axis("name"), or discard it with reset_index(drop=True)'
+            )
+
+
+def frame_of(rows: Sequence[Any]) -> Any:
+    """Converts rows to a DataFrame. Each column gets a type that keeps all its values."""
     pandas: Any = import_module("pandas")
-    missing = (None, pandas.NA, pandas.NaT)
-    names = [str(name) for name in frame.columns]
-    for row in frame.itertuples(index=False, name=None):
-        yield {
-            name: value
-            for name, value in zip(names, row, strict=True)
-            if not any(value is each for each in missing)
-            and not (isinstance(value, float) and value != value)
-        }
+    records = [_cells_of(row) for row in rows]
+    names = dict.fromkeys(name for record in records for name in record)
+    columns = {name: [record.get(name) for record in records] for name in names}
+    return pandas.DataFrame(
+        {name: pandas.Series(values, dtype=_dtype_of(values)) for name, values in columns.items()},
+        index=pandas.RangeIndex(len(rows)),
+    )
+
+
+def _cells_of(row: Any) -> Mapping[object, object]:
+    if isinstance(row, dict):
+        return cast("Mapping[object, object]", row)
+    if isinstance(row, list):
+        return dict(enumerate(cast("list[object]", row)))
+    return {} if row is None else {0: row}
+
+
+def _dtype_of(values: Sequence[Any]) -> str | None:
+    """Returns a type where the one that pandas infers would change values."""
+    present = [value for value in values if value is not None]
+    types: set[object] = {type(value) for value in present}
+    has_gaps = len(present) < len(values)
+    if types == {bool}:
+        return "boolean" if has_gaps else "bool"
+    if types == {int} and max(present) < 2**63 and min(present) >= -(2**63):
+        return "Int64" if has_gaps else "int64"
+    if types == {int} and max(present) < 2**64 and min(present) >= 0:
+        return "UInt64" if has_gaps else "uint64"
+    is_rounded = any(type(value) is int and float(value) != value for value in present)
+    return "object" if is_rounded else None

@@ -70,7 +70,7 @@ impl Serialize for Special<'_> {
             Value::Object(members) => match members.get("$value").and_then(Value::as_str) {
                 Some("not a number") => serializer.serialize_f64(f64::NAN),
                 Some("infinity") => serializer.serialize_f64(f64::INFINITY),
-                Some("bytes") => serializer.serialize_bytes(&[1, 2, 3]),
+                Some("bytes") => themisdb::Bytes(vec![1, 2, 3]).serialize(serializer),
                 Some("cycle") => serializer.collect_seq([self]),
                 Some("time") => {
                     let time: DateTime<Utc> = "2026-01-02T03:04:05.678Z".parse().expect("it is a time");

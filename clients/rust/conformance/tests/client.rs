@@ -1,10 +1,11 @@
 //! Language-specific tests. Behavior shared by all clients is tested in `conformance/sdk`.
 
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::task::Poll;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use themisdb::{BoxError, ErrorCode, Protocol, ThemisClient};
+use themisdb::{BoxError, Bytes, ErrorCode, Protocol, ThemisClient};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 const LONG_QUERY: &str = "FOR a IN 1..30000 FOR b IN 1..30000 FILTER a * b < 0 RETURN 1";
@@ -126,4 +127,60 @@ async fn a_page_that_failed_is_not_skipped() {
     assert_eq!(rows.next_page().await.unwrap(), Some(vec![1]));
     assert_eq!(rows.next_page().await.unwrap_err().code(), ErrorCode::InvalidField);
     assert_eq!(rows.next_page().await.unwrap_err().code(), ErrorCode::CursorLost);
+}
+
+#[tokio::test]
+async fn a_transaction_that_is_dropped_at_any_point_does_not_stay_open() {
+    for client in [Protocol::Http, Protocol::Frames].into_iter().filter_map(client) {
+        for polls in 1..12 {
+            let mut work = Box::pin(client.transaction(async |tx| {
+                tx.query("RETURN 1").await?;
+                Ok::<_, BoxError>(())
+            }));
+            let mut left = polls;
+            std::future::poll_fn(|context| {
+                left -= 1;
+                if work.as_mut().poll(context).is_ready() || left == 0 {
+                    Poll::Ready(())
+                } else {
+                    Poll::Pending
+                }
+            })
+            .await;
+        }
+        let url = format!("{}/metrics", std::env::var("THEMIS_URL").unwrap());
+        let is_none_open = async || {
+            let text = themisdb::reqwest::get(&url).await.unwrap().text().await.unwrap();
+            text.lines().any(|line| line.starts_with("themis_transactions_open") && line.ends_with(" 0"))
+        };
+        let wait = async {
+            while !is_none_open().await {
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(20), wait).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn bytes_come_back_from_an_added_column() {
+    let Some(client) = client(Protocol::Auto) else { return };
+    let spec = json!({ "name": "c", "model": "relational", "columns": [{ "name": "n", "type": "decimal" }] });
+    client.request("POST", "/collections", Some(&spec)).await.unwrap();
+    let rows = client.collection("c");
+    rows.alter(&json!({ "addColumns": [{ "name": "b", "type": "bytes" }] })).await.unwrap();
+    rows.put("a", &json!({ "n": "1.50", "b": Bytes(vec![0, 255]) })).await.unwrap();
+    let found = client.query("FOR r IN c RETURN [r.n, r.b]").all::<(String, Bytes)>().await.unwrap();
+    assert_eq!(found, [("1.5".to_owned(), Bytes(vec![0, 255]))]);
+}
+
+#[tokio::test]
+async fn an_edge_without_the_weight_has_the_default_weight() {
+    let Some(client) = client(Protocol::Auto) else { return };
+    client.create_collection("v").await.unwrap();
+    client.request("POST", "/collections", Some(&json!({ "name": "e", "type": "edge" }))).await.unwrap();
+    client.query("FOR _key IN ['a', 'b'] INSERT { _key } INTO v").await.unwrap();
+    client.put("e/e", &json!({ "_from": "v/a", "_to": "v/b" })).await.unwrap();
+    let paths = client.shortest_path("v/a", "v/b").weight("km").default_weight(4.0).await.unwrap();
+    assert_eq!(json!(paths[0].weight), json!(4.0));
 }

@@ -38,7 +38,10 @@ export function withPlace(command: Command): Command {
 
 export function urlOfEndpoint(endpoint: string, terminal: Terminal): string {
   const scheme = tlsOf(terminal) === undefined ? 'http' : 'https';
-  return new URL(endpoint.includes('://') ? endpoint : `${scheme}://${endpoint}`).origin;
+  return new URL(endpoint.includes('://') ? endpoint : `${scheme}://${endpoint}`).href.replace(
+    /\/+$/,
+    '',
+  );
 }
 
 /** Looks up the id and peer address of the node at the endpoint. `known` is the cluster's topology. */

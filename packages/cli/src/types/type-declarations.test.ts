@@ -6,12 +6,13 @@ import { typeOfSchema } from './type-of-schema.ts';
 
 test.each<[Value, string]>([
   [true, 'unknown'],
-  [{ type: 'integer' }, 'number'],
+  [{ type: 'integer' }, 'number | bigint'],
+  [{ type: 'integer', minimum: 0, maximum: 150 }, 'number'],
   [{ type: ['string', 'null'] }, 'string | null'],
   [{ type: 'array', items: { type: ['string', 'null'] } }, '(string | null)[]'],
   [{ enum: ['a', 1, null] }, '"a" | 1 | null'],
   [{ anyOf: [{ type: 'string' }, { const: 5 }] }, 'string | 5'],
-  [{ type: 'object', additionalProperties: { type: 'number' } }, 'Record<string, number>'],
+  [{ type: 'object', additionalProperties: { type: 'number' } }, 'Record<string, number | bigint>'],
   [{ $ref: '#/$defs/a', $defs: { a: { type: 'boolean' } } }, 'boolean'],
   [{ allOf: [{ type: 'string', pattern: 'x' }, true] }, 'string'],
 ])('the type of %j is %s', (schema, type) => {
@@ -66,7 +67,7 @@ export type OrderItems = {
 
 export type Knows = {
   since: {
-    year?: number;
+    year?: number | bigint;
   };
 } & {
   _from: string;

@@ -45,8 +45,8 @@ function memberOf(column: ColumnBody): Member {
 
 const typeOfColumn: Readonly<Record<string, string>> = {
   string: 'string',
-  int: 'number',
-  float: 'number',
+  int: 'number | bigint',
+  float: 'number | bigint',
   decimal: 'number',
   bytes: 'string',
   bool: 'boolean',

@@ -49,7 +49,9 @@ class SchemaTypes {
         return type;
       case 'number':
       case 'integer':
-        return 'number';
+        return isSafe(schema['minimum']) && isSafe(schema['maximum'])
+          ? 'number'
+          : 'number | bigint';
       case 'array':
         return `${grouped(this.typeOf(schema['items'] ?? true, depth, references))}[]`;
       case 'object':
@@ -101,6 +103,11 @@ export function objectType(members: readonly Member[], depth = 0): string {
 
 export function memberName(name: string): string {
   return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(name) ? name : JSON.stringify(name);
+}
+
+/** Whether a bound keeps whole numbers in the range that clients read as `number`. */
+function isSafe(bound: Value | undefined): boolean {
+  return typeof bound === 'number' && Math.abs(bound) <= Number.MAX_SAFE_INTEGER;
 }
 
 function literal(value: Value): string {

@@ -25,7 +25,7 @@ export class UndiciTransport implements Transport {
     try {
       const response = await this.#pool(request).request({
         method: request.method as Dispatcher.HttpMethod,
-        path: request.path,
+        path: basePathOf(request.origin) + request.path,
         headers: request.headers as Record<string, string>,
         body: (request.body ?? null) as string | Uint8Array | null,
         signal: request.signal ?? null,
@@ -48,7 +48,7 @@ export class UndiciTransport implements Transport {
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const { connectionsMax, tls } = this.#options;
-      pool = new Pool(origin, {
+      pool = new Pool(new URL(origin).origin, {
         connections: connectionsMax,
         ...(tls === undefined ? {} : { connect: { ...tls } }),
         headersTimeout: 0,
@@ -58,6 +58,11 @@ export class UndiciTransport implements Transport {
     }
     return pool;
   }
+}
+
+function basePathOf(address: string): string {
+  const start = address.indexOf('/', 'https://'.length);
+  return start < 0 ? '' : address.slice(start);
 }
 
 class UndiciResponse implements TransportResponse {

@@ -3,6 +3,7 @@ import {
   fromInteger,
   isInt64,
   makeObject,
+  toHex,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
@@ -10,7 +11,7 @@ import { jsonLimits, themisError } from '@themisdb/protocol';
 
 /**
  * Converts a JavaScript value to an engine value. It accepts nested JSON types; `undefined` attributes
- * are omitted, Dates become ISO 8601 text, and `toJSON` is respected. A bigint may have up to 64 bits,
+ * are omitted, Dates become ISO 8601 text, bytes become hexadecimal digits, and `toJSON` is respected. A bigint may have up to 64 bits,
  * and becomes a number if it is a safe integer. Anything else (functions, symbols, NaN) fails with
  * INVALID_FIELD, which names the path.
  */
@@ -67,6 +68,7 @@ export function toParams(
 type WellFormedText = string & { isWellFormed?(): boolean };
 
 function fromObject(input: object, path: string, depth: number): Value {
+  if (input instanceof Uint8Array) return toHex(input);
   if (Array.isArray(input)) {
     return input.map((item: unknown, i) => toValue(item ?? null, `${path}[${i}]`, depth + 1));
   }

@@ -33,7 +33,7 @@ from ..errors import (
 from .caller import AsyncCaller
 from .changes import follow_changes, read_changes
 from .collection import AsyncCollection
-from .runtime import shield, sleep
+from .runtime import finish, sleep
 from .scope import AsyncScope
 from .session import AsyncSession
 from .transport import AsyncTransport
@@ -121,11 +121,16 @@ class AsyncTransaction(AsyncScope):
         # A forked process must not end its parent's transactions.
         if not self._is_open or self._process != os.getpid():
             return
-        if error is None:
+        if error is not None:
+            return await finish(self._rollback_quietly)
+        try:
             await self.commit()
-            return
-        with shield():
-            await self._rollback_quietly()
+        except ThemisError:
+            raise
+        except BaseException:
+            # A cancelled commit may not have been sent.
+            await finish(self._rollback_quietly)
+            raise
 
     async def _rollback_quietly(self) -> None:
         try:
@@ -310,12 +315,16 @@ class AsyncThemisClient(AsyncScope):
             write=True,
             placement=routes.placement_of_value(shard_key),
         )
-        id = cast("dict[str, Any]", await self._session.call(call))["id"]
-        has_priority = retry_of is not None
-        home = routes.placement_of_value(shard_key)
-        return AsyncTransaction(
-            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
-        )
+
+        async def start() -> AsyncTransaction:
+            id = cast("dict[str, Any]", await self._session.call(call))["id"]
+            has_priority = retry_of is not None
+            home = routes.placement_of_value(shard_key)
+            return AsyncTransaction(
+                replace(self._session, transaction=id, has_priority=has_priority, home=home), id
+            )
+
+        return await finish(start, AsyncTransaction._rollback_quietly)
 
     async def transaction(
         self,

@@ -5,9 +5,10 @@ from typing import TYPE_CHECKING, Any, Literal, cast
 from urllib.parse import quote, urlencode
 
 from .._call import Call
+from .._columns import Converters, converters_of
 from .._json import encode
 from .._responses import error_from_body
-from .._tables import DataFrame, documents_of
+from .._tables import DataFrame, documents_of, frame_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
 from ..errors import InvalidField
 
@@ -22,6 +23,37 @@ class AsyncCollection:
         self.name = name
         self._scope = scope
         self._path = f"/collections/{quote(name, safe='')}"
+        self._converters: Converters = {}
+
+    async def typed(self) -> AsyncCollection:
+        """Returns a handle whose reads give each column the Python type of its declaration.
+
+        The types are `Decimal`, `bytes`, `datetime`, `date`, `UUID` and `float`. Call this again
+        after a change of the columns.
+
+        Example:
+            items = await client.collection("items").typed()
+        """
+        handle = AsyncCollection(self._scope, self.name)
+        handle._converters = converters_of((await self.info()).get("columns", []))
+        return handle
+
+    def convert(self, row: Document) -> Document:
+        """Converts the columns in a row of a query, as the reads of a `typed` handle do."""
+        if not self._converters:
+            return row
+        return row | {
+            name: convert(row[name])
+            for name, convert in self._converters.items()
+            if row.get(name) is not None
+        }
+
+    async def to_pandas(self) -> Any:
+        """Returns all documents as a DataFrame, with the declared types. Requires pandas."""
+        typed = await self.typed()
+        text = "FOR d IN @@collection RETURN UNSET(d, '_id', '_rev', '_urn')"
+        rows = await self._scope.query(text, {"@collection": self.name}).all()
+        return frame_of([typed.convert(row) for row in rows])
 
     def _reference(self, key: str | None) -> str:
         if key is None:
@@ -51,7 +83,9 @@ class AsyncCollection:
         Raises:
             CollectionNotFound: If the collection does not exist.
         """
-        return await self._scope.get(self._reference(key), consistency=consistency, timeout=timeout)
+        reference = self._reference(key)
+        found = await self._scope.get(reference, consistency=consistency, timeout=timeout)
+        return found and self.convert(found)
 
     async def insert(
         self, document: Mapping[str, object], *, idempotency_key: str | None = None
@@ -193,10 +227,14 @@ class AsyncCollection:
             The documents in request order, with None for each missing one.
         """
         references = self._references(keys)
-        return await self._scope.batch_get(references, consistency=consistency)
+        found = await self._scope.batch_get(references, consistency=consistency)
+        return [document and self.convert(document) for document in found]
 
     async def batch_put(
-        self, documents: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None
+        self,
+        documents: Iterable[Mapping[str, object]] | DataFrame,
+        *,
+        idempotency_key: str | None = None,
     ) -> BatchResult:
         """Creates or replaces several documents in one transaction.
 
@@ -210,7 +248,9 @@ class AsyncCollection:
         Returns:
             A result or an error for each document, in request order.
         """
-        items = [{"collection": self.name, "entity": document} for document in documents]
+        items = [
+            {"collection": self.name, "entity": document} for document in documents_of(documents)
+        ]
         return await self._scope.batch_put(items, idempotency_key=idempotency_key)
 
     async def batch_delete(
@@ -245,8 +285,9 @@ class AsyncCollection:
         stored only once.
 
         Args:
-            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame, whose
-                missing values are omitted. The whole input is buffered in memory.
+            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. Its named
+                index is stored like a column, and missing values are omitted. The whole input
+                is buffered in memory.
             on_duplicate: How to handle an existing key: `error`, `ignore`, `replace` or
                 `update`.
             idempotency_key: Calls with the same key take effect once and return the same
@@ -279,6 +320,47 @@ class AsyncCollection:
             exact_count: Counts the documents exactly, which scans the collection.
         """
         return await self._read("?count=exact" if exact_count else "")
+
+    async def alter(
+        self,
+        *,
+        name: str | None = None,
+        add_columns: Sequence[Mapping[str, object]] | None = None,
+        drop_columns: Sequence[str] | None = None,
+        rename_columns: Mapping[str, str] | None = None,
+        alter_columns: Sequence[Mapping[str, object]] | None = None,
+        add_foreign_keys: Sequence[Mapping[str, object]] | None = None,
+        timeout: float = 600,
+        **more: object,
+    ) -> dict[str, Any]:
+        """Changes the collection's definition atomically, converting existing documents.
+
+        Args:
+            name: The new name. This handle keeps the old one.
+            add_columns: The definitions of new columns.
+            drop_columns: The names of the columns to drop with their values.
+            rename_columns: The new name by the old one.
+            alter_columns: The `name` of each column, with the properties to change.
+            add_foreign_keys: The definitions of new foreign keys.
+            timeout: The timeout in seconds.
+            **more: Other fields of the change, such as `schema` or `retention`.
+
+        Returns:
+            The new definition.
+
+        Raises:
+            SchemaViolation: If an existing document does not fit. Nothing has changed then.
+        """
+        named = {
+            "name": name,
+            "addColumns": add_columns,
+            "dropColumns": drop_columns,
+            "renameColumns": rename_columns,
+            "alterColumns": alter_columns,
+            "addForeignKeys": add_foreign_keys,
+        }
+        change = {key: value for key, value in named.items() if value is not None}
+        return await self._change("PATCH", "", change | more, timeout=timeout)
 
     async def create_index(
         self,

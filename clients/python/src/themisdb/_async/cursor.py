@@ -3,7 +3,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import AsyncIterator, Mapping
-from importlib import import_module
 from types import TracebackType
 from typing import Any, cast
 from urllib.parse import quote
@@ -12,9 +11,10 @@ from typing_extensions import Self
 
 from .._call import Call
 from .._error import ThemisError
+from .._tables import frame_of
 from .._types import QueryOptions
 from ..errors import BadRequest
-from .runtime import ListLike, Startable
+from .runtime import ListLike, Startable, finish
 from .session import AsyncSession
 
 # Detects modifying queries. A false positive only sends a read to the leader.
@@ -89,8 +89,7 @@ class AsyncCursor(Startable, ListLike):
 
     async def to_pandas(self) -> Any:
         """Returns all rows as a DataFrame. Requires pandas."""
-        pandas: Any = import_module("pandas")
-        return pandas.DataFrame(await self.all())
+        return frame_of(await self.all())
 
     async def aclose(self) -> None:
         """Closes the cursor and discards any unread rows."""
@@ -102,7 +101,7 @@ class AsyncCursor(Startable, ListLike):
         path = f"/cursor/{quote(cursor, safe='')}"
         try:
             call = Call(method="DELETE", path=path, repeatable=True)
-            await self._session.call(call)
+            await finish(lambda: self._session.call(call))
         except ThemisError:
             # The server expires idle cursors anyway.
             pass
@@ -142,7 +141,7 @@ class AsyncCursor(Startable, ListLike):
     async def _load(self) -> None:
         try:
             response = await (self._fetch(self._id) if self._id else self._send())
-        except ThemisError:
+        except BaseException:
             await self.aclose()
             raise
         self._is_started = True

@@ -10,7 +10,6 @@ from .. import _frames as frames
 from .._call import Request, Response
 from .._deadline import Deadline, RemainingTime
 from .._responses import error_from_body
-from .runtime import shield
 
 #: The exceptions that indicate a broken connection or a protocol violation.
 BROKEN = (httpcore.NetworkError, OSError, ValueError)
@@ -26,13 +25,12 @@ class AsyncFrameConnection:
     _peer: frames.Peer
     _defaults: Mapping[str, str]
 
-    def __init__(self) -> None:
+    def __init__(self, http: httpx.AsyncHTTPTransport) -> None:
+        self._http = http
         self._response: httpx.Response | None = None
         self._buffer = bytearray()
 
-    async def open(
-        self, pool: httpx.AsyncHTTPTransport, first: Request, deadline: Deadline
-    ) -> bool:
+    async def open(self, first: Request, deadline: Deadline) -> bool:
         """Performs the HTTP upgrade. Reports failure if the server or a proxy declines it."""
         self._defaults = {
             name: first.headers[name] for name in _CONNECTION_HEADERS if name in first.headers
@@ -42,7 +40,7 @@ class AsyncFrameConnection:
         request = httpx.Request(
             "GET", f"{first.origin}/frames", headers=headers, extensions=extensions
         )
-        self._response = await pool.handle_async_request(request)
+        self._response = await self._http.handle_async_request(request)
         if self._response.status_code != 101:
             return False
         self._stream = self._response.extensions["network_stream"]
@@ -73,8 +71,8 @@ class AsyncFrameConnection:
 
     async def aclose(self) -> None:
         if self._response is not None:
-            with shield():
-                await self._response.aclose()
+            await self._response.aclose()
+        await self._http.aclose()
 
     async def _message(self, deadline: Deadline) -> tuple[int, bytes]:
         """Returns the type and body of the next message, reassembling its fragments."""

@@ -3,8 +3,9 @@
 import asyncio
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Generator
-from typing import Any
+from collections.abc import Awaitable, Callable, Generator
+from contextlib import suppress
+from typing import Any, TypeVar
 
 import anyio
 from typing_extensions import Self
@@ -13,9 +14,69 @@ sleep = anyio.sleep
 Lock = anyio.Lock
 
 
-def shield() -> anyio.CancelScope:
-    """Returns a scope that is shielded from cancellation."""
-    return anyio.CancelScope(shield=True)
+T = TypeVar("T")
+
+#: The event loop keeps only weak references to its tasks.
+_background: set["asyncio.Future[Any]"] = set()
+
+
+async def finish(
+    work: Callable[[], Awaitable[T]], undo: Callable[[T], Awaitable[object]] | None = None
+) -> T:
+    """Runs work to its end, even if the caller is cancelled.
+
+    With asyncio the cancellation is immediate: the work continues in the background, and `undo`
+    then receives its result. With Trio the cancellation takes effect after the work.
+    """
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        with anyio.CancelScope(shield=True):
+            return await work()
+    task = _in_background(work())
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        if undo is not None:
+            _in_background(_then(task, undo))
+        raise
+
+
+async def _then(task: Awaitable[T], undo: Callable[[T], Awaitable[object]]) -> None:
+    await undo(await task)
+
+
+def _in_background(work: Awaitable[T]) -> "asyncio.Future[T]":
+    task = asyncio.ensure_future(work)
+    _background.add(task)
+    task.add_done_callback(_forget)
+    return task
+
+
+def _forget(task: "asyncio.Future[Any]") -> None:
+    _background.discard(task)
+    if not task.cancelled():
+        # Marks the error as seen, because a cancelled caller cannot receive it.
+        task.exception()
+
+
+class Slots:
+    """A semaphore whose `acquire` has a timeout."""
+
+    def __init__(self, count: int) -> None:
+        self._semaphore = anyio.Semaphore(count)
+
+    async def acquire(self, timeout: float) -> bool:
+        with suppress(anyio.WouldBlock):
+            self._semaphore.acquire_nowait()
+            return True
+        with anyio.move_on_after(timeout):
+            await self._semaphore.acquire()
+            return True
+        return False
+
+    def release(self) -> None:
+        self._semaphore.release()
 
 
 def connection_owner() -> object:

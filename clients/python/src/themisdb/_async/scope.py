@@ -408,6 +408,7 @@ class AsyncScope:
         target: str,
         weight: str | None = None,
         *,
+        default_weight: float | None = None,
         k: int = 1,
         graph: str | None = None,
         edges: Sequence[str] | None = None,
@@ -421,6 +422,7 @@ class AsyncScope:
             target: The URN or `collection/key` of the target vertex.
             weight: The edge attribute that holds the weight. With None, every edge has weight
                 1.
+            default_weight: The weight of an edge that lacks the `weight` attribute.
             k: The maximum number of results.
             graph: Follows only the edges of this named graph.
             edges: Follows only these edge collections. By default, all are followed.
@@ -434,6 +436,8 @@ class AsyncScope:
         body: dict[str, object] = {"start": start, "target": target, "k": k, **scope}
         if weight is not None:
             body["weight"] = weight
+        if default_weight is not None:
+            body["default_weight"] = default_weight
         return (await self._session.read("POST", "/graph/shortest-path", body))["paths"]
 
     async def vector_search(

@@ -3,18 +3,18 @@ from __future__ import annotations
 import ssl
 import time
 from collections import defaultdict
-from collections.abc import AsyncIterable
-from typing import Literal, cast, get_args
+from typing import get_args
 
 import httpcore
 import httpx
 
 from .._call import Protocol, Request, Response
-from .._deadline import Deadline, RemainingTime
+from .._deadline import Deadline
 from .._error import ThemisError
 from ..errors import ConnectionFailed, InvalidField, RequestTimeout
 from .frame_connection import BROKEN, AsyncFrameConnection
-from .runtime import connection_owner
+from .http_pool import AsyncHttpPool
+from .runtime import connection_owner, finish
 
 #: The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
 #: second connection.
@@ -22,10 +22,6 @@ _REQUESTS_BEFORE_FRAMES = 8
 #: In seconds: the backoff after a declined upgrade, the backoff after a failure, and the
 #: upgrade timeout.
 _AFTER_REFUSAL, _AFTER_FAILURE, _OPENING_MAX = 60, 1, 5
-
-#: A transaction with retry priority gets a separate pool, because the requests that wait for it
-#: could occupy every regular connection.
-_Purpose = Literal["calls", "priority", "frames"]
 
 
 class AsyncTransport:
@@ -39,6 +35,7 @@ class AsyncTransport:
         self._protocol = protocol
         self._connections_max = connections_max
         self._verify = verify
+        self._tls: ssl.SSLContext | None = None
         self._requests = 0
         self._no_frames_until: dict[str, float] = {}
         self._forget_connections()
@@ -53,40 +50,27 @@ class AsyncTransport:
                 response = await self._by_frames(request, deadline)
                 if response is not None:
                     return response
-            return await self._by_http(request, deadline, "priority" if has_priority else "calls")
+            return await self._pool(has_priority).send(request, deadline)
         except (httpx.HTTPError, httpcore.TimeoutException, *BROKEN) as error:
             # The httpx exception adds no information, only a long traceback.
             raise _error_of(request.origin, error, deadline) from None
 
     async def aclose(self) -> None:
-        pools = list(self._pools.values()) if self._owner == connection_owner() else []
+        is_own = self._owner == connection_owner()
+        everything = [*self._pools.values(), *self._framed] if is_own else []
         self._forget_connections()
-        for pool in pools:
-            await pool.aclose()
+
+        async def close_all() -> None:
+            for each in everything:
+                await each.aclose()
+
+        await finish(close_all)
 
     def _forget_connections(self) -> None:
         self._owner = connection_owner()
-        self._pools: dict[_Purpose, httpx.AsyncHTTPTransport] = {}
+        self._pools: dict[bool, AsyncHttpPool] = {}
         self._framed: set[AsyncFrameConnection] = set()
         self._idle: dict[str, list[AsyncFrameConnection]] = defaultdict(list)
-
-    async def _by_http(self, request: Request, deadline: Deadline, purpose: _Purpose) -> Response:
-        sent = httpx.Request(
-            request.method,
-            request.origin + request.path,
-            headers=request.headers,
-            content=request.content,
-            extensions={"timeout": RemainingTime(deadline)},
-        )
-        response = await self._pool(purpose).handle_async_request(sent)
-        try:
-            parts: list[bytes] = []
-            async for part in cast("AsyncIterable[bytes]", response.stream):
-                parts.append(part)
-                deadline.check()
-            return Response(response.status_code, response.headers, b"".join(parts))
-        finally:
-            await response.aclose()
 
     async def _by_frames(self, request: Request, deadline: Deadline) -> Response | None:
         connection = await self._take_idle(request.origin) or await self._open(request, deadline)
@@ -117,11 +101,11 @@ class AsyncTransport:
         is_paused = time.monotonic() < self._no_frames_until.get(request.origin, 0)
         if is_paused or len(self._framed) >= self._connections_max:
             return None
-        connection = AsyncFrameConnection()
+        connection = AsyncFrameConnection(self._connect())
         self._framed.add(connection)
         try:
             opening = Deadline(min(_OPENING_MAX, deadline.remaining / 2))
-            if await connection.open(self._pool("frames"), request, opening):
+            if await connection.open(request, opening):
                 return connection
             pause = _AFTER_REFUSAL
         except (httpx.TimeoutException, httpcore.TimeoutException, RequestTimeout):
@@ -138,15 +122,22 @@ class AsyncTransport:
 
     async def _discard(self, connection: AsyncFrameConnection) -> None:
         self._framed.discard(connection)
-        await connection.aclose()
+        await finish(connection.aclose)
 
-    def _pool(self, purpose: _Purpose) -> httpx.AsyncHTTPTransport:
-        if purpose in self._pools:
-            return self._pools[purpose]
-        count = None if purpose == "frames" else self._connections_max
-        limits = httpx.Limits(max_connections=count, keepalive_expiry=30)
-        pool = httpx.AsyncHTTPTransport(limits=limits, verify=self._verify, trust_env=False)
-        return self._pools.setdefault(purpose, pool)
+    def _pool(self, has_priority: bool) -> AsyncHttpPool:
+        """A transaction with retry priority gets a separate pool, because the requests that wait
+        for it could occupy every regular connection.
+        """
+        return self._pools.get(has_priority) or self._pools.setdefault(
+            has_priority, AsyncHttpPool(self._connect, self._connections_max)
+        )
+
+    def _connect(self) -> httpx.AsyncHTTPTransport:
+        """Returns a transport for one connection, which is opened on first use."""
+        if self._tls is None:
+            self._tls = httpx.create_ssl_context(verify=self._verify, trust_env=False)
+        limits = httpx.Limits(max_connections=1, keepalive_expiry=30)
+        return httpx.AsyncHTTPTransport(limits=limits, verify=self._tls, trust_env=False)
 
 
 def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
@@ -156,8 +147,6 @@ def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
         return InvalidField(
             "the request cannot be sent: the token or a header may be empty, or end in a space"
         )
-    if isinstance(error, httpx.PoolTimeout):
-        return RequestTimeout("all connections were in use until the deadline of the call")
     is_silent_host = isinstance(error, httpx.ConnectTimeout) and deadline.remaining > 0
     if (
         isinstance(error, (httpx.TimeoutException, httpcore.TimeoutException))

@@ -34,7 +34,7 @@ from ..errors import (
 from .caller import Caller
 from .changes import follow_changes, read_changes
 from .collection import Collection
-from .runtime import shield, sleep
+from .runtime import finish, sleep
 from .scope import Scope
 from .session import Session
 from .transport import Transport
@@ -122,11 +122,16 @@ class Transaction(Scope):
         # A forked process must not end its parent's transactions.
         if not self._is_open or self._process != os.getpid():
             return
-        if error is None:
+        if error is not None:
+            return finish(self._rollback_quietly)
+        try:
             self.commit()
-            return
-        with shield():
-            self._rollback_quietly()
+        except ThemisError:
+            raise
+        except BaseException:
+            # A cancelled commit may not have been sent.
+            finish(self._rollback_quietly)
+            raise
 
     def _rollback_quietly(self) -> None:
         try:
@@ -311,12 +316,16 @@ class ThemisClient(Scope):
             write=True,
             placement=routes.placement_of_value(shard_key),
         )
-        id = cast("dict[str, Any]", self._session.call(call))["id"]
-        has_priority = retry_of is not None
-        home = routes.placement_of_value(shard_key)
-        return Transaction(
-            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
-        )
+
+        def start() -> Transaction:
+            id = cast("dict[str, Any]", self._session.call(call))["id"]
+            has_priority = retry_of is not None
+            home = routes.placement_of_value(shard_key)
+            return Transaction(
+                replace(self._session, transaction=id, has_priority=has_priority, home=home), id
+            )
+
+        return finish(start, Transaction._rollback_quietly)
 
     def transaction(
         self,

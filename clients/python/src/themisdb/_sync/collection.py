@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING, Any, Literal, cast
 from urllib.parse import quote, urlencode
 
 from .._call import Call
+from .._columns import Converters, converters_of
 from .._json import encode
 from .._responses import error_from_body
-from .._tables import DataFrame, documents_of
+from .._tables import DataFrame, documents_of, frame_of
 from .._types import BatchResult, Document, ImportResult, WriteResult
 from ..errors import InvalidField
 
@@ -23,6 +24,37 @@ class Collection:
         self.name = name
         self._scope = scope
         self._path = f"/collections/{quote(name, safe='')}"
+        self._converters: Converters = {}
+
+    def typed(self) -> Collection:
+        """Returns a handle whose reads give each column the Python type of its declaration.
+
+        The types are `Decimal`, `bytes`, `datetime`, `date`, `UUID` and `float`. Call this again
+        after a change of the columns.
+
+        Example:
+            items = client.collection("items").typed()
+        """
+        handle = Collection(self._scope, self.name)
+        handle._converters = converters_of((self.info()).get("columns", []))
+        return handle
+
+    def convert(self, row: Document) -> Document:
+        """Converts the columns in a row of a query, as the reads of a `typed` handle do."""
+        if not self._converters:
+            return row
+        return row | {
+            name: convert(row[name])
+            for name, convert in self._converters.items()
+            if row.get(name) is not None
+        }
+
+    def to_pandas(self) -> Any:
+        """Returns all documents as a DataFrame, with the declared types. Requires pandas."""
+        typed = self.typed()
+        text = "FOR d IN @@collection RETURN UNSET(d, '_id', '_rev', '_urn')"
+        rows = self._scope.query(text, {"@collection": self.name}).all()
+        return frame_of([typed.convert(row) for row in rows])
 
     def _reference(self, key: str | None) -> str:
         if key is None:
@@ -52,7 +84,9 @@ class Collection:
         Raises:
             CollectionNotFound: If the collection does not exist.
         """
-        return self._scope.get(self._reference(key), consistency=consistency, timeout=timeout)
+        reference = self._reference(key)
+        found = self._scope.get(reference, consistency=consistency, timeout=timeout)
+        return found and self.convert(found)
 
     def insert(
         self, document: Mapping[str, object], *, idempotency_key: str | None = None
@@ -194,10 +228,14 @@ class Collection:
             The documents in request order, with None for each missing one.
         """
         references = self._references(keys)
-        return self._scope.batch_get(references, consistency=consistency)
+        found = self._scope.batch_get(references, consistency=consistency)
+        return [document and self.convert(document) for document in found]
 
     def batch_put(
-        self, documents: Iterable[Mapping[str, object]], *, idempotency_key: str | None = None
+        self,
+        documents: Iterable[Mapping[str, object]] | DataFrame,
+        *,
+        idempotency_key: str | None = None,
     ) -> BatchResult:
         """Creates or replaces several documents in one transaction.
 
@@ -211,7 +249,9 @@ class Collection:
         Returns:
             A result or an error for each document, in request order.
         """
-        items = [{"collection": self.name, "entity": document} for document in documents]
+        items = [
+            {"collection": self.name, "entity": document} for document in documents_of(documents)
+        ]
         return self._scope.batch_put(items, idempotency_key=idempotency_key)
 
     def batch_delete(
@@ -246,8 +286,9 @@ class Collection:
         stored only once.
 
         Args:
-            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame, whose
-                missing values are omitted. The whole input is buffered in memory.
+            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. Its named
+                index is stored like a column, and missing values are omitted. The whole input
+                is buffered in memory.
             on_duplicate: How to handle an existing key: `error`, `ignore`, `replace` or
                 `update`.
             idempotency_key: Calls with the same key take effect once and return the same
@@ -280,6 +321,47 @@ class Collection:
             exact_count: Counts the documents exactly, which scans the collection.
         """
         return self._read("?count=exact" if exact_count else "")
+
+    def alter(
+        self,
+        *,
+        name: str | None = None,
+        add_columns: Sequence[Mapping[str, object]] | None = None,
+        drop_columns: Sequence[str] | None = None,
+        rename_columns: Mapping[str, str] | None = None,
+        alter_columns: Sequence[Mapping[str, object]] | None = None,
+        add_foreign_keys: Sequence[Mapping[str, object]] | None = None,
+        timeout: float = 600,
+        **more: object,
+    ) -> dict[str, Any]:
+        """Changes the collection's definition atomically, converting existing documents.
+
+        Args:
+            name: The new name. This handle keeps the old one.
+            add_columns: The definitions of new columns.
+            drop_columns: The names of the columns to drop with their values.
+            rename_columns: The new name by the old one.
+            alter_columns: The `name` of each column, with the properties to change.
+            add_foreign_keys: The definitions of new foreign keys.
+            timeout: The timeout in seconds.
+            **more: Other fields of the change, such as `schema` or `retention`.
+
+        Returns:
+            The new definition.
+
+        Raises:
+            SchemaViolation: If an existing document does not fit. Nothing has changed then.
+        """
+        named = {
+            "name": name,
+            "addColumns": add_columns,
+            "dropColumns": drop_columns,
+            "renameColumns": rename_columns,
+            "alterColumns": alter_columns,
+            "addForeignKeys": add_foreign_keys,
+        }
+        change = {key: value for key, value in named.items() if value is not None}
+        return self._change("PATCH", "", change | more, timeout=timeout)
 
     def create_index(
         self,

@@ -4,7 +4,6 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Mapping
-from importlib import import_module
 from types import TracebackType
 from typing import Any, cast
 from urllib.parse import quote
@@ -13,9 +12,10 @@ from typing_extensions import Self
 
 from .._call import Call
 from .._error import ThemisError
+from .._tables import frame_of
 from .._types import QueryOptions
 from ..errors import BadRequest
-from .runtime import ListLike, Startable
+from .runtime import ListLike, Startable, finish
 from .session import Session
 
 # Detects modifying queries. A false positive only sends a read to the leader.
@@ -90,8 +90,7 @@ class Cursor(Startable, ListLike):
 
     def to_pandas(self) -> Any:
         """Returns all rows as a DataFrame. Requires pandas."""
-        pandas: Any = import_module("pandas")
-        return pandas.DataFrame(self.all())
+        return frame_of(self.all())
 
     def close(self) -> None:
         """Closes the cursor and discards any unread rows."""
@@ -103,7 +102,7 @@ class Cursor(Startable, ListLike):
         path = f"/cursor/{quote(cursor, safe='')}"
         try:
             call = Call(method="DELETE", path=path, repeatable=True)
-            self._session.call(call)
+            finish(lambda: self._session.call(call))
         except ThemisError:
             # The server expires idle cursors anyway.
             pass
@@ -143,7 +142,7 @@ class Cursor(Startable, ListLike):
     def _load(self) -> None:
         try:
             response = self._fetch(self._id) if self._id else self._send()
-        except ThemisError:
+        except BaseException:
             self.close()
             raise
         self._is_started = True

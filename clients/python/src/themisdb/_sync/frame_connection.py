@@ -11,7 +11,6 @@ from .. import _frames as frames
 from .._call import Request, Response
 from .._deadline import Deadline, RemainingTime
 from .._responses import error_from_body
-from .runtime import shield
 
 #: The exceptions that indicate a broken connection or a protocol violation.
 BROKEN = (httpcore.NetworkError, OSError, ValueError)
@@ -27,11 +26,12 @@ class FrameConnection:
     _peer: frames.Peer
     _defaults: Mapping[str, str]
 
-    def __init__(self) -> None:
+    def __init__(self, http: httpx.HTTPTransport) -> None:
+        self._http = http
         self._response: httpx.Response | None = None
         self._buffer = bytearray()
 
-    def open(self, pool: httpx.HTTPTransport, first: Request, deadline: Deadline) -> bool:
+    def open(self, first: Request, deadline: Deadline) -> bool:
         """Performs the HTTP upgrade. Reports failure if the server or a proxy declines it."""
         self._defaults = {
             name: first.headers[name] for name in _CONNECTION_HEADERS if name in first.headers
@@ -41,7 +41,7 @@ class FrameConnection:
         request = httpx.Request(
             "GET", f"{first.origin}/frames", headers=headers, extensions=extensions
         )
-        self._response = pool.handle_request(request)
+        self._response = self._http.handle_request(request)
         if self._response.status_code != 101:
             return False
         self._stream = self._response.extensions["network_stream"]
@@ -72,8 +72,8 @@ class FrameConnection:
 
     def close(self) -> None:
         if self._response is not None:
-            with shield():
-                self._response.close()
+            self._response.close()
+        self._http.close()
 
     def _message(self, deadline: Deadline) -> tuple[int, bytes]:
         """Returns the type and body of the next message, reassembling its fragments."""

@@ -4,16 +4,24 @@ import os
 import threading
 import time
 from abc import ABC, abstractmethod
-from contextlib import nullcontext
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 from typing_extensions import Self
 
 sleep = time.sleep
-shield = nullcontext
 Lock = threading.Lock
+Slots = threading.Semaphore
 #: Connections that a fork copied belong to the parent process.
 connection_owner = os.getpid
+
+
+T = TypeVar("T")
+
+
+def finish(work: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
+    """Runs work, which nothing can cancel in a blocking client."""
+    return work()
 
 
 class Startable(ABC):

@@ -409,6 +409,7 @@ class Scope:
         target: str,
         weight: str | None = None,
         *,
+        default_weight: float | None = None,
         k: int = 1,
         graph: str | None = None,
         edges: Sequence[str] | None = None,
@@ -422,6 +423,7 @@ class Scope:
             target: The URN or `collection/key` of the target vertex.
             weight: The edge attribute that holds the weight. With None, every edge has weight
                 1.
+            default_weight: The weight of an edge that lacks the `weight` attribute.
             k: The maximum number of results.
             graph: Follows only the edges of this named graph.
             edges: Follows only these edge collections. By default, all are followed.
@@ -435,6 +437,8 @@ class Scope:
         body: dict[str, object] = {"start": start, "target": target, "k": k, **scope}
         if weight is not None:
             body["weight"] = weight
+        if default_weight is not None:
+            body["default_weight"] = default_weight
         return (self._session.read("POST", "/graph/shortest-path", body))["paths"]
 
     def vector_search(

@@ -24,6 +24,9 @@ final class Call {
   /** The cluster to sign the request for. Set after the server demands an operator's signature. */
   String signFor;
 
+  /** False if the response names a resource that the caller must release. */
+  boolean isInterruptible = true;
+
   Duration timeout;
   String consistency;
 

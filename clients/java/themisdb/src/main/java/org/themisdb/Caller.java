@@ -132,9 +132,10 @@ final class Caller {
     Transport.Response response;
     try {
       var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
-      response = transport.send(request, deadline);
+      response =
+          transport.send(request, call.isInterruptible ? deadline : deadline.uninterruptible());
     } catch (ThemisException error) {
-      endpoints.failed(origin);
+      if (!error.is(ErrorCode.REQUEST_CANCELLED)) endpoints.failed(origin);
       throw error;
     }
     endpoints.succeeded(origin);

@@ -7,12 +7,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** The deadline of a call, including retries and backoff delays. */
-record Deadline(Duration timeout, long endNanos) {
+record Deadline(Duration timeout, long endNanos, boolean isInterruptible) {
   private static final Duration MAX = Duration.ofDays(24);
 
   static Deadline after(Duration wanted) {
     Duration timeout = wanted.compareTo(MAX) > 0 ? MAX : wanted;
-    return new Deadline(timeout, System.nanoTime() + timeout.toNanos());
+    return new Deadline(timeout, System.nanoTime() + timeout.toNanos(), true);
+  }
+
+  /** Returns the same deadline, whose waits continue after an interrupt and then restore it. */
+  Deadline uninterruptible() {
+    return new Deadline(timeout, endNanos, false);
   }
 
   long remainingNanos() {
@@ -36,6 +41,13 @@ record Deadline(Duration timeout, long endNanos) {
           ErrorCode.REQUEST_TIMEOUT,
           "no response within the deadline of " + timeout.toMillis() + " ms");
     } catch (InterruptedException error) {
+      if (!isInterruptible) {
+        try {
+          return await(work);
+        } finally {
+          Thread.currentThread().interrupt();
+        }
+      }
       work.cancel(true);
       throw Caller.interrupted();
     }

@@ -88,16 +88,24 @@ final class Endpoints {
     if (origins.size() > 1 && origins.contains(leaderUrl)) leader = leaderUrl;
   }
 
-  /** Normalizes an address to scheme, host and port. The scheme defaults to {@code http}. */
+  /** Normalizes an address to scheme, host, port and path. The scheme defaults to {@code http}. */
   static String originOf(String address) {
     String text = address.trim();
     try {
       URI uri = URI.create(text.contains("://") ? text : "http://" + text);
       boolean isHttp = "http".equals(uri.getScheme()) || "https".equals(uri.getScheme());
       if (isHttp && uri.getHost() != null) {
+        if (uri.getQuery() != null || uri.getFragment() != null || uri.getUserInfo() != null) {
+          throw new ThemisException(
+              ErrorCode.INVALID_FIELD,
+              "the address of "
+                  + uri.getHost()
+                  + " must not have a query, a fragment or a password; pass credentials as options");
+        }
+        String path = URI.create(uri.toASCIIString()).getRawPath().replaceFirst("/+$", "");
         int usual = uri.getScheme().equals("http") ? 80 : 443;
         String port = uri.getPort() == -1 || uri.getPort() == usual ? "" : ":" + uri.getPort();
-        return uri.getScheme() + "://" + uri.getHost() + port;
+        return uri.getScheme() + "://" + uri.getHost() + port + path;
       }
     } catch (IllegalArgumentException error) {
       // Falls through to the error below.

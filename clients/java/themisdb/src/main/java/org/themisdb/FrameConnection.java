@@ -154,7 +154,8 @@ final class FrameConnection {
    * sockets.
    */
   private boolean upgrade(URI origin, DataInputStream in, OutputStream out) throws IOException {
-    StringBuilder request = new StringBuilder("GET /frames HTTP/1.1\r\n");
+    StringBuilder request =
+        new StringBuilder("GET " + origin.getRawPath() + "/frames HTTP/1.1\r\n");
     request.append("host: " + origin.getAuthority() + "\r\n");
     defaults.forEach((name, value) -> request.append(name + ": " + value + "\r\n"));
     request.append("connection: Upgrade\r\nupgrade: " + Frames.PROTOCOL + "\r\n\r\n");

@@ -41,6 +41,11 @@ public final class GraphOptions {
     return with("direction", value);
   }
 
+  /** For path searches, sets the weight of an edge that lacks the weight attribute. */
+  public GraphOptions defaultWeight(double weight) {
+    return with("default_weight", weight);
+  }
+
   private GraphOptions with(String name, Object value) {
     ObjectNode more = body.deepCopy();
     more.set(name, Json.tree(value));

@@ -23,6 +23,7 @@ final class Json {
       JsonMapper.builder()
           .addModule(new JavaTimeModule())
           .addModule(new SimpleModule("instants").addSerializer(Instant.class, new InstantText()))
+          .addModule(ColumnTypes.module())
           .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
           // Application classes do not have to declare the system attributes.
@@ -112,9 +113,7 @@ final class Json {
     } else if (node.isBinary()) {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
-          "bytes"
-              + locationOf(path)
-              + " cannot be represented in JSON; send a string, such as base64");
+          "the binary node" + locationOf(path) + " cannot be represented in JSON; send a byte[]");
     }
   }
 

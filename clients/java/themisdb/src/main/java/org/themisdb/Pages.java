@@ -57,11 +57,7 @@ final class Pages {
     String open = id;
     id = null;
     if (open == null) return;
-    try {
-      session.call(Call.read("DELETE", "/cursor/" + Paths.encode(open)));
-    } catch (ThemisException error) {
-      // The server expires idle cursors anyway.
-    }
+    Threads.release(() -> session.call(Call.read("DELETE", "/cursor/" + Paths.encode(open))));
   }
 
   boolean mayHaveMore() {

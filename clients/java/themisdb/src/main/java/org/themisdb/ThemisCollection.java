@@ -201,6 +201,20 @@ public final class ThemisCollection<T> {
   }
 
   /**
+   * Changes the collection's definition atomically, converting existing documents. The call times
+   * out after ten minutes.
+   *
+   * @param change The change: {@code addColumns}, {@code dropColumns}, {@code renameColumns},
+   *     {@code alterColumns}, {@code name} and so on.
+   * @return The new definition.
+   * @throws ThemisException SCHEMA_VIOLATION if an existing document does not fit.
+   */
+  public JsonNode alter(Object change) {
+    Call call = Call.write("PATCH", path).json(Json.tree(change));
+    return scope.session.call(call.timeout(Duration.ofMinutes(10)));
+  }
+
+  /**
    * Creates and builds an index. The call times out after ten minutes.
    *
    * @param definition The index definition: {@code fields}, {@code type}, {@code unique} and so on.

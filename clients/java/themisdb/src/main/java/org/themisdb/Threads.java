@@ -16,6 +16,18 @@ final class Threads {
     return executor.submit(work);
   }
 
+  /**
+   * Releases something on the server, in the background if the calling thread is interrupted.
+   * Failures are ignored, because the server expires idle cursors and transactions anyway.
+   */
+  static void release(Runnable call) {
+    try {
+      call.run();
+    } catch (ThemisException error) {
+      if (error.is(ErrorCode.REQUEST_CANCELLED)) start(call);
+    }
+  }
+
   /** Cancelling the result interrupts the thread, which ends the call. */
   static <R> CompletableFuture<R> run(Supplier<R> work) {
     CompletableFuture<R> result = new CompletableFuture<>();

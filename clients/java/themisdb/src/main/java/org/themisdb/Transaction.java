@@ -46,6 +46,8 @@ public final class Transaction extends Scope implements AutoCloseable {
       try {
         return end(call.timeout(Duration.ofNanos(deadline.remainingNanos())));
       } catch (ThemisException error) {
+        // An interrupted commit may not have been sent, so close() must still roll back.
+        isOpen = error.is(ErrorCode.REQUEST_CANCELLED);
         isInDoubt |= RetryPolicy.isInDoubt(error) || error.is(ErrorCode.REQUEST_CANCELLED);
         if (!isInDoubt || isDefiniteOutcome(error)) throw error;
         if (call.isRepeatable || deadline.remainingNanos() == 0) throw unknownOutcome(error);
@@ -60,13 +62,7 @@ public final class Transaction extends Scope implements AutoCloseable {
 
   @Override
   public void close() {
-    if (!isOpen) return;
-    try {
-      rollback();
-    } catch (ThemisException error) {
-      // A failed rollback is ignored, because the server has already aborted the transaction or
-      // will expire it.
-    }
+    if (isOpen) Threads.release(this::rollback);
   }
 
   private String end(Call call) {

@@ -1,5 +1,6 @@
 package org.themisdb;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -15,9 +16,11 @@ import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.io.OutputStream;
+import java.math.BigDecimal;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,6 +29,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -77,6 +81,70 @@ class ClientTest {
     rows.cancel(true);
     assertThrows(CancellationException.class, rows::join);
     while (!client.request("GET", "/queries", null).path("queries").isEmpty()) Thread.sleep(10);
+  }
+
+  @Test
+  void anInterruptAtAnyMomentLeavesNoTransactionOrCursorOpen() throws Exception {
+    long before = openOnServer();
+    for (int n = 0; n < 60; n++) {
+      Cursor<?> rows = client.query("FOR i IN 1..5000 RETURN i");
+      rows.page();
+      Thread thread =
+          new Thread(
+              () -> {
+                try (rows) {
+                  client.transaction(tx -> tx.query("RETURN 1").list());
+                } catch (ThemisException error) {
+                  // The interrupt.
+                }
+              });
+      thread.start();
+      LockSupport.parkNanos(n * 100_000L);
+      thread.interrupt();
+      thread.join();
+    }
+    for (int n = 0; n < 200 && openOnServer() > before; n++) Thread.sleep(50);
+    assertTrue(openOnServer() <= before);
+  }
+
+  private static long openOnServer() throws IOException {
+    try (var in = URI.create(System.getenv("THEMIS_URL") + "/metrics").toURL().openStream()) {
+      return new String(in.readAllBytes(), StandardCharsets.UTF_8)
+          .lines()
+          .filter(line -> line.matches("themis_(cursors|transactions)_open.*"))
+          .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf(' ') + 1)))
+          .sum();
+    }
+  }
+
+  record Item(BigDecimal price, BigDecimal total, byte[] digest) {}
+
+  @Test
+  void decimalsAndBytesComeBackAsTheyWere() {
+    Map<String, ?> price = Map.of("name", "price", "type", "decimal", "precision", 9, "scale", 2);
+    var items =
+        client.createCollection(
+            Map.of("name", "items", "model", "relational", "columns", List.of(price)), false);
+    Map<String, ?> total = Map.of("name", "total", "type", "decimal");
+    items.alter(Map.of("addColumns", List.of(total, Map.of("name", "digest", "type", "bytes"))));
+    var big = new BigDecimal("12345678901234567890.12");
+    Item item = new Item(new BigDecimal("19.99"), big, new byte[] {0, -1});
+    items.put("a", item);
+    Item found = client.query("FOR i IN items RETURN i").as(Item.class).first().orElseThrow();
+    assertEquals(List.of(item.price(), big), List.of(found.price(), found.total()));
+    assertArrayEquals(item.digest(), found.digest());
+  }
+
+  @Test
+  void anEdgeWithoutTheWeightHasTheDefaultWeight() {
+    client
+        .createCollection("v")
+        .batchPut(List.of(Json.object().put("_key", "a"), Json.object().put("_key", "b")));
+    client
+        .createCollection(Map.of("name", "e", "type", "edge"), false)
+        .put("e", Map.of("_from", "v/a", "_to", "v/b"));
+    GraphOptions options = GraphOptions.none().defaultWeight(4);
+    assertEquals(4, client.shortestPaths("v/a", "v/b", "km", 1, options).get(0).weight());
   }
 
   @Test

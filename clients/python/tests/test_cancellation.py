@@ -1,0 +1,81 @@
+"""Cancels calls after every number of turns of the event loop, and counts what stays open."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import os
+import re
+from collections.abc import Awaitable, Callable
+from uuid import uuid4
+
+import httpx
+import pytest
+
+from themisdb import AsyncThemisClient, Protocol
+
+
+async def cancel_everywhere(call: Callable[[], Awaitable[object]]) -> None:
+    """Cancels ever later, until the call has completed several times."""
+    completed = turns = 0
+    while completed < 3:
+        task = asyncio.ensure_future(call())
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        completed += not task.cancel()
+        (outcome,) = await asyncio.gather(task, return_exceptions=True)
+        assert not isinstance(outcome, Exception)
+        turns += 1 + turns // 40
+
+
+def open_on_server(url: str, what: str) -> int:
+    found = re.search(rf"^themis_{what}_open\S* (\d+)", httpx.get(f"{url}/metrics").text, re.M)
+    assert found is not None
+    return int(found[1])
+
+
+async def falls_to(count: Callable[[], int], wanted: int) -> None:
+    for _ in range(200):
+        if count() <= wanted:
+            return
+        await asyncio.sleep(0.05)
+    assert count() <= wanted
+
+
+@pytest.mark.skipif(not os.path.isdir("/dev/fd"), reason="open files cannot be listed")
+def test_no_connection_is_lost(url: str, protocol: Protocol) -> None:
+    def files() -> int:
+        gc.collect()
+        return len(os.listdir("/dev/fd"))
+
+    async def main() -> None:
+        before = files()
+        async with AsyncThemisClient(url, protocol=protocol, connections_max=2) as client:
+            await asyncio.gather(
+                *(cancel_everywhere(lambda: client.query("RETURN 1").first()) for _ in range(4))
+            )
+            assert await client.query("RETURN 1").first() == 1
+            await falls_to(files, before + 4)
+        await falls_to(files, before)
+
+    asyncio.run(main())
+
+
+def test_no_transaction_or_cursor_stays_open(url: str, protocol: Protocol) -> None:
+    async def main() -> None:
+        before = {what: open_on_server(url, what) for what in ("transactions", "cursors")}
+        async with AsyncThemisClient(url, f"t{uuid4().hex}", protocol=protocol) as client:
+            await cancel_everywhere(
+                lambda: client.transaction(lambda tx: tx.query("RETURN 1").all())
+            )
+            for turns in range(30):
+                rows = await client.query("FOR i IN 1..5000 RETURN i")
+                task = asyncio.ensure_future(rows.first() if turns % 2 else rows.all())
+                for _ in range(1 + turns // 2):
+                    await asyncio.sleep(0)
+                task.cancel()
+                await asyncio.gather(task, return_exceptions=True)
+            await falls_to(lambda: open_on_server(url, "transactions"), before["transactions"])
+            await falls_to(lambda: open_on_server(url, "cursors"), before["cursors"])
+
+    asyncio.run(main())

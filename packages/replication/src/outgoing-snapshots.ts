@@ -7,7 +7,7 @@ import { decodeMembership } from './membership.ts';
 import { chunksOf, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 
 export interface OutgoingOptions {
-  readonly env: Pick<Env, 'timers' | 'random' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
   readonly machine: StateMachine;
   /** The membership to report until the store has one. */
   readonly confState: ConfState;
@@ -82,12 +82,15 @@ export class OutgoingSnapshots {
       // The count includes the entries that a resuming reader already has.
       let count = after === undefined ? 0 : await countUpTo(held.state, after);
       this.#mustHold(held);
-      for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
+ const { clock } = this.#options.env;
+ let sinceMs = clock.monotonicMs();
+ for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
         signal.throwIfAborted();
         this.#mustHold(held);
         count += chunk.count;
         yield chunk.bytes;
-        await this.#pause(chunk.bytes.length, signal);
+        await this.#pause(chunk.bytes.length, clock.monotonicMs() - sinceMs, signal);
+ sinceMs = clock.monotonicMs();
       }
       yield encodeEnd(count);
     } catch (error) {
@@ -118,10 +121,11 @@ export class OutgoingSnapshots {
     for (const held of Array.from(this.#held.values())) this.#drop(held);
   }
 
-  #pause(bytes: number, signal: AbortSignal): Promise<void> {
+  /** The time that reading and sending a chunk has taken counts towards the rate limit. */
+  #pause(bytes: number, tookMs: number, signal: AbortSignal): Promise<void> {
     const { env, bytesPerSecond } = this.#options;
-    if (!Number.isFinite(bytesPerSecond)) return env.timers.yield();
-    return env.timers.sleep((1000 * bytes) / bytesPerSecond, signal);
+    const pauseMs = (1000 * bytes) / bytesPerSecond - tookMs;
+    return pauseMs > 0 ? env.timers.sleep(pauseMs, signal) : env.timers.yield();
   }
 
   /** Throws if the snapshot has been released, for example because the replica closed. */

@@ -7,10 +7,10 @@ import { nodeChangeOf } from '../members/node-change.ts';
 import {
   canSpare,
   movesFrom,
-  nextMove,
   type Move,
   type Placement,
 } from '../placement/next-move.ts';
+import { movesToStart } from '../placement/concurrent-moves.ts';
 import { mayHold } from '../state/node-limits.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
@@ -22,7 +22,7 @@ import { Survey } from '../placement/survey.ts';
 
 /** The status of replica placement, as shown to operators. */
 export interface PlacerStatus {
-  /** The move in progress, followed by the planned moves. */
+  /** The moves in progress, followed by the planned moves. */
   readonly moves: readonly Move[];
   /** Members that are being drained. */
   readonly leaving: readonly number[];
@@ -35,13 +35,22 @@ export interface PlacerStatus {
   readonly warning?: string | undefined;
 }
 
+interface BegunMove {
+  readonly move: Move;
+  /** The members that were leaving when the move was planned. */
+  readonly leaving: string;
+  /** Resolves at the end of the current slice of time. */
+  readonly slice: Promise<void>;
+  outcome?: 'done' | 'unfinished' | { readonly error: unknown };
+}
+
 /** A long move is awaited in slices, between which the manager checks that it can still succeed. */
 const sliceMs = 5000;
 const movesShownMax = 1000;
 const refusalsMax = 20;
 
 /**
- * Reconciles replica placement, one move at a time: each shard should have the configured number of
+ * Reconciles replica placement, several moves at a time: each shard should have the configured number of
  * replicas, in separate failure domains and spread evenly over the nodes that are not leaving. Each move
  * is a Raft membership change, which the shard's leader validates and executes.
  *
@@ -56,8 +65,8 @@ export class Placer {
   /** The time since which each unreachable member has been unreachable from this manager. */
   readonly #silentMs = new Map<number, number>();
   #term = 0;
-  /** The move that has begun, and the members that were leaving when it was planned. */
-  #current: { readonly move: Move; readonly leaving: string } | undefined;
+  /** The moves that have begun, by shard. */
+ readonly #begun = new Map<number, BegunMove>();
   /** The survey and state that needed no move. */
   #idleAt: string | undefined;
 
@@ -117,18 +126,15 @@ export class Placer {
   }
 
   async status(): Promise<PlacerStatus> {
-    const inFlight = this.#current?.move;
-    const seen = await this.#context.survey();
+    const inFlight = [...this.#begun.values()].flatMap(({ move, outcome }) => (outcome === undefined || outcome === 'unfinished' ? [move] : []));
+ const seen = await this.#context.survey();
     const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
     const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
     const lists = { leaving, joining: this.#joining, unreachable };
     try {
       const placement = this.#placementOf(seen);
       const next = movesFrom(placement, movesShownMax);
-      const moves =
-        inFlight === undefined
-          ? next
-          : [inFlight, ...next.filter(({ shard }) => shard !== inFlight.shard)];
+      const moves = [...inFlight, ...next.filter(({ shard }) => inFlight.every((move) => move.shard !== shard))];
       return {
         ...lists,
         moves,
@@ -243,46 +249,66 @@ export class Placer {
   }
 
   /**
-   * Works on the next move for one slice of time, after any that are already queued. Returns false if no move
-   * is possible.
+   * Starts the moves that are possible, and waits until one of all has ended or used up a slice of time. Returns
+   * false if no move is running.
    */
   #step(signal: AbortSignal): Promise<boolean> {
-    const { env, nodes, shards, keeper, copy, guard, survey } = this.#context;
+    const { env, keeper, copy, survey } = this.#context;
     return this.#steps.run(async () => {
-      const current = this.#current;
+      const unfinished = this.#collectEnded();
       await Promise.all(this.#joining.map((id) => this.#responds(id)));
       const seen = await survey();
       const leaving = String(copy.state!.leaving);
       const fingerprint = `${seen.fingerprint} ${copy.state!.version}`;
       if (fingerprint === this.#idleAt) return false;
-      this.#current = this.#idleAt = undefined;
+      this.#idleAt = undefined;
       await this.#noteJoined(seen);
       const placement = this.#placementOf(seen);
-      const isResumed = current?.leaving === leaving && canContinue(placement, current.move);
-      const move = isResumed ? current.move : nextMove(placement);
-      if (move === undefined) {
+      const resumed = unfinished
+        .filter((each) => each.leaving === leaving && canContinue(placement, each.move))
+        .map(({ move }) => move);
+      const running = [...this.#begun.values()].map(({ move }) => move);
+      const started = movesToStart(placement, [...running, ...resumed]);
+      if (running.length + resumed.length + started.length === 0) {
         this.#idleAt = fingerprint;
         return false;
       }
       // Reading through the keeper fails if a newer manager has fenced this one.
       if (String((await keeper.read()).leaving) !== leaving) return true;
-      if (!isResumed)
-        env.log.write('info', 'placing a replica', { shard: move.shard, ...move.change });
-      this.#current = { move, leaving };
-      try {
-        const endMs = env.clock.monotonicMs() + sliceMs;
-        await changeAtLeader(
-          { clock: env.clock, nodes, shards, guard },
-          { ...move, endMs, signal },
-        );
-      } catch (error) {
-        if (hasCode(error, 'REQUEST_TIMEOUT')) return true;
-        this.#current = undefined;
-        throw error;
-      }
-      this.#current = this.task.problem = undefined;
+      for (const { shard, change } of started)
+        env.log.write('info', 'placing a replica', { shard, ...change });
+      for (const move of [...resumed, ...started]) this.#begin(move, leaving, signal);
+      await Promise.race([...this.#begun.values()].map(({ slice }) => slice));
       return true;
     });
+  }
+
+  #begin(move: Move, leaving: string, signal: AbortSignal): void {
+    const { env, nodes, shards, guard } = this.#context;
+    const endMs = env.clock.monotonicMs() + sliceMs;
+    const slice = changeAtLeader({ clock: env.clock, nodes, shards, guard }, { ...move, endMs, signal }).then(
+      () => void (begun.outcome = 'done'),
+      (error: unknown) => {
+        begun.outcome = signal.aborted || hasCode(error, 'REQUEST_TIMEOUT') ? 'unfinished' : { error };
+      },
+    );
+    const begun: BegunMove = { move, leaving, slice };
+    this.#begun.set(move.shard, begun);
+  }
+
+  /** Forgets the moves whose slice has ended, and returns the unfinished ones. @throws The error of a move. */
+  #collectEnded(): readonly BegunMove[] {
+    const ended = [...this.#begun.values()].filter(({ outcome }) => outcome !== undefined);
+    for (const { move, outcome } of ended) {
+      if (typeof outcome !== 'object') continue;
+      this.#begun.delete(move.shard);
+      throw outcome.error;
+    }
+    for (const { move, outcome } of ended) {
+      this.#begun.delete(move.shard);
+      if (outcome === 'done') this.task.problem = undefined;
+    }
+    return ended.filter(({ outcome }) => outcome === 'unfinished');
   }
 
   /** Ends the job of each joining node that has received shard 1 and opened the other shards. */

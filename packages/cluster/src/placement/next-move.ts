@@ -30,7 +30,8 @@ export interface PlacedShard {
   /** Node ids. */
   readonly voters: readonly number[];
   readonly learners: readonly number[];
-  readonly owned?: readonly TokenRange[];
+  readonly leader?: number;
+ readonly owned?: readonly TokenRange[];
   /** The members of a shard without a leader cannot change. */
   readonly isLeaderless?: boolean;
 }
@@ -103,7 +104,7 @@ export function movesFrom(placement: Placement, max: number): readonly Move[] {
   return moves;
 }
 
-/** Returns the placement that results from a move. */
+/** Returns the placement that results from a move, which may be partly or wholly done already. */
 export function afterMove(placement: Placement, { shard, change }: Move): Placement {
   return {
     ...placement,
@@ -117,7 +118,7 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
   const { type, nodeId } = change;
   switch (type) {
     case 'add':
-      return { shard, voters: [...voters, nodeId], learners: without(learners, nodeId) };
+      return { shard, voters: [...without(voters, nodeId), nodeId], learners: without(learners, nodeId) };
     case 'add-learner':
       return { shard, voters, learners: [...learners, nodeId] };
     case 'demote':
@@ -127,7 +128,7 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
     case 'replace':
       return {
         shard,
-        voters: [...without(voters, nodeId), change.by],
+        voters: [...without(without(voters, nodeId), change.by), change.by],
         learners: without(learners, change.by),
       };
   }

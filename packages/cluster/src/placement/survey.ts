@@ -102,7 +102,7 @@ export class Survey {
     const entry = this.entryOf(shard);
     if (entry === undefined)
       throw themisError('NO_LEADER', { message: `${shardName(shard)} currently has no leader` });
-    return { shard, voters: entry.voters, learners: entry.learners };
+    return { shard, voters: entry.voters, learners: entry.learners, leader: entry.leader };
   }
 
   /** Like `placedShard`, but takes the members of a shard without a leader from the directory. */

@@ -82,15 +82,15 @@ export class OutgoingSnapshots {
       // The count includes the entries that a resuming reader already has.
       let count = after === undefined ? 0 : await countUpTo(held.state, after);
       this.#mustHold(held);
- const { clock } = this.#options.env;
- let sinceMs = clock.monotonicMs();
- for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
+      const { clock } = this.#options.env;
+      let sinceMs = clock.monotonicMs();
+      for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
         signal.throwIfAborted();
         this.#mustHold(held);
         count += chunk.count;
         yield chunk.bytes;
         await this.#pause(chunk.bytes.length, clock.monotonicMs() - sinceMs, signal);
- sinceMs = clock.monotonicMs();
+        sinceMs = clock.monotonicMs();
       }
       yield encodeEnd(count);
     } catch (error) {

@@ -4,12 +4,7 @@ import type { MemberChange } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
 import { nodeChangeOf } from '../members/node-change.ts';
-import {
-  canSpare,
-  movesFrom,
-  type Move,
-  type Placement,
-} from '../placement/next-move.ts';
+import { canSpare, movesFrom, type Move, type Placement } from '../placement/next-move.ts';
 import { movesToStart } from '../placement/concurrent-moves.ts';
 import { mayHold } from '../state/node-limits.ts';
 import type { ClusterState } from '../state/cluster-state.ts';
@@ -66,7 +61,7 @@ export class Placer {
   readonly #silentMs = new Map<number, number>();
   #term = 0;
   /** The moves that have begun, by shard. */
- readonly #begun = new Map<number, BegunMove>();
+  readonly #begun = new Map<number, BegunMove>();
   /** The survey and state that needed no move. */
   #idleAt: string | undefined;
 
@@ -126,15 +121,20 @@ export class Placer {
   }
 
   async status(): Promise<PlacerStatus> {
-    const inFlight = [...this.#begun.values()].flatMap(({ move, outcome }) => (outcome === undefined || outcome === 'unfinished' ? [move] : []));
- const seen = await this.#context.survey();
+    const inFlight = [...this.#begun.values()].flatMap(({ move, outcome }) =>
+      outcome === undefined || outcome === 'unfinished' ? [move] : [],
+    );
+    const seen = await this.#context.survey();
     const leaving = this.members.filter((id) => this.#context.copy.state?.leaving.includes(id));
     const unreachable = [...seen.statuses.keys()].filter((id) => !seen.statuses.get(id));
     const lists = { leaving, joining: this.#joining, unreachable };
     try {
       const placement = this.#placementOf(seen);
       const next = movesFrom(placement, movesShownMax);
-      const moves = [...inFlight, ...next.filter(({ shard }) => inFlight.every((move) => move.shard !== shard))];
+      const moves = [
+        ...inFlight,
+        ...next.filter(({ shard }) => inFlight.every((move) => move.shard !== shard)),
+      ];
       return {
         ...lists,
         moves,
@@ -286,10 +286,14 @@ export class Placer {
   #begin(move: Move, leaving: string, signal: AbortSignal): void {
     const { env, nodes, shards, guard } = this.#context;
     const endMs = env.clock.monotonicMs() + sliceMs;
-    const slice = changeAtLeader({ clock: env.clock, nodes, shards, guard }, { ...move, endMs, signal }).then(
+    const slice = changeAtLeader(
+      { clock: env.clock, nodes, shards, guard },
+      { ...move, endMs, signal },
+    ).then(
       () => void (begun.outcome = 'done'),
       (error: unknown) => {
-        begun.outcome = signal.aborted || hasCode(error, 'REQUEST_TIMEOUT') ? 'unfinished' : { error };
+        begun.outcome =
+          signal.aborted || hasCode(error, 'REQUEST_TIMEOUT') ? 'unfinished' : { error };
       },
     );
     const begun: BegunMove = { move, leaving, slice };

@@ -36,14 +36,19 @@ test.each([
     most = Math.max(most, running.length);
     const countOf = (keyOf: (move: Move) => unknown, key: unknown): number =>
       running.filter((move) => keyOf(move) === key).length;
-    const leaderOf = ({ shard }: Move): unknown => shard === 1 || placement.shards[shard - 1]!.leader;
+    const leaderOf = ({ shard }: Move): unknown =>
+      shard === 1 || placement.shards[shard - 1]!.leader;
     for (const move of started) {
       const { comes, goes } = nodeChangeOf(move.change);
       expect(countOf(({ shard }) => shard, move.shard)).toBe(1);
       expect(countOf(leaderOf, leaderOf(move))).toBeLessThanOrEqual(sendsMax);
-      expect(countOf(({ change }) => nodeChangeOf(change).comes, comes)).toBeLessThanOrEqual(receivesMax);
+      expect(countOf(({ change }) => nodeChangeOf(change).comes, comes)).toBeLessThanOrEqual(
+        receivesMax,
+      );
       if (move.shard === 1 && move.change.type === 'remove')
-        expect(placement.shards.slice(1).filter(({ voters }) => voters.includes(goes!))).toEqual([]);
+        expect(placement.shards.slice(1).filter(({ voters }) => voters.includes(goes!))).toEqual(
+          [],
+        );
     }
     if (running.length === 0) break;
     placement = afterMove(placement, running.splice(prng.between(0, running.length - 1), 1)[0]!);

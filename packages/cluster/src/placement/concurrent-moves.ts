@@ -17,7 +17,7 @@ export function movesToStart(placement: Placement, running: readonly Move[]): re
   const leaders = new Map(placement.shards.map(({ shard, leader }) => [shard, leader]));
   const moves = [...running];
   const count = (matches: (move: Move) => boolean): number => moves.filter(matches).length;
-  for (let planned = running.reduce(afterMove, placement); ; ) {
+  for (let planned = running.reduce(afterMove, placement); ;) {
     const busy = new Set([1, ...moves.map(({ shard }) => shard)]);
     const sends = new Map<number | undefined, number>();
     for (const { shard } of moves)

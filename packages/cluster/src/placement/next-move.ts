@@ -31,7 +31,7 @@ export interface PlacedShard {
   readonly voters: readonly number[];
   readonly learners: readonly number[];
   readonly leader?: number;
- readonly owned?: readonly TokenRange[];
+  readonly owned?: readonly TokenRange[];
   /** The members of a shard without a leader cannot change. */
   readonly isLeaderless?: boolean;
 }
@@ -118,7 +118,11 @@ function changed({ shard, voters, learners }: PlacedShard, change: MemberChange)
   const { type, nodeId } = change;
   switch (type) {
     case 'add':
-      return { shard, voters: [...without(voters, nodeId), nodeId], learners: without(learners, nodeId) };
+      return {
+        shard,
+        voters: [...without(voters, nodeId), nodeId],
+        learners: without(learners, nodeId),
+      };
     case 'add-learner':
       return { shard, voters, learners: [...learners, nodeId] };
     case 'demote':

@@ -76,7 +76,7 @@ export class Operator {
   /** Waits until the leader of the shard has these members. */
   async untilHeldBy(shard: number, ids: readonly number[]): Promise<void> {
     type Held = { shard_id: string; role: string; members: { id: number }[] };
-    await this.until('topology', ({ nodes }: { nodes: { shards?: Held[] }[] }) =>
+    await this.until('cluster', ({ nodes }: { nodes: { shards?: Held[] }[] }) =>
       nodes
         .flatMap(({ shards = [] }) => shards)
         .filter(({ shard_id, role }) => shard_id === `shard-00${shard}` && role === 'leader')

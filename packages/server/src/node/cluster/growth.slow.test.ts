@@ -42,7 +42,7 @@ test('the replacement of a dead node outlives its request and its manager', asyn
   await operator.untilBalanced();
   for (const shard of [1, 2]) await operator.untilHeldBy(shard, [1, 2, 4]);
   await operator.expectAllItems(fresh);
-  expect((await operator.until('topology', () => true)).shards).toHaveLength(2);
+  expect((await operator.until('cluster', () => true)).shards).toHaveLength(2);
 });
 
 test('a node returns after all the members that it knew but one have changed, and a shard was added', async () => {
@@ -72,7 +72,7 @@ test('a lost shard makes no node unready, not even one that restarts meanwhile',
   const { cluster, node: first } = operator;
   const others = [await operator.addNode(), await operator.addNode()];
   const keys = await keysByShard(4);
-  const { shards } = await operator.until('topology', () => true);
+  const { shards } = await operator.until('cluster', () => true);
   const [lost, restarted] = others as [TestNode, TestNode];
   await cluster.stopNode(lost);
   await cluster.stopNode(restarted);

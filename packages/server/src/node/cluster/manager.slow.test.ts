@@ -38,7 +38,7 @@ test('nodes and shards are added without disrupting clients, and survive a full 
   await Promise.all(cluster.nodes.map((node) => cluster.startNode(node)));
   for (const node of cluster.nodes) await operator.expectAllItems(node);
   expect((await operator.node.aql('FOR n IN 1..50 INSERT {n} INTO later')).status).toBe(200);
-  const { shards } = await operator.until('topology', () => true);
+  const { shards } = await operator.until('cluster', () => true);
   expect(shards).toMatchObject([{ ranges: [{}] }, { ranges: [{}] }, { ranges: [{}] }]);
 
   // This node holds only some of the shards, and has to fetch them again.
@@ -70,7 +70,7 @@ test('a job is paused, outlives its manager, and is undone', async () => {
   const back = { from: 'shard-002', to: 'shard-001' };
   await operator.expectRefusal('/api/v1/reshard/merge', back, /holds shard-001, does not respond/);
   await operator.order('rebalance/undo');
-  await operator.until('topology', ({ shards }) => shards[1].ranges.length === 0);
+  await operator.until('cluster', ({ shards }) => shards[1].ranges.length === 0);
   await operator.expectAllItems();
 });
 
@@ -124,9 +124,9 @@ test('nodes act according to their roles', async () => {
   const { cluster, node: first } = operator;
   await operator.addNode();
   const managing = await operator.addNode({ roles: 'manager' });
-  await operator.until('topology', ({ leader }) => leader === managing.id);
+  await operator.until('cluster', ({ leader }) => leader === managing.id);
   await operator.order('rebalance');
-  await operator.until('topology', ({ shards }) => shards[0].ranges.length === 0);
+  await operator.until('cluster', ({ shards }) => shards[0].ranges.length === 0);
   await operator.untilHeldBy(2, [1, 2]);
   await operator.addNode();
 
@@ -215,7 +215,7 @@ test('harmful operations are rejected and change nothing', async () => {
     { ...operator.placeOf(stranger), id: 1 },
     /another cluster.node/,
   );
-  expect((await operator.until('topology', () => true)).nodes).toHaveLength(1);
+  expect((await operator.until('cluster', () => true)).nodes).toHaveLength(1);
 
   await operator.addNode({ 'cluster-disk-reserve-bytes': 2 ** 50 });
   await operator.untilHeldBy(2, [1]);

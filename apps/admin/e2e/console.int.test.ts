@@ -187,9 +187,13 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('link', { name: 'c2' }).click();
     await button(page, 'Change the columns').click();
     await button(page, 'Add a column').click();
-    await field(page, 'Column name').last().fill('colour');
+    await field(page, 'Column name').last().fill('price');
+    await field(page, 'Type').last().selectOption('decimal');
+    await field(page, 'Default').last().fill('9.99');
+    await inspect(page, 'columns');
     await page.keyboard.press('Enter');
-    await page.getByRole('cell', { name: 'colour' }).waitFor();
+    await page.getByRole('cell', { name: 'decimal(15,2)' }).waitFor();
+    await see(page, '= 9.99');
     expect(await it.client.namespace('made').collections()).toMatchObject([
       { vector: { dimension: 3 } },
       { model: 'timeseries', retention: 'P7D' },

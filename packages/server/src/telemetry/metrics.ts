@@ -139,6 +139,7 @@ export class ServerMetrics {
       () => {
         const { identity, expiresMs } = certificates.current;
         const days = (expiresMs - clock.nowMs()) / dayMs;
+        if (shards.size === 0) return [['node', identity.name, days]];
         return [...shards.keys()].map((shard) => [
           ['node', 'shard_id'],
           [identity.name, shardName(shard)],

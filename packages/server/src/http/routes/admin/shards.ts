@@ -86,7 +86,9 @@ async function shardInfos(ctx: RequestContext): Promise<ShardInfo[]> {
   return shards.map(({ shard_id, leader, ranges: owned }) => {
     const replicaOn = (id: number | null) =>
       nodes.find((node) => node.id === id)?.shards?.find((each) => each.shard_id === shard_id);
-    const members = (replicaOn(leader) ?? replicaOn(known.nodeId))?.members ?? [];
+    // The responding node need not hold the shard.
+    const members =
+      [leader, ...nodes.map(({ id }) => id)].map(replicaOn).find(Boolean)?.members ?? [];
     const voters = members.filter(({ is_voter }) => is_voter);
     const isLed =
       leader !== null && isUp({ id: leader }) && 2 * voters.filter(isUp).length > voters.length;

@@ -14,22 +14,21 @@ const shards = Number(process.argv[2] ?? 100);
 const seconds = Number(process.argv[3] ?? 20);
 const ids = [1, 2, 3];
 const folder = mkdtempSync(join(tmpdir(), 'themis-idle-'));
-const transports = new Map();
+const receivers = new Map();
 
 function transportOf(id) {
   const deliver = (to, bytes) => {
     const { batches, heartbeat } = decodeFrame(bytes);
-    for (const batch of batches) transports.get(to)?.receive(id, batch);
-    if (heartbeat !== undefined) transports.get(to)?.receiveHeartbeat(id, heartbeat);
+    for (const batch of batches) receivers.get(to)?.receive(id, batch);
+    if (heartbeat !== undefined) receivers.get(to)?.receiveHeartbeat(id, heartbeat);
   };
   const carry = (to, frame) => void setImmediate(deliver, to, encodeFrame(frame));
   return {
-    receive() {},
-    serveSnapshot() {},
+    listen: (receiver) => receivers.set(id, receiver),
     send: (to, batch) => carry(to, { batches: [batch] }),
     sendHeartbeat: (to, heartbeat) => carry(to, { batches: [], heartbeat }),
     fetchSnapshot: (from, request, signal) =>
-      transports.get(from).serveSnapshot(id, request, signal),
+      receivers.get(from).serveSnapshot(id, request, signal),
   };
 }
 
@@ -37,9 +36,9 @@ async function openNode(id) {
   const env = makeNodeEnv({ dataRoot: join(folder, String(id)), log: silentLog });
   await env.disk.makeDirectory('');
   const wal = await openWal(env, { directory: 'log' });
-  transports.set(id, transportOf(id));
+
   const engine = makeMemoryEngine();
-  return new NodeReplicas({ env, engine, wal, nodeId: id, transport: transports.get(id) });
+  return new NodeReplicas({ env, engine, wal, nodeId: id, transport: transportOf(id) });
 }
 
 function memory() {

@@ -53,7 +53,7 @@ export type { JobAuthorizer } from './manager/context.ts';
 export type { NodeLimits } from './state/node-limits.ts';
 export { ShardGuard, type SignedOperation } from './members/shard-guard.ts';
 export { Admissions } from './members/admissions.ts';
-export { nodeChangeOf } from './members/node-change.ts';
+export { nodeChangeOf } from './state/node-change.ts';
 export { ClusterClock, type ClockPeers, type ClockReading } from './time/cluster-clock.ts';
 
 export { firstReplicaOf } from './shards/first-replica.ts';

@@ -6,6 +6,7 @@ import {
   runTransaction,
   type AlterableSpec,
   type AnalyzerInfo,
+  type ChangeFeed,
   type ChangesPage,
   type ChangesRequest,
   type CollectionInfo,
@@ -93,7 +94,7 @@ const backOffMsMax = 20;
  * const store = new Coordinator({ env, map, shards, stores });
  * await runTransaction(store, {}, (transaction) => transaction.insert(users, document));
  */
-export class Coordinator implements Store {
+export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
@@ -172,7 +173,7 @@ export class Coordinator implements Store {
   /** Registers a replica that this node has opened. */
   addReplica(store: Store): void {
     const replica = store as ShardStore;
-    replica.participant.fragments = this.fragments;
+    replica.participant.serveFragments(this.fragments);
     this.#replicas.set(replica.participant.id, replica);
   }
 

@@ -2,7 +2,7 @@ import { runTransaction } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Change, ResumeToken, Shard, Store, Transaction } from '@themisdb/storage';
+import type { Change, ChangeFeed, ResumeToken, Shard, Store, Transaction } from '@themisdb/storage';
 import {
   attempt,
   checkHistory,
@@ -98,7 +98,7 @@ class Follower {
   readonly changes: Change[] = [];
   #after: ResumeToken | undefined;
 
-  async read(store: Store, limit: number): Promise<boolean> {
+  async read(store: ChangeFeed, limit: number): Promise<boolean> {
     const after = this.#after;
     const { changes, next, hasMore } = await store.readChanges({ after, limit });
     // A node that has died can still finish a read from the states that it had pinned.

@@ -7,21 +7,11 @@ import type { Store } from '@themisdb/storage';
  * sender. `to` and `from` are node ids.
  */
 export interface RaftTransport {
+  /** Delivers incoming traffic to `receiver` from now on. Earlier traffic is dropped. */
+  listen(receiver: RaftReceiver): void;
   send(to: number, batch: RaftBatch): void;
-  /**
-   * Handler for incoming batches, set by `NodeReplicas`. It never throws. `from` is the authenticated
-   * sender.
-   */
-  receive: (from: number, batch: RaftBatch) => void;
   /** Should not overtake earlier batches, or groups are woken needlessly. */
   sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void;
-  /** Handler for incoming node heartbeats, set by `NodeReplicas`. */
-  receiveHeartbeat?: (from: number, heartbeat: NodeHeartbeat) => void;
-  /**
-   * Handler for a broken or refused connection, set by `NodeReplicas`. It is only a hint that speeds up
-   * elections, so it may be called wrongly or not at all.
-   */
-  peerDown?: (node: number) => void;
   /**
    * Streams the chunks of a snapshot from node `from`, resuming after the key `request.after`. The
    * iteration fails if that node no longer holds the snapshot or the connection closes.
@@ -31,12 +21,24 @@ export interface RaftTransport {
     request: SnapshotRequest,
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array>;
-  /** Handler that serves a `fetchSnapshot` call from node `to`, set by `NodeReplicas`. */
-  serveSnapshot: (
-    to: number,
+}
+
+/** Takes the incoming Raft traffic of a node. `from` is the authenticated sender. */
+export interface RaftReceiver {
+  /** Never throws. */
+  receive(from: number, batch: RaftBatch): void;
+  receiveHeartbeat(from: number, heartbeat: NodeHeartbeat): void;
+  /**
+   * Reports a broken or refused connection. It is only a hint that speeds up elections, so it may be called
+   * wrongly or not at all.
+   */
+  peerDown(node: number): void;
+  /** Serves a `fetchSnapshot` call. @throws SNAPSHOT_GONE */
+  serveSnapshot(
+    from: number,
     request: SnapshotRequest,
     signal: AbortSignal,
-  ) => AsyncIterable<Uint8Array>;
+  ): AsyncIterable<Uint8Array>;
 }
 
 /** Messages from one replica of a shard to another, sent as a unit. */

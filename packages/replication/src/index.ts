@@ -3,3 +3,5 @@ export { decodeFrame, encodeFrame, type RaftFrame } from './message-codec.ts';
 export { NodeReplicas, type NodeReplicasOptions } from './node-replicas.ts';
 export type { ReplicaOptions, SharedOptions } from './open.ts';
 export { defaultTiming, type Timing } from './timing.ts';
+
+export { noReceiver } from './open.ts';

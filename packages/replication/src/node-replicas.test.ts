@@ -3,7 +3,7 @@ import { MessageType } from '@themisdb/raft';
 import { makeSimEnv } from '@themisdb/testing';
 import type { Wal } from '@themisdb/wal';
 import { expect, test } from 'vitest';
-import type { RaftBatch, Replica } from './contract.ts';
+import type { RaftBatch, RaftReceiver, Replica } from './contract.ts';
 import { NodeReplicas } from './node-replicas.ts';
 import { noTransport } from './open.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from './testing/group-use.ts';
@@ -105,9 +105,10 @@ test('a replica that is far behind gets the state of its own shard', () => {
 
 test('a node that lacks a shard of its peers says so, once', () => {
   const env = makeSimEnv(146);
-  const transport = { ...noTransport };
+  let receiver!: RaftReceiver;
+  const transport = { ...noTransport, listen: (given: RaftReceiver) => (receiver = given) };
   const replicas = new NodeReplicas({ env, engine: makeMemoryEngine(), wal: {} as Wal, transport });
-  for (let n = 0; n < 3; n++) transport.receive(2, { shard: 5 } as RaftBatch);
+  for (let n = 0; n < 3; n++) receiver.receive(2, { shard: 5 } as RaftBatch);
   expect(replicas.replicas.size).toBe(0);
   expect(env.log.lines).toMatchObject([{ level: 'warn', fields: { peer: 2, shard: 5 } }]);
 });

@@ -1,6 +1,6 @@
 import { MemoryBudget, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { RaftTransport, Replica } from './contract.ts';
+import type { RaftReceiver, RaftTransport, Replica } from './contract.ts';
 import { makeReplica, noTransport, type ReplicaOptions, type SharedOptions } from './open.ts';
 import { LogReader } from './log-reader.ts';
 import { LogStall } from './log-stall.ts';
@@ -74,7 +74,7 @@ export class NodeReplicas {
       ticking: new Set(),
       isLogStalled: () => this.#logStall.isStalled,
     };
-    if (options.transport !== undefined) this.#serve(options.transport);
+    this.#transport.listen(this.#makeReceiver());
   }
 
   /**
@@ -116,24 +116,25 @@ export class NodeReplicas {
     await Promise.all([...this.#replicas.values()].map((replica) => replica.close()));
   }
 
-  #serve(transport: RaftTransport): void {
-    transport.receive = (node, batch) => {
-      const replica = this.#replicas.get(batch.shard);
-      if (replica !== undefined) replica.receive(node, batch);
-      else if (this.#options.onUnopened?.(batch.shard) !== true)
-        this.#noteUnknown(node, batch.shard);
-    };
-    transport.receiveHeartbeat = (node, heartbeat) =>
-      this.#ticker.heartbeats.receive(node, heartbeat);
-    transport.peerDown = (node) => {
-      for (const replica of this.#replicas.values()) replica.peerDown(node);
-    };
-    transport.serveSnapshot = (_node, request, signal) => {
-      const replica = this.#replicas.get(request.shard);
-      if (replica !== undefined) return replica.serveSnapshot(request, signal);
-      throw themisError('SNAPSHOT_GONE', {
-        message: `node ${this.#nodeId} holds no replica of shard ${request.shard}`,
-      });
+  #makeReceiver(): RaftReceiver {
+    return {
+      receive: (node, batch) => {
+        const replica = this.#replicas.get(batch.shard);
+        if (replica !== undefined) replica.receive(node, batch);
+        else if (this.#options.onUnopened?.(batch.shard) !== true)
+          this.#noteUnknown(node, batch.shard);
+      },
+      receiveHeartbeat: (node, heartbeat) => this.#ticker.heartbeats.receive(node, heartbeat),
+      peerDown: (node) => {
+        for (const replica of this.#replicas.values()) replica.peerDown(node);
+      },
+      serveSnapshot: (_node, request, signal) => {
+        const replica = this.#replicas.get(request.shard);
+        if (replica !== undefined) return replica.serveSnapshot(request, signal);
+        throw themisError('SNAPSHOT_GONE', {
+          message: `node ${this.#nodeId} holds no replica of shard ${request.shard}`,
+        });
+      },
     };
   }
 

@@ -2,7 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import type { RaftConfig } from '@themisdb/raft';
 import { openMachine, type OpenMachineOptions } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
-import type { RaftTransport } from './contract.ts';
+import type { RaftReceiver, RaftTransport } from './contract.ts';
 import { isSnapshotWhole, removeSnapshotFiles } from './incoming-snapshot.ts';
 import { finishInstall } from './install.ts';
 import { decodeMembership, firstMembership, type Membership } from './membership.ts';
@@ -168,14 +168,21 @@ function sourcesOf({ state }: ReplicaLog, { nodes }: Membership): readonly numbe
 
 /** The transport of a standalone node. */
 export const noTransport: RaftTransport = {
+  listen() {},
   send() {},
   sendHeartbeat() {},
-  receive() {},
   // oxlint-disable-next-line require-yield
   async *fetchSnapshot() {
     throw themisError('SNAPSHOT_GONE', { message: 'this node has no peers' });
   },
+};
+
+/** The receiver of a node that has not opened its replicas yet. */
+export const noReceiver: RaftReceiver = {
+  receive() {},
+  receiveHeartbeat() {},
+  peerDown() {},
   serveSnapshot() {
-    throw themisError('SNAPSHOT_GONE', { message: 'this node has no peers' });
+    throw themisError('SNAPSHOT_GONE', { message: 'this node has just started' });
   },
 };

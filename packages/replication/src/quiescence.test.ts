@@ -189,7 +189,7 @@ test('followers that confirm reads do not campaign, although node heartbeats are
     13,
     async (group) => {
       const before = terms(group);
-      group.transport(1).sendHeartbeat = () => {};
+      group.withoutNodeHeartbeats.add(1);
       for (let n = 0; n < 40; n++) {
         await group.replica(1).awaitReadable(strong, soon);
         await group.sleep(100);

@@ -111,7 +111,7 @@ test.each([
     await group.until(() => batch !== undefined);
     const messages = [{ ...batch!.messages[0]!, term: 50 }];
     const altered = alter.from === 'other' ? { from: other } : alter;
-    group.transport(peer).receive(leader.nodeId, { ...batch!, ...altered, messages } as RaftBatch);
+    group.receiver(peer).receive(leader.nodeId, { ...batch!, ...altered, messages } as RaftBatch);
     expect(group.replica(peer).status().term === 50).toBe(isAccepted);
   }),
 );

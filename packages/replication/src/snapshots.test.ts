@@ -106,7 +106,7 @@ test.each([
     const startMs = group.scheduler.nowMs;
     let bytes = 0;
     const never = new AbortController().signal;
-    for await (const chunk of group.transport(nodeId).serveSnapshot(9, { shard: 1 }, never))
+    for await (const chunk of group.receiver(nodeId).serveSnapshot(9, { shard: 1 }, never))
       bytes += chunk.length;
     expect(bytes).toBeGreaterThan(10_000);
     const seconds = (group.scheduler.nowMs - startMs) / 1000;
@@ -118,7 +118,7 @@ test.each([
 
 test('a snapshot stays pinned for a minute after it was read', () =>
   withStraggler(54, async (group) => {
-    const { serveSnapshot } = group.transport((await group.leader()).nodeId);
+    const { serveSnapshot } = group.receiver((await group.leader()).nodeId);
     const never = new AbortController().signal;
     const read = async (wanted?: string): Promise<string> => {
       for await (const chunk of serveSnapshot(9, { shard: 1, id: wanted }, never)) {
@@ -230,13 +230,13 @@ test('a closed replica serves no snapshot and ends the current transfer', () =>
     const { nodeId } = await group.leader();
     const { signal } = new AbortController();
     const chunks = group
-      .transport(nodeId)
+      .receiver(nodeId)
       .serveSnapshot(9, { shard: 1 }, signal)
       [Symbol.asyncIterator]();
     await chunks.next();
     await group.stop(nodeId);
     await expect(chunks.next()).rejects.toMatchObject({ code: 'SNAPSHOT_GONE' });
-    expect(() => group.transport(nodeId).serveSnapshot(9, { shard: 1 }, signal)).toThrow(
+    expect(() => group.receiver(nodeId).serveSnapshot(9, { shard: 1 }, signal)).toThrow(
       'holds no replica',
     );
     await group.sleep(120_000);
@@ -247,7 +247,7 @@ test('a failed replica serves no snapshot, because its data may be corrupt', () 
     const leader = await group.leader();
     leader.quarantine(new Error('planted'));
     const { signal } = new AbortController();
-    expect(() => group.transport(leader.nodeId).serveSnapshot(9, { shard: 1 }, signal)).toThrow(
+    expect(() => group.receiver(leader.nodeId).serveSnapshot(9, { shard: 1 }, signal)).toThrow(
       'has stopped',
     );
   }));

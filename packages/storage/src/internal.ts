@@ -8,10 +8,9 @@ export { decodeGraphs } from './catalog/graphs.ts';
 export { IndexKinds } from './catalog/index-kinds.ts';
 export { SchemaChanges } from './catalog/schema-changes.ts';
 export { type SchemaStep, encodeStep, entriesOfStep } from './catalog/schema-step.ts';
-export { passedOverMax } from './changes/change-log.ts';
 export { type FoundChange, findChange, changesPage } from './changes/describe-changes.ts';
 export { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
-export { notAToken } from './changes/log-position.ts';
+
 export { decodeChanges } from './format/change-codec.ts';
 export { decodeValue } from './format/codec/decode.ts';
 export { getU64 } from './format/codec/integers.ts';

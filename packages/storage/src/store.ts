@@ -1,7 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { IndexProgress, SchemaChanges } from './catalog/schema-changes.ts';
-import type { ChangeLog } from './changes/change-log.ts';
 import { decodeIdempotencyRecord, idempotencySuffix } from './changes/idempotency-records.ts';
 import type {
   AlterableSpec,
@@ -17,13 +16,7 @@ import type {
   IndexStatistics,
   Migration,
 } from './contract/catalog.ts';
-import type {
-  ChangesPage,
-  ChangesRequest,
-  ResumeToken,
-  Store,
-  StoreStats,
-} from './contract/store.ts';
+import type { Store, StoreStats } from './contract/store.ts';
 import type {
   IdempotencyRecord,
   PriorityLock,
@@ -46,7 +39,7 @@ const lockPollMs = 20;
 /** Implements `Store` for one shard by delegating to the components that `openMachine` creates. */
 export class ShardStore implements Store {
   readonly context: StoreContext;
-  readonly #changes: ChangeLog;
+
   readonly #checkpointer: Checkpointer;
   readonly participant: Participant;
   readonly schema: SchemaChanges;
@@ -56,14 +49,14 @@ export class ShardStore implements Store {
     context: StoreContext,
     parts: {
       readonly schema: SchemaChanges;
-      readonly changes: ChangeLog;
+
       readonly checkpointer: Checkpointer;
       readonly participant: Participant;
     },
   ) {
     this.context = context;
     this.schema = parts.schema;
-    this.#changes = parts.changes;
+
     this.#checkpointer = parts.checkpointer;
     this.participant = parts.participant;
   }
@@ -209,27 +202,6 @@ export class ShardStore implements Store {
     return expires > expiredUpTo(env.clock) ? { fingerprint, body, timestamp } : undefined;
   }
 
-  readChanges(request: ChangesRequest): Promise<ChangesPage> {
-    return this.#changes.read(request);
-  }
-
-  waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {
-    return this.#changes.wait(token, signal);
-  }
-
-  /** The timestamp of the last command that changed entities. */
-  get lastChange(): Timestamp {
-    return this.#changes.last.timestamp;
-  }
-
-  changesEnd(): Promise<ResumeToken> {
-    return Promise.resolve(this.#changes.end());
-  }
-
-  hasReached(token: ResumeToken): boolean {
-    return this.#changes.hasReached(token);
-  }
-
   stats(): StoreStats {
     const { pipeline, views, conflicts } = this.context;
     return {
@@ -251,7 +223,7 @@ export class ShardStore implements Store {
     // A running index build fails at its next commit. Its index is removed when the store reopens.
     await this.schema.idle();
     await this.#checkpointer.close();
-    this.#changes.close();
+    this.participant.close();
     await this.context.inMemoryIndexes.close();
     this.context.recentStates.clear();
     this.context.views.close();

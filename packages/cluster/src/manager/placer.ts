@@ -3,7 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
-import { nodeChangeOf } from '../members/node-change.ts';
+import { nodeChangeOf } from '../state/node-change.ts';
 import { canSpare, movesFrom, type Move, type Placement } from '../placement/next-move.ts';
 import { movesToStart } from '../placement/concurrent-moves.ts';
 import { mayHold } from '../state/node-limits.ts';

@@ -11,7 +11,7 @@ import type { StateCopy } from '../state/state-copy.ts';
 import { memberRefused, moveRefused } from '../state/errors.ts';
 import { Survey } from '../placement/survey.ts';
 import type { Admissions } from './admissions.ts';
-import { nodeChangeOf, type NodeChange } from './node-change.ts';
+import { nodeChangeOf, type NodeChange } from '../state/node-change.ts';
 import { votersWanted } from '../placement/next-move.ts';
 import { mayHold, mustAllHold } from '../state/node-limits.ts';
 import type { Resharding } from '../placement/range-moves.ts';
@@ -56,7 +56,7 @@ export class ShardGuard {
 
   /** Makes a replica reject, with MOVE_REFUSED, every range transfer that no authorized job covers. */
   watch(shard: number, { store }: Replica): void {
-    participantOf(store).checkTransfer = (change) => this.#checkTransfer(shard, change);
+    participantOf(store).guardTransfers((change) => this.#checkTransfer(shard, change));
   }
 
   /**

@@ -4,8 +4,10 @@ import { themisError } from '@themisdb/protocol';
 import {
   decodeFrame,
   encodeFrame,
+  noReceiver,
   type NodeHeartbeat,
   type RaftBatch,
+  type RaftReceiver,
   type RaftTransport,
   type SnapshotRequest,
 } from '@themisdb/replication';
@@ -33,15 +35,10 @@ export interface TransportOptions {
 export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;
   readonly #outboxes = new Map<number, Outbox>();
-  receive: RaftTransport['receive'] = () => {};
-  receiveHeartbeat: NonNullable<RaftTransport['receiveHeartbeat']> = () => {};
-  peerDown: (id: number) => void = () => {};
+  #receiver: RaftReceiver = noReceiver;
   /** Counted since the node started. */
   snapshotsFetched = 0;
   snapshotsServed = 0;
-  serveSnapshot: RaftTransport['serveSnapshot'] = () => {
-    throw themisError('SNAPSHOT_GONE', { message: 'this node has just started' });
-  };
 
   constructor(options: TransportOptions) {
     this.#options = options;
@@ -56,6 +53,15 @@ export class ChannelTransport implements RaftTransport {
       message: { raft: (body, peer) => this.#received(peer.nodeId, body) },
       stream: { snapshot: (body, context) => this.#serve(body, context) },
     };
+  }
+
+  listen(receiver: RaftReceiver): void {
+    this.#receiver = receiver;
+  }
+
+  /** Reports that the connection to a node broke. */
+  peerDown(node: number): void {
+    this.#receiver.peerDown(node);
   }
 
   send(to: number, batch: RaftBatch): void {
@@ -103,8 +109,8 @@ export class ChannelTransport implements RaftTransport {
   #received(from: number, body: Uint8Array): void {
     try {
       const { batches, heartbeat } = decodeFrame(body);
-      for (const batch of batches) this.receive(from, batch);
-      if (heartbeat !== undefined) this.receiveHeartbeat(from, heartbeat);
+      for (const batch of batches) this.#receiver.receive(from, batch);
+      if (heartbeat !== undefined) this.#receiver.receiveHeartbeat(from, heartbeat);
     } catch (error) {
       if (!isThemisError(error)) throw error;
       this.#options.log.write('warn', 'cannot decode the messages of a peer', {
@@ -118,7 +124,7 @@ export class ChannelTransport implements RaftTransport {
     body: Uint8Array,
     { peer, signal }: CallContext,
   ): AsyncIterableIterator<Uint8Array> {
-    yield* this.serveSnapshot(peer.nodeId, decodeRequest(body), signal);
+    yield* this.#receiver.serveSnapshot(peer.nodeId, decodeRequest(body), signal);
     this.snapshotsServed++;
   }
 }

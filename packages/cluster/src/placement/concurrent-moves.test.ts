@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { nodeChangeOf } from '../members/node-change.ts';
+import { nodeChangeOf } from '../state/node-change.ts';
 import { movesToStart, receivesMax, sendsMax } from './concurrent-moves.ts';
 import { firstMembers } from './first-members.ts';
 import { afterMove, nextMove, type Move, type Placement } from './next-move.ts';

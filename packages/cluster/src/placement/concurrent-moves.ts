@@ -1,4 +1,4 @@
-import { nodeChangeOf } from '../members/node-change.ts';
+import { nodeChangeOf } from '../state/node-change.ts';
 import { afterMove, nextMove, type Move, type Placement } from './next-move.ts';
 
 /** The most replicas that one node sends, and receives, at the same time. */

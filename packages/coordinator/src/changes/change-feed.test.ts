@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { runTransaction, type Change, type ChangesRequest, type Store } from '@themisdb/storage';
+import {
+  runTransaction,
+  type Change,
+  type ChangesRequest,
+  type ChangeFeed,
+} from '@themisdb/storage';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -10,7 +15,7 @@ function brief({ operation, collection, document, previousVersion }: Change): un
 }
 
 /** All changes, read in pages of `limit`. */
-async function followAll(store: Store, request: ChangesRequest): Promise<readonly Change[]> {
+async function followAll(store: ChangeFeed, request: ChangesRequest): Promise<readonly Change[]> {
   const changes: Change[] = [];
   for (let { after } = request; ;) {
     const page = await store.readChanges({ ...request, after });

@@ -7,7 +7,6 @@ import {
   findChange,
   KeySpace,
   metaName,
-  passedOverMax,
   changesPage,
   type CatalogView,
   type FoundChange,
@@ -15,6 +14,9 @@ import {
 } from '@themisdb/storage/internal';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
+
+/** The maximum number of changes that one read examines, including those that its filter skips. */
+const passedOverMax = 10_000;
 
 type ChangePosition = ReturnType<typeof changeOfKey>;
 

@@ -25,6 +25,7 @@ import {
   type ChangesRequest,
   type ResumeToken,
   type CollectionInfo,
+  type ChangeFeed,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -188,7 +189,7 @@ function withoutDerived(document: ValueObject): ValueObject {
 const series = 'urn:themis:timeseries:';
 
 async function* changesOf(
-  store: Store,
+  store: Store & ChangeFeed,
   after: ResumeToken,
   upTo: ResumeToken,
 ): AsyncGenerator<string, number> {
@@ -202,7 +203,7 @@ async function* changesOf(
 }
 
 async function* pagesOf(
-  store: Store,
+  store: Store & ChangeFeed,
   request: Omit<ChangesRequest, 'limit'>,
 ): AsyncGenerator<readonly Change[]> {
   for (let { after } = request; ;) {
@@ -224,7 +225,7 @@ async function* pagesOf(
  * @throws CHANGES_TRIMMED
  */
 async function mustBeReplayable(
-  store: Store,
+  store: Store & ChangeFeed,
   after: ResumeToken,
   upTo: ResumeToken,
 ): Promise<void> {

@@ -1,6 +1,12 @@
 import { Cancellation } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Change, ChangesPage, ChangesRequest, ResumeToken, Store } from '@themisdb/storage';
+import type {
+  Change,
+  ChangeFeed,
+  ChangesPage,
+  ChangesRequest,
+  ResumeToken,
+} from '@themisdb/storage';
 import type { Session } from '../session/session.ts';
 
 const changesPerRead = 1000;
@@ -41,7 +47,7 @@ function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesP
 }
 
 /** @throws INVALID_FIELD if the token is ahead of the change log. */
-export function mustHaveReached(store: Store, token: ResumeToken): void {
+export function mustHaveReached(store: ChangeFeed, token: ResumeToken): void {
   if (store.hasReached(token)) return;
   throw themisError('INVALID_FIELD', {
     message: `the token ${token} in after is ahead of this database: was the data folder replaced? Read the data again, then continue from now`,

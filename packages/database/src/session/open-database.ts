@@ -1,7 +1,7 @@
 import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryEngine } from '@themisdb/query';
-import type { CollectionSpec, Store } from '@themisdb/storage';
+import type { CollectionSpec, ChangeFeed, Store } from '@themisdb/storage';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
@@ -15,7 +15,7 @@ import { OpenTransactions } from './open-transactions.ts';
 export interface DatabaseDeps {
   readonly env: Env;
   /** All data, across all shards. */
-  readonly store: Store;
+  readonly store: Store & ChangeFeed;
   readonly queries: QueryEngine;
   /** Encrypts document attributes. Without it, operations on encrypted attributes fail. */
   readonly cipher?: DocumentCipher | undefined;
@@ -49,7 +49,7 @@ export interface DatabaseLimits {
  */
 export class OpenDatabase {
   readonly env: Env;
-  readonly store: Store;
+  readonly store: Store & ChangeFeed;
   readonly queries: QueryEngine;
   readonly cipher: DocumentCipher;
   readonly limits: DatabaseLimits;

@@ -9,7 +9,7 @@ import {
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
-import { openStore, type OpenStoreOptions, type RulesFactory, type Store } from '@themisdb/storage';
+import type { RulesFactory } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
@@ -56,7 +56,10 @@ export async function openTestDatabase(
     rules = cipher.rules(rulesWithExpressions(env)),
   } = options;
   const wal = await openWal(env, { directory: files.directory });
-  const storage = await openShards({ env, wal, engine: files.engine, rules, indexKinds }, shards);
+  const storage = await openLocalShards(
+    { env, wal, engine: files.engine, rules, indexKinds },
+    shards,
+  );
   const { store } = storage;
   cipher.keyrings.followCatalogOf(store);
   let ids = 0;
@@ -102,13 +105,4 @@ export function withDatabase(
 export function testRootKeys(...bytes: number[]): RootKeys {
   const lines = bytes.map((byte) => btoa(String.fromCharCode(byte).repeat(32)));
   return RootKeys.parse(lines.join('\n')) as RootKeys;
-}
-
-async function openShards(
-  options: OpenStoreOptions,
-  count: number,
-): Promise<{ readonly store: Store; close(): Promise<void> }> {
-  if (count > 1) return openLocalShards(options, count);
-  const store = await openStore(options);
-  return { store, close: () => store.close() };
 }

@@ -3,10 +3,17 @@ import { themisError } from '@themisdb/protocol';
 import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv, SimScheduler, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
-import type { RaftBatch, RaftTransport, Replica, SnapshotRequest } from '../contract.ts';
+import type {
+  RaftBatch,
+  RaftReceiver,
+  RaftTransport,
+  Replica,
+  SnapshotRequest,
+} from '../contract.ts';
 import { decodeFrame, encodeFrame, type RaftFrame } from '../message-codec.ts';
 import { NodeReplicas, type NodeReplicasOptions } from '../node-replicas.ts';
 import type { ReplicaOptions } from '../open.ts';
+import { noReceiver } from '../open.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
 await loadTokenHash();
@@ -85,7 +92,7 @@ export class SimGroup {
     }
     const { env, engine } = member;
     const transport = this.#transport(member);
-    this.#transports.set(id, transport);
+
     member.wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
     const all = {
       env,
@@ -110,8 +117,8 @@ export class SimGroup {
     return this.members.get(id)!;
   }
 
-  transport(id: number): RaftTransport {
-    return this.#transports.get(id)!;
+  receiver(id: number): RaftReceiver {
+    return this.#receivers.get(id) ?? noReceiver;
   }
 
   replica(id: number, shard = 1): Replica {
@@ -211,7 +218,7 @@ export class SimGroup {
 
   /** Tells all other nodes that their connection to this one broke. */
   hangUp(id: number): void {
-    for (const [other, transport] of this.#transports) if (other !== id) transport.peerDown?.(id);
+    for (const [other, receiver] of this.#receivers) if (other !== id) receiver.peerDown(id);
   }
 
   /** Waits for a leader that a quorum confirms. */
@@ -248,19 +255,19 @@ export class SimGroup {
       this.#deliver(to, 0.2 + env.prng.float() * 1.5, () => {
         if (this.#cut.has(`${id}>${to}`) || this.members.get(to)?.replica === undefined) return;
         const { batches, heartbeat } = decodeFrame(bytes);
-        for (const batch of batches) this.transport(to).receive(id, batch);
-        if (heartbeat !== undefined) this.transport(to).receiveHeartbeat?.(id, heartbeat);
+        for (const batch of batches) this.receiver(to).receive(id, batch);
+        if (heartbeat !== undefined) this.receiver(to).receiveHeartbeat(id, heartbeat);
       });
     };
     return {
-      receive: () => {},
-      serveSnapshot: () => none(),
+      listen: (receiver) => void this.#receivers.set(id, receiver),
       send: (to: number, batch: RaftBatch) => {
         this.onSend(id, batch, to);
         this.#sent.set(id, this.messagesFrom(id) + batch.messages.length);
         if (!this.loses(id, batch, to)) carry(to, { batches: [batch] });
       },
       sendHeartbeat: (to, heartbeat) => {
+        if (this.withoutNodeHeartbeats.has(id)) return;
         this.nodeHeartbeats++;
         carry(to, { batches: [], heartbeat });
       },
@@ -268,7 +275,9 @@ export class SimGroup {
     };
   }
 
-  readonly #transports = new Map<number, RaftTransport>();
+  /** The nodes whose node heartbeats are lost. */
+  readonly withoutNodeHeartbeats: Set<number> = new Set<number>();
+  readonly #receivers = new Map<number, RaftReceiver>();
 
   #stalledMs(id: number): number {
     return Math.max(0, (this.#stalledToMs.get(id) ?? 0) - this.scheduler.nowMs);
@@ -301,7 +310,7 @@ export class SimGroup {
     request: Parameters<RaftTransport['fetchSnapshot']>[1],
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array> {
-    const source = this.#transports.get(from)!;
+    const source = this.receiver(from);
     this.onFetch(to, request);
     let chunks = 0;
     for await (const chunk of source.serveSnapshot(to, request, signal)) {
@@ -317,5 +326,3 @@ export class SimGroup {
     }
   }
 }
-
-async function* none(): AsyncIterable<Uint8Array> {}

@@ -4,6 +4,8 @@ import {
   decodeFrame,
   encodeFrame,
   type RaftFrame,
+  noReceiver,
+  type RaftReceiver,
   type RaftTransport,
   type SnapshotRequest,
 } from '@themisdb/replication';
@@ -18,6 +20,7 @@ export interface Endpoint {
   readonly id: number;
   readonly scheduler: NodeScheduler;
   readonly transport: RaftTransport;
+  receiver: RaftReceiver;
   isAlive: boolean;
   /** Set once the node accepts requests. */
   service: NodeService | undefined;
@@ -71,13 +74,19 @@ export class Network {
 
   connect(id: number, scheduler: NodeScheduler): Endpoint {
     const transport: RaftTransport = {
-      receive: () => {},
-      serveSnapshot: () => nothing(),
+      listen: (receiver) => (end.receiver = receiver),
       send: (to, batch) => this.#send(end, to, { batches: [batch] }),
       sendHeartbeat: (to, heartbeat) => this.#send(end, to, { batches: [], heartbeat }),
       fetchSnapshot: (from, request, signal) => this.#snapshot(end, from, request, signal),
     };
-    const end: Endpoint = { id, scheduler, transport, isAlive: true, service: undefined };
+    const end: Endpoint = {
+      id,
+      scheduler,
+      transport,
+      receiver: noReceiver,
+      isAlive: true,
+      service: undefined,
+    };
     this.#ends.set(id, end);
     return end;
   }
@@ -103,7 +112,7 @@ export class Network {
       const end = this.#ends.get(other);
       this.#scheduler.at(noticeMs * this.#prng.float(), () => {
         if (end?.isAlive === true)
-          end.scheduler.at(0, () => end.isAlive && end.transport.peerDown?.(id));
+          end.scheduler.at(0, () => end.isAlive && end.receiver.peerDown(id));
       });
     }
   }
@@ -132,8 +141,8 @@ export class Network {
       target.scheduler.at(0, () => {
         if (!target.isAlive) return;
         const { batches, heartbeat } = decodeFrame(bytes.slice());
-        for (const batch of batches) target.transport.receive(from, batch);
-        if (heartbeat !== undefined) target.transport.receiveHeartbeat?.(from, heartbeat);
+        for (const batch of batches) target.receiver.receive(from, batch);
+        if (heartbeat !== undefined) target.receiver.receiveHeartbeat(from, heartbeat);
       });
     });
   }
@@ -208,7 +217,7 @@ export class Network {
     const stop = new AbortController();
     signal.addEventListener('abort', () => stop.abort(), { once: true });
     const begin = (): AsyncIterable<Uint8Array> =>
-      source.transport.serveSnapshot(end.id, request, stop.signal);
+      source.receiver.serveSnapshot(end.id, request, stop.signal);
     const stream = this.#snapshotBegins(end, source);
     try {
       yield* this.#stream(end, source, { begin, stop, toError: broken });
@@ -295,8 +304,6 @@ export class Network {
     });
   }
 }
-
-async function* nothing(): AsyncIterable<Uint8Array> {}
 
 function broken(): Error {
   return new Error('the connection broke');

@@ -115,6 +115,18 @@ export interface Store {
 
   findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;
 
+  readonly lastCommit: Timestamp;
+  stats(): StoreStats;
+  /** Flushes the engine and truncates the log. */
+  checkpoint(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** An opaque position in the change feed, valid only for the store that issued it. */
+export type ResumeToken = string;
+
+/** The changes of all shards, in one order. */
+export interface ChangeFeed {
   /**
    * Reads the next changes in version order. Changes of one transaction are adjacent. The page is empty
    * if there are no new changes.
@@ -130,16 +142,7 @@ export interface Store {
    * ahead. @throws INVALID_FIELD
    */
   hasReached(token: ResumeToken): boolean;
-
-  readonly lastCommit: Timestamp;
-  stats(): StoreStats;
-  /** Flushes the engine and truncates the log. */
-  checkpoint(): Promise<void>;
-  close(): Promise<void>;
 }
-
-/** An opaque position in the change feed, valid only for the store that issued it. */
-export type ResumeToken = string;
 
 export interface ChangesRequest {
   /** Exclusive; `now`: only changes to come. Default: the oldest that are kept. */

@@ -11,6 +11,7 @@ import { verify } from '../verify.ts';
 import { KeySpace, metaName } from './keys.ts';
 import { sealValue } from './sealed-value.ts';
 import { checkFormatVersion, formatVersion } from './versions.ts';
+import { loggedChanges } from '../testing/logged-changes.ts';
 
 // A fixture holds a store in one on-disk format, with half of its data only in the log.
 // `THEMIS_WRITE_FIXTURES=1` writes it when the format is introduced; it must never be regenerated.
@@ -88,7 +89,7 @@ async function writeFixture(version: number): Promise<void> {
         },
         past,
         pastMoment: pastMoment.toString(),
-        changes: (await store.readChanges({ limit: 100 })).changes.length,
+        changes: (await loggedChanges(store)).length,
       },
     };
     mkdirSync(folder, { recursive: true });
@@ -144,7 +145,7 @@ test('a store of the current format opens and has its data', async () => {
     expect(await contents(store, 'default', 'users', BigInt(expected.pastMoment))).toEqual(
       expected.past,
     );
-    const { changes } = await store.readChanges({ limit: 100 });
+    const changes = await loggedChanges(store);
     expect(changes.length).toBe(expected.changes);
     expect((await verify(store)).faults).toEqual([]);
   });

@@ -55,10 +55,8 @@ const changeWaitMs = 2000;
  * leadership checks (ReadIndex) that reads need.
  */
 export class Participant implements Shard {
-  /** Runs query fragments. The coordinator of this node provides it. */
-  fragments: FragmentHost | undefined;
-  /** Throws to refuse a change of the ring ranges that this shard owns. */
-  checkTransfer: ((change: OwnershipChange) => void) | undefined;
+  #fragments: FragmentHost | undefined;
+  #checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
   readonly #changes: ChangeLog;
   readonly #readLimit: ReadTimestampLimit;
@@ -75,6 +73,21 @@ export class Participant implements Shard {
 
   get id(): number {
     return this.#context.keys.shard;
+  }
+
+  /** Runs query fragments on `host`, which is the coordinator of this node. */
+  serveFragments(host: FragmentHost): void {
+    this.#fragments = host;
+  }
+
+  /** Registers a check that throws to refuse a change of the ring ranges that this shard owns. */
+  guardTransfers(check: (change: OwnershipChange) => void): void {
+    this.#checkTransfer = check;
+  }
+
+  /** Ends the calls that wait for changes. */
+  close(): void {
+    this.#changes.close();
   }
 
   get readLimitRaises(): number {
@@ -127,7 +140,7 @@ export class Participant implements Shard {
       (entry) => atArrival.includes(entry),
       confirm,
     );
-    const state = new StateReader(context, pinned, schema, this.fragments);
+    const state = new StateReader(context, pinned, schema, this.#fragments);
     try {
       return { state, values: await state.get(keys) };
     } catch (error) {
@@ -175,7 +188,7 @@ export class Participant implements Shard {
     const pinned = new PinnedState(this.#context, state, readTimestamp, ({ primaryShard }) =>
       absent.includes(primaryShard),
     );
-    return new StateReader(this.#context, pinned, noSchema, this.fragments);
+    return new StateReader(this.#context, pinned, noSchema, this.#fragments);
   }
 
   async changed(after: Timestamp): Promise<Timestamp> {
@@ -287,7 +300,7 @@ export class Participant implements Shard {
 
   async #submit(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {
     const { clock, pipeline, prepared } = this.#context;
-    if (writeSet.transfer !== undefined) this.checkTransfer?.(headOfTransfer(writeSet.transfer));
+    if (writeSet.transfer !== undefined) this.#checkTransfer?.(headOfTransfer(writeSet.transfer));
     clock.observe(writeSet.after);
     if (writeSet.schemaStep === undefined || prepared.isEmpty)
       return (await pipeline.submit(proposal)).timestamp;

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { hasCode, type Env, type Prng, type Value } from '@themisdb/base';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { Change } from '../contract/store.ts';
 import type { ShardStore } from '../store.ts';
 import { verify } from '../verify.ts';
 import { allOf, doc, idOf } from './test-store.ts';
+import { loggedChanges } from './logged-changes.ts';
 
 const membersPerGroup = 3;
 
@@ -160,14 +160,7 @@ export class CrashWorkload {
 
   /** Checks that each entity's last change matches its current state. */
   async #checkChanges(store: ShardStore, collection: CollectionInfo): Promise<void> {
-    const changes: Change[] = [];
-    let after: string | undefined;
-    for (;;) {
-      const page = await store.readChanges({ after, limit: 1000 });
-      changes.push(...page.changes);
-      if (page.next === after) break;
-      after = page.next;
-    }
+    const changes = await loggedChanges(store);
     const last = new Map(changes.map((change) => [change.uuid!, change]));
     const t = store.begin({ readOnly: true });
     for (const [uuid, change] of last) {

@@ -16,6 +16,7 @@ import {
   write,
 } from '../../testing/test-store.ts';
 import { verify } from '../../verify.ts';
+import { loggedChanges } from '../../testing/logged-changes.ts';
 
 const specs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['a'] },
@@ -86,7 +87,7 @@ test.each([1, 2, 3, 4])('bulk rows and single documents give the same state, see
     }
     expect(await contentOf(store, byRows)).toEqual(await contentOf(store, byDocuments));
     expect((await verify(store)).faults).toEqual([]);
-    const changes = (await store.readChanges({ limit: 10_000 })).changes;
+    const changes = await loggedChanges(store);
     const ofRows = changes.filter(({ collection }) => collection === 'c');
     const ofDocuments = changes.filter(({ collection }) => collection === 'd');
     const keyOf = (document: unknown): unknown => (document as { _key: string } | undefined)?._key;

@@ -1,23 +1,24 @@
 import { expect, test } from 'vitest';
-import type { Change, ChangesRequest } from '../contract/store.ts';
-import { doc, idOf, withStore, write } from '../testing/test-store.ts';
+import { runTransaction, type Change, type ChangesRequest } from '@themisdb/storage';
+import { doc, idOf } from '@themisdb/storage/testing';
+import { withShards } from '../testing/with-shards.ts';
 
-const start = '0.0';
+const start = '0000000000000000';
 
 function brief({ operation, collection, document, previousVersion }: Change): unknown {
   return [operation, collection, document?.['n'], previousVersion !== undefined];
 }
 
 test('changes come in order, with their documents, and resume from a token', async () => {
-  await withStore(1, async ({ store }) => {
+  await withShards(1, 1, async ({ store }) => {
     const a = await store.createCollection('default', { name: 'a' });
     const b = await store.createCollection('other', { name: 'b' });
-    await write(store, (t) => t.insert(a, doc({ _key: 'x', n: 1 })));
-    await write(store, async (t) => {
+    await runTransaction(store, {}, (t) => t.insert(a, doc({ _key: 'x', n: 1 })));
+    await runTransaction(store, {}, async (t) => {
       await t.update(a, idOf(a, 'x'), doc({ n: 2 }));
       await t.insert(b, doc({ _key: 'y', n: 3 }));
     });
-    await write(store, (t) => t.remove(a, idOf(a, 'x')));
+    await runTransaction(store, {}, (t) => t.remove(a, idOf(a, 'x')));
     await store.truncateCollection(b);
     await store.dropCollection(b);
     const all = await store.readChanges({ after: start, limit: 100 });
@@ -49,17 +50,17 @@ test('changes come in order, with their documents, and resume from a token', asy
 });
 
 test('waiting ends with a change, or with the signal', async () => {
-  await withStore(2, async ({ store, env }) => {
+  await withShards(2, 1, async ({ store, env }) => {
     const a = await store.createCollection('default', { name: 'a' });
     const { signal } = new AbortController();
-    await write(store, (t) => t.insert(a, doc({ n: 1 })));
+    await runTransaction(store, {}, (t) => t.insert(a, doc({ n: 1 })));
     const { next } = await store.readChanges({ after: start, limit: 10 });
     await store.waitForChange(start, signal);
     const order: string[] = [];
     const waits = store.waitForChange(next, signal).then(() => order.push('woken'));
     await env.timers.sleep(10);
     order.push('write');
-    await write(store, (t) => t.insert(a, doc({ n: 2 })));
+    await runTransaction(store, {}, (t) => t.insert(a, doc({ n: 2 })));
     await waits;
     expect(order).toEqual(['write', 'woken']);
     const controller = new AbortController();
@@ -72,9 +73,9 @@ test('waiting ends with a change, or with the signal', async () => {
 });
 
 test('a schema change does not wake callers that wait for changes', async () => {
-  await withStore(3, async ({ store, env }) => {
+  await withShards(3, 1, async ({ store, env }) => {
     const a = await store.createCollection('default', { name: 'a' });
-    await write(store, (t) => t.insert(a, doc({ n: 1 })));
+    await runTransaction(store, {}, (t) => t.insert(a, doc({ n: 1 })));
     const { next } = await store.readChanges({ after: start, limit: 10 });
     let isWoken = false;
     const wait = store
@@ -83,20 +84,21 @@ test('a schema change does not wake callers that wait for changes', async () => 
     await store.createCollection('default', { name: 'b' });
     await env.timers.sleep(10);
     expect(isWoken).toBe(false);
-    await write(store, (t) => t.insert(a, doc({ n: 2 })));
+    await runTransaction(store, {}, (t) => t.insert(a, doc({ n: 2 })));
     await wait;
   });
 });
 
 test('trimmed changes are refused, later ones still read', async () => {
-  await withStore(
+  await withShards(
     4,
+    1,
     async ({ store, env }) => {
       const a = await store.createCollection('default', { name: 'a' });
-      for (let n = 1; n <= 10; n++) await write(store, (t) => t.insert(a, doc({ n })));
+      for (let n = 1; n <= 10; n++) await runTransaction(store, {}, (t) => t.insert(a, doc({ n })));
       const token = (await store.readChanges({ after: start, limit: 4 })).next;
       await env.timers.sleep(1000);
-      await write(store, (t) => t.insert(a, doc({ n: 11 })));
+      await runTransaction(store, {}, (t) => t.insert(a, doc({ n: 11 })));
       await store.checkpoint();
       for (const after of [start, token])
         await expect(store.readChanges({ after, limit: 5 })).rejects.toMatchObject({
@@ -110,17 +112,17 @@ test('trimmed changes are refused, later ones still read', async () => {
 });
 
 test('changes beyond the number kept are trimmed', async () => {
-  await withStore(
+  await withShards(
     5,
+    1,
     async ({ store }) => {
       const a = await store.createCollection('default', { name: 'a' });
-      for (let n = 1; n <= 20; n++) await write(store, (t) => t.insert(a, doc({ n })));
+      for (let n = 1; n <= 20; n++) await runTransaction(store, {}, (t) => t.insert(a, doc({ n })));
       await store.checkpoint();
       await expect(store.readChanges({ after: start, limit: 5 })).rejects.toMatchObject({
         code: 'CHANGES_TRIMMED',
       });
-      const after = `${store.stats().appliedIndex - 6}`;
-      expect((await store.readChanges({ after, limit: 50 })).changes.length).toBeGreaterThan(3);
+      expect((await store.readChanges({ limit: 50 })).changes.length).toBeGreaterThan(3);
     },
     { retention: { changesMax: 6 } },
   );

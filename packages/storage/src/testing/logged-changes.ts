@@ -1,0 +1,30 @@
+import { findChange, changesPage, type FoundChange } from '../changes/describe-changes.ts';
+import type { Change, Store } from '../contract/store.ts';
+import { decodeChanges } from '../format/change-codec.ts';
+import { rangeOf, space } from '../format/keys.ts';
+import type { ShardStore } from '../store.ts';
+
+/** Returns the whole change log of one shard, in log order and without resume tokens. */
+export async function loggedChanges(store: Store): Promise<Change[]> {
+  const { context } = store as ShardStore;
+  const { engine, keys, views } = context;
+  const view = views.hold();
+  try {
+    const snapshot = view.snapshot();
+    const found: FoundChange[] = [];
+    for await (const batch of engine.scan(rangeOf(keys.whole(space.change)), { snapshot }))
+      for (const { version: timestamp, changes } of batch.map(({ value }) => decodeChanges(value)))
+        for (const record of changes)
+          found.push(
+            ...[findChange(view.catalog, {}, record, { token: '', timestamp }) ?? []].flat(),
+          );
+    const all: Change[] = [];
+    while (all.length < found.length) {
+      const end = { next: '', hasMore: false };
+      all.push(...(await changesPage(context, snapshot, found.slice(all.length), end)).changes);
+    }
+    return all;
+  } finally {
+    views.release(view);
+  }
+}

@@ -21,3 +21,4 @@ export * from './uuid.ts';
 export { version } from './version.ts';
 export { asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
 export * from './columns.ts';
+export { jsonUnitsLeft } from './json-size.ts';

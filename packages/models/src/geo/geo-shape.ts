@@ -79,7 +79,7 @@ export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter)
   return cached(ring, isLongitudeFirst, function* () {
     admit(ring, meter);
     const positions = [...ring, ring[0]!].map((pair) =>
-      isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair,
+      isArray(pair) && pair.length <= 3 && !isLongitudeFirst ? pair.toReversed() : pair,
     );
     const path = yield* pathOf(positions, meter);
     const outer = path.length < 4 ? undefined : yield* ringOf(path, 'smaller', meter);
@@ -112,11 +112,11 @@ const bytesPerPosition = 200;
 /** Charges the meter for parsing a shape, or rejects the shape as too large. */
 function admit(coordinates: Value, meter: Meter): void {
   let count = 0;
-  const visit = (value: Value): void => {
-    if (isArray(value) && isArray(value[0])) value.forEach(visit);
+  const visit = (value: Value, depth: number): void => {
+    if (depth < 5 && isArray(value) && isArray(value[0])) for (const each of value) visit(each, depth + 1);
     else if (++count > positionsMax) throw new NotAShape(tooLarge);
   };
-  visit(coordinates);
+  visit(coordinates, 0);
   meter.charge(count * bytesPerPosition);
   meter.work(count);
 }

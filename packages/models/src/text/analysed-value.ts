@@ -21,6 +21,9 @@ export interface PlacedWord {
 /** The position gap between the strings of an array, which keeps a phrase from spanning two of them. */
 const positionGap = 100;
 
+/** The size of a distinct word in an `AnalysedValue`. */
+const wordBytes = 250;
+
 const memoizedUnitsMax = 100_000;
 let lastAnalysis:
   | { readonly value: string; readonly analyzer: Analyzer; readonly analysed: AnalysedValue }
@@ -40,7 +43,16 @@ export function* analyseValue(
     if (words.get(key)?.push(word) === undefined) words.set(key, [word]);
   };
   let length = 0;
-  for (const { spelling, position } of eachWord(value, analyzer)) {
+  const scalars: Value[] = [];
+  const addScalar = (scalar: Value): void => {
+    if ((scalars.push(scalar) & 0xff) === 0) meter.charge(256 * 8);
+  };
+  for (const each of eachWord(value, analyzer, addScalar)) {
+    if (typeof each === 'number') {
+      if (meter.work(each)) yield;
+      continue;
+    }
+    const { spelling, position } = each;
     const { term, form = term, alias } = spelling;
     const others = words.get(term);
     const known = others?.find(
@@ -48,14 +60,14 @@ export function* analyseValue(
     );
     if (known === undefined) {
       const word = { spelling, positions: [position] };
+      meter.charge(wordBytes + 2 * term.length);
       file(term, word);
       if (alias !== undefined && alias !== term) file(alias, word);
     } else known.positions.push(position);
     length++;
     if ((length & 0xff) === 0) meter.charge(256 * 32);
-    if (meter.work(20 + (others?.length ?? 0))) yield;
+    if (meter.work(20 + (term.length >> 2) + (others?.length ?? 0))) yield;
   }
-  const scalars = [...partsOf(value)].filter((part) => typeof part !== 'string');
   const analysed: AnalysedValue = { length, words, scalars };
   if (typeof value === 'string' && value.length <= memoizedUnitsMax) {
     lastAnalysis = { value, analyzer, analysed };
@@ -68,21 +80,32 @@ export interface Word {
   readonly position: number;
 }
 
-/** Yields the words of a string, or of all strings of an array, in position order. */
-export function* eachWord(value: Value, analyzer: Analyzer): Generator<Word, void> {
+/**
+ * Yields the words of a string, or of all strings of an array, in position order. As in a `TokenStream`, a
+ * number reports work that produced no word.
+ */
+export function* eachWord(
+  value: Value,
+  analyzer: Analyzer,
+  onScalar?: (scalar: Value) => void,
+): Generator<Word | number, void> {
   let next = 0;
-  for (const part of partsOf(value)) {
-    if (typeof part !== 'string') continue;
-    const first = next;
-    for (const token of analyzer.tokens(part)) {
-      yield { spelling: token, position: first + token.position };
-      next = first + token.position + positionGap;
-    }
+  const open = [[value].values()];
+  while (open.length > 0) {
+    const { done, value: part } = open.at(-1)!.next();
+    if (done === true) open.pop();
+    else if (isArray(part)) open.push(part.values());
+    else if (typeof part === 'string') {
+      const first = next;
+      for (const token of analyzer.tokens(part)) {
+        if (typeof token === 'number') yield token;
+        else {
+          yield { spelling: token, position: first + token.position };
+          next = first + token.position + positionGap;
+        }
+      }
+      yield 5 + (part.length >> 2);
+    } else if (typeof part !== 'object' || part === null) onScalar?.(part);
+    if (open.length > 1) yield 5;
   }
-}
-
-/** Flattens nested arrays into their strings and scalars. */
-function* partsOf(value: Value): Generator<Value, void> {
-  if (isArray(value)) for (const element of value) yield* partsOf(element);
-  else if (typeof value !== 'object' || value === null) yield value;
 }

@@ -25,17 +25,24 @@ export interface Token extends Spelling {
 export interface Analyzer {
   /** The name or definition it was made from. */
   readonly definition: Value;
-  /**
-   * Yields tokens in position order. They are produced lazily, so that the consumer of a long text can
-   * yield.
-   */
   readonly tokens: Tokenizer;
+}
+
+/**
+ * Tokens in position order. They are produced lazily, so that the consumer of a long text can yield. A number
+ * between them reports work that produced no token, such as dropping a stop word, in the units of `Meter`.
+ */
+export type TokenStream = Iterable<Token | number>;
+
+/** The work of producing an element of a `TokenStream`. */
+export function unitsOfToken(token: Token | number): number {
+  return typeof token === 'number' ? token : 50 + token.term.length;
 }
 
 /** One transformation: each analyzer is one, or a pipeline of them. */
 export interface Tokenizer {
   /** `keepsStopwords` is for prefixes: "the" is a stop word, but also the beginning of "theory". */
-  (text: string, keepsStopwords?: boolean): Iterable<Token>;
+  (text: string, keepsStopwords?: boolean): TokenStream;
   /** Set if the tokens are the words of `wordsOf`, each mapped by this function. Undefined drops a word. */
   readonly spellingOf?: (written: string) => Spelling | undefined;
 }

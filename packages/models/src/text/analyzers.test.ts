@@ -1,9 +1,10 @@
 import type { Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { analyzerOf } from './analyzers.ts';
+import { searchTokens } from './search-words.ts';
 
 function terms(text: string, analyzer: Value): string[] {
-  return Array.from(analyzerOf(analyzer).tokens(text), ({ term }) => term);
+  return [...analyzerOf(analyzer).tokens(text)].flatMap((token) => (typeof token === 'number' ? [] : token.term));
 }
 
 // Most are the examples of ArangoDB's manual, "Transforming data with Analyzers".
@@ -171,7 +172,7 @@ test('tokens have positions and offsets', () => {
   };
   for (const analyzer of ['text_en', stems]) {
     const text = 'Two running dogs';
-    const tokens = [...analyzerOf(analyzer).tokens(text)];
+    const tokens = searchTokens(text, analyzerOf(analyzer));
     expect(tokens.map(({ start, end }) => text.slice(start, end))).toEqual([
       'Two',
       'running',

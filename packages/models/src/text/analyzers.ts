@@ -1,5 +1,5 @@
 import { isObject, type Value } from '@themisdb/base';
-import { stringifyJson } from '@themisdb/protocol';
+import { jsonUnitsLeft, stringifyJson } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
 import { wholeText, type Analyzer } from './analyzer.ts';
 import { invalidAnalyzer } from './options.ts';
@@ -31,6 +31,9 @@ export const analyzerNames: readonly string[] = [...builtIn.keys()];
 /** The number of custom analyzers to cache. Each memoizes a few megabytes of words. */
 const definedMax = 32;
 const defined = new LRUCache<string, Analyzer>({ max: definedMax });
+/** Spares a scan from serializing the same definition for every row. */
+const byIdentity = new LRUCache<object, Analyzer>({ max: definedMax });
+const definitionUnitsMax = 256 * 1024;
 
 /**
  * Returns the analyzer for a built-in name or a definition.
@@ -51,11 +54,16 @@ export function analyzerOf(definition: Value): Analyzer {
   if (!isObject(definition)) {
     throw invalidAnalyzer('An analyzer is given by its name, or by an object that defines it.');
   }
+  let analyzer = byIdentity.get(definition);
+  if (analyzer !== undefined) return analyzer;
+  if (jsonUnitsLeft(definition, definitionUnitsMax) < 0)
+    throw invalidAnalyzer(`The definition of an analyzer may have ${definitionUnitsMax} characters.`);
   const key = stringifyJson(definition);
-  let analyzer = defined.get(key);
+  analyzer = defined.get(key);
   if (analyzer === undefined) {
     analyzer = { definition, tokens: tokenizerOf(definition) };
     defined.set(key, analyzer);
   }
+  byIdentity.set(definition, analyzer);
   return analyzer;
 }

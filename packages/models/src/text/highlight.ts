@@ -1,5 +1,5 @@
 import type { Meter, Steps } from '../contract/meter.ts';
-import type { Analyzer, Token } from './analyzer.ts';
+import { unitsOfToken, type Analyzer, type Token } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
 import type { LeafMatcher, Pattern, PhrasePart } from './leaf.ts';
 import { acceptsWord, exactly, type TermTest } from './term-test.ts';
@@ -25,9 +25,10 @@ export function* matchRangesOf(
 ): Steps<readonly TextRange[]> {
   const tokens: Token[] = [];
   for (const token of analyzer.tokens(text)) {
+    if (meter.work(unitsOfToken(token))) yield;
+    if (typeof token === 'number') continue;
     tokens.push(token);
-    meter.charge(48);
-    if (meter.work(20)) yield;
+    meter.charge(96 + token.term.length);
   }
   meter.charge(4 * text.length);
   // For each start offset, the end of the longest match.

@@ -8,6 +8,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { analyzerNames, analyzerOf } from './analyzers.ts';
+import { termsOf } from './pattern.ts';
 import { accentRemoverOf } from './normalise.ts';
 import { bm25 } from './score.ts';
 import { scoreTexts } from './score-text.ts';
@@ -111,7 +112,7 @@ describe.each(languages)('text_%s', (locale, code, language) => {
     );
     expect(missed.map(({ word }) => word)).toEqual([]);
     const different = rows.flatMap(({ word, stem }) => {
-      const terms = Array.from(analyzerOf(analyzer).tokens(word), ({ term }) => term).join(' ');
+      const terms = termsOf(word, analyzerOf(analyzer)).join(' ');
       return terms === fold(stem) ? [] : [`${word}: ${terms}, not ${stem}`];
     });
     expect([...new Set(different)]).toEqual([]);

@@ -6,13 +6,14 @@ import {
   isObject,
   type Value,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { jsonUnitsLeft, themisError } from '@themisdb/protocol';
 import type { Analyzer } from './analyzer.ts';
 import { isWanted, type Pattern, type PatternLeaf, type PhrasePart } from './leaf.ts';
-import { checkLength, isFuzziness, searchWords } from './search-words.ts';
+import { checkLength, isFuzziness, searchTokens, searchWords } from './search-words.ts';
 import { exactly, like, sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
 const leavesMax = 1_000;
+const phraseUnitsMax = 128 * 1024;
 
 interface KnownPattern {
   readonly kind: string;
@@ -91,6 +92,11 @@ const readers: Readonly<Record<string, Reader>> = {
     return one(leafOfBounds({ low, includeLow: includeLow === true, includeHigh: false }));
   },
   PHRASE(given, { analyzer }) {
+    if (jsonUnitsLeft(given, phraseUnitsMax) < 0)
+      throw themisError('LIMIT_EXCEEDED', {
+        message: `The parts of a phrase may have ${phraseUnitsMax} characters together.`,
+        details: { limit: phraseUnitsMax },
+      });
     const parts = phraseParts(listOf(given), analyzer);
     return parts.length === 0 ? nothing : one({ type: 'phrase', parts });
   },
@@ -139,12 +145,12 @@ function anyOf(terms: readonly Value[]): readonly PatternLeaf[] {
 }
 
 export function termsOf(text: string, analyzer: Analyzer): string[] {
-  checkLength(text);
-  return Array.from(analyzer.tokens(text), ({ term }) => term);
+  return searchTokens(text, analyzer).map(({ term }) => term);
 }
 
 function editsOf(given: readonly Value[]): TermTest {
   const [target, distance, swaps = true, maxTerms = 0, prefix = ''] = given;
+  checkLength(textOf(target));
   if (typeof swaps !== 'boolean')
     throw invalidPattern('the transpositions argument must be true or false');
   // These are ArangoDB's limits. ArangoDB considers only the `maxTerms` most frequent terms; we
@@ -202,9 +208,8 @@ function phraseParts(given: readonly Value[], analyzer: Analyzer): PhrasePart[] 
   const add = (part: Value, isInner: boolean): void => {
     if (typeof part === 'number') next += Math.trunc(part);
     else if (typeof part === 'string') {
-      checkLength(part);
       let last = -1;
-      for (const token of analyzer.tokens(part)) {
+      for (const token of searchTokens(part, analyzer)) {
         parts.push({ test: sameWord(token), offset: next + token.position });
         last = token.position;
       }

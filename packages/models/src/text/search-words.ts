@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Analyzer, Token } from './analyzer.ts';
+import { unitsOfToken, type Analyzer, type Token } from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
 import type { LeafMatcher, PatternLeaf } from './leaf.ts';
 import { sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
@@ -42,7 +42,8 @@ export function searchWords(
   analyzer: Analyzer,
   fuzzy: Fuzziness,
 ): readonly PatternLeaf[] {
-  checkLength(text);
+  // Many short words may be as much work as a long one.
+  searchTokens(text, analyzer);
   const leaves = new Map<string, PatternLeaf>();
   for (const [item, [, minus, phrase, star, word]] of [...text.matchAll(items)].entries()) {
     const typed = phrase ?? word!;
@@ -79,8 +80,8 @@ function typedTokens(
 ): readonly TypedToken[] {
   // Analyzers that keep punctuation must not see the star.
   const word = isPrefix ? text.replace(/(?<!\*)\*+$/, '') : text;
-  const tokens = word === '' ? [] : [...analyzer.tokens(word)];
-  const last = isPrefix && word !== '' ? [...analyzer.tokens(word, true)].at(-1) : undefined;
+  const tokens = word === '' ? [] : searchTokens(word, analyzer);
+  const last = isPrefix && word !== '' ? searchTokens(word, analyzer, true).at(-1) : undefined;
   const lastKept = tokens.at(-1);
   if (last !== undefined && last.start !== lastKept?.start)
     tokens.push({ ...last, position: (lastKept?.position ?? -1) + 1 });
@@ -159,6 +160,25 @@ function matcherOf(wanted: Alternatives): LeafMatcher {
 }
 
 const unitsMax = 65_536;
+
+/** A search text is analyzed without yielding, so the work for it is limited, in the units of `Meter`. */
+const analysisUnitsMax = 4_000_000;
+
+/** Returns the tokens of a search text. @throws LIMIT_EXCEEDED if there are too many. */
+export function searchTokens(text: string, analyzer: Analyzer, keepsStopwords = false): Token[] {
+  checkLength(text);
+  const tokens: Token[] = [];
+  let units = 0;
+  for (const token of analyzer.tokens(text, keepsStopwords)) {
+    if (typeof token !== 'number') tokens.push(token);
+    if ((units += unitsOfToken(token)) <= analysisUnitsMax) continue;
+    throw themisError('LIMIT_EXCEEDED', {
+      message: `The analyzer makes too many tokens of a search text of ${text.length} characters: shorten the text.`,
+      details: { limit: analysisUnitsMax },
+    });
+  }
+  return tokens;
+}
 
 /** @throws LIMIT_EXCEEDED if the search text is too long. */
 export function checkLength(text: string): void {

@@ -1,5 +1,6 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
-import { wholeText, type Spelling, type Token, type Tokenizer } from './analyzer.ts';
+import { unitsOfToken, wholeText, type Spelling, type Token, type Tokenizer, type TokenStream } from './analyzer.ts';
+import { CharacterClass, classAt } from './characters.ts';
 import { MinHash } from './minhash.ts';
 import { edgeNgramsOf, ngramsOf } from './ngrams.ts';
 import { accentRemoverOf, normaliserOf, type LetterCase } from './normalise.ts';
@@ -10,7 +11,18 @@ import { wordTokenizer } from './word-tokenizer.ts';
 import { segmentsOf, wordsOf } from './words.ts';
 
 /** Creates the tokenizer of one analyzer type from its properties. @throws INVALID_ANALYZER */
-type Maker = (options: AnalyzerOptions) => Tokenizer;
+type Maker = (options: AnalyzerOptions, parts: PartCount) => Tokenizer;
+
+/** What a definition has used so far of its limits. */
+interface PartCount {
+  stages: number;
+  hasNgrams: boolean;
+}
+
+const stagesMax = 32;
+const delimitersMax = 100;
+/** The length limit of a delimiter or a marker, in UTF-16 units. */
+const signUnitsMax = 100;
 
 const letterCases: readonly LetterCase[] = ['lower', 'upper', 'none'];
 
@@ -18,12 +30,14 @@ const letterCases: readonly LetterCase[] = ['lower', 'upper', 'none'];
 const makers: Readonly<Record<string, Maker>> = {
   identity: () => (text) => wholeText(text),
   delimiter(options) {
-    const delimiter = options.text('delimiter');
+    const delimiter = mustBeShort(options.text('delimiter'));
     if (delimiter === '') return (text) => wholeText(text);
     return (text) => quotedParts(text, delimiter);
   },
   multi_delimiter(options) {
-    const delimiters = options.texts('delimiters').filter((each) => each !== '');
+    const delimiters = options.texts('delimiters').filter((each) => mustBeShort(each) !== '');
+    if (delimiters.length > delimitersMax)
+      throw invalidAnalyzer(`An analyzer may have ${delimitersMax} delimiters.`);
     return (text) => parts(text, delimiters);
   },
   stem(options) {
@@ -35,16 +49,17 @@ const makers: Readonly<Record<string, Maker>> = {
     const letterCase = options.oneOf('case', letterCases, 'none');
     const fold = options.flag('accent', true) ? undefined : accentRemoverOf(locale);
     const normalise = normaliserOf({ locale, letterCase, expandUmlauts: expandsUmlauts(options) });
-    return (text) => wholeText(text, fold?.(normalise(text)) ?? normalise(text));
+    return (text) => converted(text, (piece) => fold?.(normalise(piece)) ?? normalise(piece));
   },
-  ngram(options) {
+  ngram(options, count) {
+    countNgrams(count);
     const min = options.count('min', { min: 1, max: 100 });
     const ngrams = {
       min,
       max: options.count('max', { min, max: 100 }),
       preserveOriginal: options.flag('preserveOriginal', false),
-      startMarker: options.text('startMarker', ''),
-      endMarker: options.text('endMarker', ''),
+      startMarker: mustBeShort(options.text('startMarker', '')),
+      endMarker: mustBeShort(options.text('endMarker', '')),
     };
     // Accepted but ignored: n-grams never split a Unicode character.
     options.oneOf('streamType', ['utf8', 'binary'], 'utf8');
@@ -65,20 +80,20 @@ const makers: Readonly<Record<string, Maker>> = {
     const given = options.texts('stopwords');
     const stopwords = new Set(isHex ? given.map(textOfHex) : given);
     return (text, keepsStopwords = false) =>
-      !keepsStopwords && stopwords.has(text) ? [] : wholeText(text);
+      !keepsStopwords && stopwords.has(text) ? [50] : wholeText(text);
   },
-  minhash(options) {
-    const tokenizer = tokenizerOf(options.raw('analyzer') ?? null);
-    const count = options.count('numHashes', { min: 1, max: 10_000 });
-    return (text) => signatureOf(text, tokenizer, count);
+  minhash(options, count) {
+    const tokenizer = tokenizerOf(options.raw('analyzer') ?? null, count);
+    const hashes = options.count('numHashes', { min: 1, max: 10_000 });
+    return (text) => signatureOf(text, tokenizer, hashes);
   },
-  pipeline(options) {
+  pipeline(options, count) {
     const stages = options.raw('pipeline');
     if (!isArray(stages) || stages.length === 0) {
       throw invalidAnalyzer('The property "pipeline" must be an array of analyzers, not empty.');
     }
     return stages
-      .map(tokenizerOf)
+      .map((stage) => tokenizerOf(stage, count))
       .reduce(
         (first, second) => (text, keepsStopwords) =>
           chained(first(text, keepsStopwords), (term) => second(term, keepsStopwords)),
@@ -96,7 +111,9 @@ const alternatives: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Creates the tokenizer for a `{type, properties}` definition. @throws INVALID_ANALYZER */
-export function tokenizerOf(definition: Value): Tokenizer {
+export function tokenizerOf(definition: Value, count: PartCount = { stages: 0, hasNgrams: false }): Tokenizer {
+  if (++count.stages > stagesMax)
+    throw invalidAnalyzer(`An analyzer may consist of ${stagesMax} analyzers.`);
   const { type, properties, features, ...others } = isObject(definition) ? definition : {};
   if (typeof type !== 'string' || Object.keys(others).length > 0) {
     throw invalidAnalyzer('An analyzer is defined by an object with "type" and "properties".');
@@ -112,9 +129,41 @@ export function tokenizerOf(definition: Value): Tokenizer {
     throw invalidAnalyzer(`There is no analyzer type "${type.slice(0, 50)}"; ${hint}.`);
   }
   const options = new AnalyzerOptions(type, properties);
-  const tokenizer = make(options);
+  const tokenizer = make(options, count);
   options.end();
   return tokenizer;
+}
+
+/** N-grams of n-grams would multiply the tokens of a text with every stage. */
+function countNgrams(count: PartCount): void {
+  if (count.hasNgrams) throw invalidAnalyzer('Only one stage of an analyzer may produce n-grams.');
+  count.hasNgrams = true;
+}
+
+function mustBeShort(sign: string): string {
+  if (sign.length <= signUnitsMax) return sign;
+  throw invalidAnalyzer(`A delimiter or a marker may have ${signUnitsMax} characters.`);
+}
+
+const pieceUnits = 2048;
+/** Normalization can lengthen a text eighteenfold. A term is cut off after this many UTF-16 units. */
+const termUnitsMax = 16 * 1024 * 1024;
+
+/** Yields the converted text as one token. A long text is converted in pieces, cut before a plain character. */
+function* converted(text: string, convert: (piece: string) => string): TokenStream {
+  let term = '';
+  for (let from = 0, to; from < text.length && term.length < termUnitsMax; from = to) {
+    to = from + pieceUnits;
+    if (to < text.length) {
+      const space = text.slice(to, to + 256).indexOf(' ');
+      if (space >= 0) to += space;
+      else while (to < from + pieceUnits + 256 && classAt(text, to) === CharacterClass.extend) to++;
+      if (text.codePointAt(to - 1)! > 0xffff) to++;
+      yield 10 * pieceUnits;
+    }
+    term += convert(text.slice(from, to));
+  }
+  yield* wholeText(text, term);
 }
 
 /** `umlauts: "expand"` makes "Müller" and "Mueller" the same; ArangoDB has no such property. */
@@ -130,7 +179,7 @@ function mustStem(locale: string): Stemmer {
   );
 }
 
-function textTokenizer(options: AnalyzerOptions): Tokenizer {
+function textTokenizer(options: AnalyzerOptions, count: PartCount): Tokenizer {
   const locale = options.text('locale');
   const letterCase = options.oneOf('case', letterCases, 'lower');
   const whole = wordTokenizer({
@@ -143,6 +192,7 @@ function textTokenizer(options: AnalyzerOptions): Tokenizer {
   });
   const edge = options.raw('edgeNgram');
   if (edge === undefined) return whole;
+  countNgrams(count);
   const edgeOptions = new AnalyzerOptions('edgeNgram', edge);
   const min = edgeOptions.count('min', { min: 1, max: 100, otherwise: 1 });
   const ngrams = {
@@ -152,7 +202,10 @@ function textTokenizer(options: AnalyzerOptions): Tokenizer {
   };
   edgeOptions.end();
   return function* (text, keepsStopwords) {
-    for (const { term: word, form, position, start, end } of whole(text, keepsStopwords)) {
+    for (const token of whole(text, keepsStopwords)) {
+      yield unitsOfToken(token);
+      if (typeof token === 'number') continue;
+      const { term: word, form, position, start, end } = token;
       for (const term of edgeNgramsOf(word, ngrams)) yield { term, form, position, start, end };
     }
   };
@@ -160,19 +213,24 @@ function textTokenizer(options: AnalyzerOptions): Tokenizer {
 
 /** Splits at a delimiter, except inside double quotes (RFC 4180). */
 function* quotedParts(text: string, delimiter: string): Generator<Token, void> {
-  const quoted = /"((?:[^"]|"")*)"/y;
   for (let position = 0, start = 0; start <= text.length; position++) {
-    quoted.lastIndex = start;
-    const match = quoted.exec(text);
-    const isQuoted =
-      match !== null &&
-      (quoted.lastIndex === text.length || text.startsWith(delimiter, quoted.lastIndex));
-    const found = isQuoted ? quoted.lastIndex : text.indexOf(delimiter, start);
+    const closed = text[start] === '"' ? quoteEnd(text, start) : -1;
+    const isQuoted = closed === text.length || (closed >= 0 && text.startsWith(delimiter, closed));
+    const found = isQuoted ? closed : text.indexOf(delimiter, start);
     const end = found < 0 ? text.length : found;
-    const term = isQuoted ? match[1]!.replaceAll('""', '"') : text.slice(start, end);
+    const term = isQuoted
+      ? text.slice(start + 1, end - 1).split('""').join('"')
+      : text.slice(start, end);
     yield { term, position, start, end };
     start = end + delimiter.length;
   }
+}
+
+/** The offset after the quote that closes the one at `start`, or -1. */
+function quoteEnd(text: string, start: number): number {
+  let at = text.indexOf('"', start + 1);
+  while (at >= 0 && text[at + 1] === '"') at = text.indexOf('"', at + 2);
+  return at < 0 ? -1 : at + 1;
 }
 
 function* parts(text: string, delimiters: readonly string[]): Generator<Token, void> {
@@ -190,9 +248,12 @@ function* parts(text: string, delimiters: readonly string[]): Generator<Token, v
 }
 
 /** Yields the MinHash signature as tokens that all share one position. */
-function* signatureOf(text: string, tokenizer: Tokenizer, count: number): Generator<Token, void> {
+function* signatureOf(text: string, tokenizer: Tokenizer, count: number): TokenStream {
   const minHash = new MinHash(count);
-  for (const { term } of tokenizer(text)) minHash.add(term);
+  for (const token of tokenizer(text)) {
+    if (typeof token !== 'number') minHash.add(token.term);
+    yield unitsOfToken(token);
+  }
   for (const hash of minHash.signature()) yield* wholeText(text, hash);
 }
 
@@ -205,14 +266,20 @@ function textOfHex(hex: string): string {
 }
 
 /** Runs a tokenizer on each token of the previous stage. */
-function* chained(tokens: Iterable<Token>, second: Tokenizer): Generator<Token, void> {
+function* chained(tokens: TokenStream, second: Tokenizer): TokenStream {
   let [from, last, next] = [0, -1, 0];
   for (const outer of tokens) {
+    yield unitsOfToken(outer);
+    if (typeof outer === 'number') continue;
     // Tokens that shared a position still do; any other token continues after the previous output.
     if (outer.position !== last) from = next;
     last = outer.position;
     const isCopy = outer.term.length === outer.end - outer.start;
     for (const inner of second(outer.term)) {
+      if (typeof inner === 'number') {
+        yield inner;
+        continue;
+      }
       const position = from + inner.position;
       next = Math.max(next, position + 1);
       const start = isCopy ? outer.start + inner.start : outer.start;
@@ -228,8 +295,8 @@ function* chained(tokens: Iterable<Token>, second: Tokenizer): Generator<Token, 
 function carried(outer: Spelling, inner: Spelling, stage: Tokenizer): Omit<Spelling, 'term'> {
   const convert = (text: string | undefined): Spelling | undefined => {
     if (text === undefined || text === outer.term) return undefined;
-    const [first] = stage(text);
-    return first;
+    for (const token of stage(text)) if (typeof token !== 'number') return token;
+    return undefined;
   };
   const written = convert(outer.form) ?? inner;
   return { form: written.form ?? written.term, alias: convert(outer.alias)?.term ?? inner.alias };

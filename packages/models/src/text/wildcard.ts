@@ -1,3 +1,4 @@
+import { themisError } from '@themisdb/protocol';
 import type { Meter, Steps } from '../contract/meter.ts';
 
 /** A part of a LIKE pattern. */
@@ -5,11 +6,21 @@ export type LikePart = string | typeof oneCharacter | typeof anyCharacters;
 export const oneCharacter: unique symbol = Symbol('_');
 const anyCharacters: unique symbol = Symbol('%');
 
+/** A pattern is parsed without yielding. */
+const patternUnitsMax = 65_536;
+
 /**
  * Parses a LIKE pattern. `_` matches one character and `%` any number of characters. A backslash escapes a
  * following `_`, `%` or backslash; any other backslash is literal.
+ *
+ * @throws LIMIT_EXCEEDED if the pattern is too long.
  */
 export function likeParts(pattern: string): readonly LikePart[] {
+  if (pattern.length > patternUnitsMax)
+    throw themisError('LIMIT_EXCEEDED', {
+      message: `A LIKE pattern has ${pattern.length} characters; ${patternUnitsMax} are allowed. Use CONTAINS() or STARTS_WITH() for longer ones.`,
+      details: { limit: patternUnitsMax },
+    });
   const parts: LikePart[] = [];
   let literal = '';
   const flush = (): void => {
@@ -46,8 +57,8 @@ export function* matchLikeParts(
   let resumePart = -1;
   let resumeAt = 0;
   for (;;) {
-    if (meter.work(1)) yield;
     const wanted = parts[part];
+    if (meter.work(typeof wanted === 'string' ? 1 + (wanted.length >> 3) : 1)) yield;
     if (wanted === anyCharacters) {
       if (part === parts.length - 1) return true;
       resumePart = ++part;

@@ -53,7 +53,10 @@ export function wordTokenizer(options: WordOptions): Tokenizer {
     let position = 0;
     for (const { start, end } of split(text)) {
       const spelling = spellingOf(text.slice(start, end), keepsStopwords);
-      if (spelling === undefined) continue;
+      if (spelling === undefined) {
+        yield 50;
+        continue;
+      }
       const { term, form, alias } = spelling;
       yield { term, form, alias, position: position++, start, end };
     }

@@ -2,7 +2,7 @@ import type { Numeric, Value } from '@themisdb/base';
 import type { Unary } from '@themisdb/aql';
 import { foldedCode, type Code, type Compiler } from './code.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { toNumeric, truthy } from '../runtime/convert.ts';
+import { countedNumeric, truthy } from '../runtime/convert.ts';
 import { add, divide, multiply, remainder, subtract } from '../runtime/exact.ts';
 
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
@@ -28,7 +28,7 @@ function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate)
           const sum = a + b;
           if (sum < unsafe && sum > -unsafe) return sum;
         }
-        return checked(add(toNumeric(a), toNumeric(b)), '+', context);
+        return checked(add(countedNumeric(a, context), countedNumeric(b, context)), '+', context);
       };
     case '-':
       return (row, context) => {
@@ -38,7 +38,7 @@ function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate)
           const difference = a - b;
           if (difference < unsafe && difference > -unsafe) return difference;
         }
-        return checked(subtract(toNumeric(a), toNumeric(b)), '-', context);
+        return checked(subtract(countedNumeric(a, context), countedNumeric(b, context)), '-', context);
       };
     case '*':
       return (row, context) => {
@@ -48,7 +48,7 @@ function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate)
           const product = a * b;
           if (product < unsafe && product > -unsafe) return product + 0;
         }
-        return checked(multiply(toNumeric(a), toNumeric(b)), '*', context);
+        return checked(multiply(countedNumeric(a, context), countedNumeric(b, context)), '*', context);
       };
   }
 }
@@ -58,8 +58,8 @@ const unsafe = 2 ** 53;
 function division(operator: '/' | '%', left: Evaluate, right: Evaluate): Evaluate {
   const operation = operator === '/' ? divide : remainder;
   return (row, context) => {
-    const dividend = toNumeric(left(row, context));
-    const divisor = toNumeric(right(row, context));
+    const dividend = countedNumeric(left(row, context), context);
+    const divisor = countedNumeric(right(row, context), context);
     if (divisor === 0) {
       context.warn('AQL_DIVISION_BY_ZERO', `Division by zero in operator ${operator}.`);
       return null;
@@ -87,8 +87,8 @@ export function compileUnary(node: Unary, compiler: Compiler): Code {
     case '!':
       return foldedCode([operand], (row, context) => !truthy(run(row, context)));
     case '-':
-      return foldedCode([operand], (row, context) => subtract(0, toNumeric(run(row, context))));
+      return foldedCode([operand], (row, context) => subtract(0, countedNumeric(run(row, context), context)));
     case '+':
-      return foldedCode([operand], (row, context) => toNumeric(run(row, context)));
+      return foldedCode([operand], (row, context) => countedNumeric(run(row, context), context));
   }
 }

@@ -7,6 +7,7 @@ import { compileCall } from './call.ts';
 import { constantCode, dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { compileComparison, compileMembership } from './compare.ts';
 import type { CompileScope, Evaluate } from '../runtime/contract.ts';
+import { pausingAfter } from '../runtime/steps.ts';
 import { truthy } from '../runtime/convert.ts';
 import { toEngineValue } from '../runtime/engine-value.ts';
 import { compileArrayTest, compileExpansion } from './expansion.ts';
@@ -29,28 +30,35 @@ export function compileExpression(node: Expression, scope: CompileScope): Evalua
 
 /** Like `compileExpression`, but also returns the value if it is constant. */
 export function compileCode(node: Expression, scope: CompileScope): Code {
-  return new ExpressionCompiler(scope, undefined).compile(node);
+  return new ExpressionCompiler(scope, undefined, { count: 0 }).compile(node);
 }
+
+/** The first calls and operators of an expression run without a check for the end of the time slice. */
+const unpausedMax = 16;
+const operations: ReadonlySet<Expression['type']> = new Set(['FunctionCall', 'Binary', 'Unary', 'Object']);
 
 class ExpressionCompiler implements Compiler {
   readonly scope: CompileScope;
   readonly itemRegister: number | undefined;
+  /** The calls and operators compiled so far. */
+  readonly #operations: { count: number };
 
-  constructor(scope: CompileScope, itemRegister: number | undefined) {
+  constructor(scope: CompileScope, itemRegister: number | undefined, compiled: { count: number }) {
+    this.#operations = compiled;
     this.scope = scope;
     this.itemRegister = itemRegister;
   }
 
   withVariable(variable: string, register: number): Compiler {
-    return new ExpressionCompiler(shadowed(this.scope, variable, register), this.itemRegister);
+    return new ExpressionCompiler(shadowed(this.scope, variable, register), this.itemRegister, this.#operations);
   }
 
   withItem(register: number): Compiler {
-    return new ExpressionCompiler(this.scope, register);
+    return new ExpressionCompiler(this.scope, register, this.#operations);
   }
 
   withScope(scope: CompileScope): Compiler {
-    return new ExpressionCompiler(scope, this.itemRegister);
+    return new ExpressionCompiler(scope, this.itemRegister, this.#operations);
   }
 
   compileList(node: Expression): Code {
@@ -59,7 +67,10 @@ class ExpressionCompiler implements Compiler {
 
   compile(node: Expression): Code {
     const hoisted = this.scope.hoisted(node);
-    return hoisted === undefined ? compileNode(node, this) : dynamicCode(readRegister(hoisted));
+    if (hoisted !== undefined) return dynamicCode(readRegister(hoisted));
+    const code = compileNode(node, this);
+    if (code.constant !== undefined || !operations.has(node.type)) return code;
+    return ++this.#operations.count > unpausedMax ? dynamicCode(pausingAfter(code.run)) : code;
   }
 }
 

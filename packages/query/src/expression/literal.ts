@@ -2,7 +2,7 @@ import { makeObject } from '@themisdb/base';
 import type { ArrayLiteral, ObjectLiteral, Property } from '@themisdb/aql';
 import { bindMissing } from './access.ts';
 import { constantCode, foldedCode, type Code, type Compiler } from './code.ts';
-import { toText } from '../runtime/convert.ts';
+import { countedText } from '../runtime/convert.ts';
 import { numberedBytes } from '../runtime/value-bytes.ts';
 import { themisError } from '@themisdb/protocol';
 
@@ -36,7 +36,7 @@ export function compileObject(node: ObjectLiteral, compiler: Compiler): Code {
     context.charge(160 + 48 * runs.length);
     const out = makeObject();
     for (let i = 0; i < runs.length; i++) {
-      const name = toText(keys[i]!.run(row, context));
+      const name = countedText(keys[i]!.run(row, context), context);
       out[name] = runs[i]!(row, context);
     }
     context.charge(numberedBytes(Object.keys(out)));
@@ -59,7 +59,7 @@ function keyOf(property: Property, compiler: Compiler): Code {
     }
     case 'ComputedProperty': {
       const key = compiler.compile(property.key);
-      return foldedCode([key], (row, context) => toText(key.run(row, context)));
+      return foldedCode([key], (row, context) => countedText(key.run(row, context), context));
     }
   }
 }

@@ -1,6 +1,6 @@
 import { foldedCode, type Code } from './code.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { toText } from '../runtime/convert.ts';
+import { countedText, toText } from '../runtime/convert.ts';
 import { compileLike, type TextTest } from '../runtime/like.ts';
 import { countSearch, tryRegex } from '../runtime/regex.ts';
 
@@ -10,8 +10,8 @@ export function compileLikeOperator(negated: boolean, left: Code, right: Code): 
   const pattern = right.run;
   const testFor = patternTests(right, (source) => compileLike(source, false));
   const run: Evaluate = (row, context) => {
-    const value = toText(text(row, context));
-    return testFor(toText(pattern(row, context)))(value, context) !== negated;
+    const value = countedText(text(row, context), context);
+    return testFor(countedText(pattern(row, context), context), context)(value, context) !== negated;
   };
   return foldedCode([left, right], run);
 }
@@ -20,11 +20,12 @@ export function compileLikeOperator(negated: boolean, left: Code, right: Code): 
 function patternTests(
   pattern: Code,
   make: (source: string) => TextTest,
-): (source: string) => TextTest {
+): (source: string, context: EvaluationContext) => TextTest {
   let source = pattern.constant === undefined ? '' : toText(pattern.constant);
   let test = make(source);
-  return (next) => {
+  return (next, context) => {
     if (next !== source) {
+      context.work(2 * next.length);
       test = make(next);
       source = next;
     }
@@ -35,8 +36,8 @@ function patternTests(
 /** `=~` and `!~`, which are REGEX_TEST() and its negation; null with a malformed expression. */
 export function compileRegexOperator(negated: boolean, left: Code, right: Code): Code {
   const run: Evaluate = (row, context) => {
-    const text = toText(left.run(row, context));
-    const found = regexTest(text, toText(right.run(row, context)), context);
+    const text = countedText(left.run(row, context), context);
+    const found = regexTest(text, countedText(right.run(row, context), context), context);
     return found === undefined ? (negated ? true : null) : found !== negated;
   };
   return foldedCode([left, right], run);

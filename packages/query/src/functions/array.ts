@@ -14,7 +14,10 @@ import type { AqlFunction } from './contract.ts';
 import {
   alias,
   arrayExpected,
+  charged,
   chargeElements,
+  chargeText,
+  countedNames,
   define,
   define1,
   define2,
@@ -24,15 +27,19 @@ import {
 
 type Context = EvaluationContext;
 
-function length(value: Value): number {
+function length(value: Value, context: Context): number {
   if (isArray(value)) return value.length;
-  if (isObject(value)) return Object.keys(value).length;
+  if (isObject(value)) return countedNames(value, context).length;
   return typeof value === 'boolean' ? Number(value) : characterCount(toText(value));
 }
 
 function* reverse(value: Value, context: Context): Steps {
-  if (isArray(value)) return value.toReversed();
+  if (isArray(value)) {
+    chargeElements(value.length, context);
+    return value.toReversed();
+  }
   if (typeof value !== 'string') return arrayExpected(context, 'REVERSE');
+  chargeText(value.length, context);
   let out = '';
   // Work in chunks that end on character boundaries.
   for (let from = 0; from < value.length;) {
@@ -77,12 +84,12 @@ function unshift(values: readonly Value[], context: Context): Value {
 
 function pop(list: Value, context: Context): Value {
   if (list === null) return null;
-  return isArray(list) ? list.slice(0, -1) : wrongType(context, 'POP');
+  return isArray(list) ? charged(list.slice(0, -1), context) : wrongType(context, 'POP');
 }
 
 function shift(list: Value, context: Context): Value {
   if (list === null) return null;
-  return isArray(list) ? list.slice(1) : wrongType(context, 'SHIFT');
+  return isArray(list) ? charged(list.slice(1), context) : wrongType(context, 'SHIFT');
 }
 
 function* removeValue(values: readonly Value[], context: Context): Steps {
@@ -105,7 +112,7 @@ function removeNth(list: Value, positionValue: Value, context: Context): Value {
   if (!isArray(list)) return wrongType(context, 'REMOVE_NTH');
   const position = toNumber(positionValue);
   const at = Math.floor(position < 0 ? list.length + position : position);
-  return at < 0 || at >= list.length ? list : list.toSpliced(at, 1);
+  return at < 0 || at >= list.length ? list : charged(list.toSpliced(at, 1), context);
 }
 
 function* replaceNth(values: readonly Value[], context: Context): Steps {
@@ -117,6 +124,7 @@ function* replaceNth(values: readonly Value[], context: Context): Steps {
   if (at > list.length && padding === undefined)
     throw badPosition('is past the end: pass a padding value');
   checkRangeLength(at, context);
+  chargeElements(list.length - at, context);
   const out = [...list];
   while (out.length < at) {
     out.push(padding!);
@@ -136,9 +144,10 @@ function slice(values: readonly Value[], context: Context): Value {
   if (!isArray(list)) return wrongType(context, 'SLICE');
   const start = toInteger(startValue!);
   const from = start < 0 ? Math.max(0, list.length + start) : start;
-  if (lengthValue === undefined || lengthValue === null) return list.slice(from);
+  if (lengthValue === undefined || lengthValue === null) return charged(list.slice(from), context);
   const count = toInteger(lengthValue);
-  return list.slice(from, count >= 0 ? from + count : Math.max(0, list.length + count));
+  const to = count >= 0 ? from + count : Math.max(0, list.length + count);
+  return charged(list.slice(from, to), context);
 }
 
 /** RANGE(): without a step, it returns integers like the `..` operator. */

@@ -49,6 +49,8 @@ export function* charactersOf(
   for (const character of text) {
     if (out.length >= limit) break;
     if (context.work(1)) yield;
+    // V8 shares only the strings of one Latin-1 character.
+    if (character > 'ÿ') context.charge(24);
     out.push(character);
   }
   return out;
@@ -75,13 +77,14 @@ export function* convertInPieces(
   convert: (piece: string) => string,
   context: EvaluationContext,
 ): Steps<string> {
-  if (text.length <= pieceUnits) return convert(text);
   let out = '';
   for (let from = 0; from < text.length;) {
     const to = pieceEnd(text, from + pieceUnits);
-    out += convert(text.slice(from, to));
+    const piece = convert(text.slice(from, to));
+    context.charge(2 * piece.length);
+    out += piece;
     from = to;
-    if (context.work(pieceUnits >> 2)) yield;
+    if (context.work(piece.length >> 2)) yield;
   }
   return out;
 }

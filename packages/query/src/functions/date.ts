@@ -1,7 +1,8 @@
-import { isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
-import { tryStoredTimestamp } from '@themisdb/models';
+import { isArray, isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
+import { mapInSteps, tryStoredTimestamp } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
+import { settle } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { instantOf, invalidDate, isoOf, localInstantOf, zoneOf } from './date-arguments.ts';
 import { formatDate } from './date-format.ts';
@@ -177,7 +178,11 @@ export const dateFunctions: readonly AqlFunction[] = [
   define1(
     'UTC_TIMESTAMP(date) → any',
     'Converts a date, or each date in an array, to the form of `timestamp` columns: UTC with microseconds. Other values are returned unchanged.',
-    (value) => (Array.isArray(value) ? value.map(utcTimestamp) : utcTimestamp(value)),
+    (value, context) => {
+      if (!isArray(value)) return utcTimestamp(value);
+      context.charge(56 * value.length);
+      return settle(mapInSteps(value, utcTimestamp, 150, context), context);
+    },
   ),
   define1(
     'IS_DATESTRING(value) → bool',

@@ -1,7 +1,7 @@
-import { fromDouble, type Numeric, type Value } from '@themisdb/base';
+import { fromDouble, type Numeric, type Value, type ValueObject } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { textTooLong, textUnitsMax, toText } from '../runtime/convert.ts';
+import { countCast, textTooLong, textUnitsMax, toText } from '../runtime/convert.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import { convertInPieces } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
@@ -90,6 +90,15 @@ export function perRun(entry: AqlFunction): AqlFunction {
   return { ...entry, deterministic: false };
 }
 
+/** Counts the work and memory of casting a function's arguments to strings, and of a pass over those. */
+export function casting(entry: AqlFunction): AqlFunction {
+  const call: Call = (values, context) => {
+    for (const value of values) countCast(value, context);
+    return entry.call(values, context);
+  };
+  return { ...entry, call };
+}
+
 /** The same function under another name. */
 export function alias(name: string, entry: AqlFunction): AqlFunction {
   const signature = name + entry.signature.slice(entry.signature.indexOf('('));
@@ -133,6 +142,20 @@ const pieceBytes = 32;
 /** Charges memory for an array before it is built. Throws QUERY_MEMORY. */
 export function chargeElements(count: number, context: Context): void {
   if (count * 8 > uncountedMax) context.charge(count * 8);
+}
+
+/** Returns the attribute names of an object, and counts the work of listing them. */
+export function countedNames(object: ValueObject, context: Context): string[] {
+  const names = Object.keys(object);
+  // V8 keeps a large object in a hash table, and has to sort its names.
+  context.work(names.length < 128 ? names.length : 10 * names.length);
+  return names;
+}
+
+/** Charges memory for a copy of at most the elements of an argument, and returns the copy. */
+export function charged<T>(copy: readonly T[], context: Context): readonly T[] {
+  chargeElements(copy.length, context);
+  return copy;
 }
 
 /** Normalizes a numeric result: non-finite numbers become null, and -0 becomes 0. */

@@ -15,13 +15,20 @@ const base64Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123
 
 /** Base64 with padding (RFC 4648, section 4). */
 export function toBase64(bytes: Uint8Array): string {
-  let out = '';
+  // Appending one character at a time would keep a node of 32 bytes for each.
+  const out: string[] = [];
   for (let i = 0; i < bytes.length; i += 3) {
     const group = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
-    for (let shift = 18; shift >= 0; shift -= 6) out += base64Alphabet[(group >> shift) & 63]!;
+    for (let shift = 18; shift >= 0; shift -= 6) out.push(base64Alphabet[(group >> shift) & 63]!);
   }
   const missing = (3 - (bytes.length % 3)) % 3;
-  return out.slice(0, out.length - missing) + '='.repeat(missing);
+  return out.fill('=', out.length - missing).join('');
+}
+
+const hexPairs = Array.from({ length: 256 }, (_, byte) => toHex(Uint8Array.of(byte)));
+
+function toFlatHex(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => hexPairs[byte]).join('');
 }
 
 // A multiple of 3, so that the pieces of a base64 text can be joined.
@@ -45,21 +52,20 @@ function* encoded(
 
 function* jsonParse([text]: readonly Value[], context: EvaluationContext): Steps {
   if (typeof text !== 'string') return wrongType(context, 'JSON_PARSE');
-  context.charge(text.length * parsedBytesPerUnit);
-  const steps = parseJsonInSteps(text);
+  context.charge(text.length);
+  const steps = parseJsonInSteps(text, undefined, (bytes) => context.charge(bytes));
   try {
     for (let next = steps.next(); ; next = steps.next()) {
       if (next.done === true) return next.value;
       if (context.work(parseStepUnits)) yield;
     }
   } catch (error) {
-    if (!isThemisError(error)) throw error;
+    if (!isThemisError(error) || memoryCodes.includes(error.code)) throw error;
     return wrongType(context, 'JSON_PARSE', `${error.code}: ${error.message}`);
   }
 }
 
-// The worst case is small arrays and objects: {} takes only 3 characters with its comma.
-const parsedBytesPerUnit = 16;
+const memoryCodes = ['QUERY_MEMORY', 'TOO_MANY_REQUESTS'];
 // A step takes about a millisecond.
 const parseStepUnits = 30_000;
 
@@ -146,7 +152,7 @@ export const encodingFunctions: readonly AqlFunction[] = [
     encoded(toText(text!), toBase64, context),
   ),
   defineSteps('TO_HEX(text) → string', 'The UTF-8 bytes in hexadecimal.', ([text], context) =>
-    encoded(toText(text!), toHex, context),
+    encoded(toText(text!), toFlatHex, context),
   ),
   checksumFunction('MD5', 'The MD5 checksum in hexadecimal.', () => md5.create(), toHex),
   checksumFunction('SHA1', 'The SHA-1 checksum in hexadecimal.', () => sha1.create(), toHex),

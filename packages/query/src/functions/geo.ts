@@ -171,7 +171,7 @@ export const geoFunctions: readonly AqlFunction[] = [
         const isPair = isArray(second);
         const isLongitudeFirst = isPair && third === true;
         const ordered = (pair: Value): Value =>
-          isArray(pair) && !isLongitudeFirst ? pair.toReversed() : pair;
+          isArray(pair) && pair.length <= 3 && !isLongitudeFirst ? pair.toReversed() : pair;
         const point = shapeOf(ordered(isPair ? second : [second!, third]) as readonly Value[]);
         return isInside(
           settleShape(polygonOf(polygon!, isLongitudeFirst, context), context),

@@ -9,10 +9,14 @@ import {
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { chargeText, defineSteps, wrongType } from './define.ts';
+import { chargeText, countedNames, defineSteps, wrongType } from './define.ts';
+
+const optionNames = ['before', 'after', 'length', 'format', 'analyzer', 'fuzzy'];
 
 function* highlight(text: Value, words: Value, options: Value, context: EvaluationContext): Steps {
+  if (context.work(5)) yield;
   if (isArray(text)) {
+    context.charge(48 + 8 * text.length);
     const out: Value[] = [];
     for (const element of text) out.push(yield* highlight(element, words, options, context));
     return out;
@@ -20,16 +24,16 @@ function* highlight(text: Value, words: Value, options: Value, context: Evaluati
   // Objects are not searched, and their strings would be returned unescaped.
   if (typeof text !== 'string') return isObject(text) ? null : text;
   const given = isObject(options) ? options : {};
-  const { before = '<em>', after = '</em>', length = null, format = 'html', ...rest } = given;
-  const { analyzer = null, fuzzy = false, ...others } = rest;
+  const unknown = countedNames(given, context).find((name) => !optionNames.includes(name));
+  if (unknown !== undefined)
+    return wrongType(context, 'HIGHLIGHT', `there is no option "${unknown}".`);
+  const { before = '<em>', after = '</em>', length = null, format = 'html' } = given;
+  const { analyzer = null, fuzzy = false } = given;
   const isLength = length === null || (typeof length === 'number' && length >= 1);
   if (typeof before !== 'string' || typeof after !== 'string' || !isLength)
     return wrongType(context, 'HIGHLIGHT', 'before and after are strings, length is a number.');
   if (format !== 'html' && format !== 'text' && format !== 'positions')
     return wrongType(context, 'HIGHLIGHT', 'the format is "html", "text" or "positions".');
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    return wrongType(context, 'HIGHLIGHT', `there is no option "${unknown}".`);
   const found = analyzerOf(analyzer ?? defaultTextAnalyzer);
   const pattern = patternOf(objectFrom({ FULLTEXT: words, FUZZY: fuzzy }), found);
   const places = yield* matchRangesOf(text, pattern, { analyzer: found }, context);
@@ -40,6 +44,7 @@ function* highlight(text: Value, words: Value, options: Value, context: Evaluati
     isHtml: format === 'html',
     length: length === null ? undefined : Math.trunc(length),
   };
+  context.charge(64);
   chargeText(text.length + places.length * (before.length + after.length), context);
   return yield* marked(text, places, marks, context);
 }

@@ -9,11 +9,12 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { toInteger, toText, truthy } from '../runtime/convert.ts';
-import { equal } from '../runtime/large-value.ts';
+import { countedText, toInteger, toText, truthy } from '../runtime/convert.ts';
+import { compareInSteps, isContainer, textUnits } from '../runtime/large-value.ts';
+import { sortInSteps } from '../runtime/merge-sort.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, define, define1, define2, defineSteps, wrongType } from './define.ts';
+import { alias, chargeElements, countedNames, define, define1, define2, defineSteps, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 type List = readonly Value[];
@@ -45,6 +46,7 @@ function namesFrom(values: List, context: Context, name: string): ReadonlySet<st
 }
 
 function addNames(names: Set<string>, list: List, context: Context, name: string): void {
+  context.work(attributeUnits * list.length);
   for (const item of list) {
     if (typeof item === 'string') names.add(item);
     else wrongType(context, name, 'attribute names must be strings.');
@@ -63,10 +65,11 @@ function* selected(
   context: Context,
 ): Steps<ValueObject> {
   const out = makeObject();
-  for (const name of Object.keys(object)) {
+  for (const name of countedNames(object, context)) {
     if (context.work(attributeUnits)) yield;
     if (selection.names.has(name) !== selection.keep) continue;
     const value = object[name]!;
+    context.charge(attributeBytes);
     const isNested = selection.recursive && isObject(value);
     out[name] = isNested ? yield* selected(value, selection, context) : value;
   }
@@ -74,6 +77,7 @@ function* selected(
 }
 
 const attributeUnits = 5;
+const attributeBytes = 40;
 
 function selecting(
   name: string,
@@ -106,10 +110,11 @@ function* mergeInto(
   recursive: boolean,
   context: Context,
 ): Steps<void> {
-  for (const name of Object.keys(source)) {
+  for (const name of countedNames(source, context)) {
     if (context.work(attributeUnits)) yield;
     const value = source[name]!;
     const before = target[name];
+    if (before === undefined) context.charge(attributeBytes);
     if (!recursive || !isObject(value) || !isObject(before)) {
       target[name] = value;
       continue;
@@ -122,42 +127,42 @@ function* mergeInto(
 }
 
 /** System attributes are those that start with `_`. */
-function namesOf(object: ValueObject, removeSystem: boolean): string[] {
-  const names = Object.keys(object);
+function namesOf(object: ValueObject, removeSystem: boolean, context: Context): string[] {
+  const names = countedNames(object, context);
+  chargeElements(names.length, context);
   return removeSystem ? names.filter((name) => !name.startsWith('_')) : names;
 }
 
-function attributes(object: ValueObject, values: List): Value {
-  const names = namesOf(object, flag(values[1]));
-  return flag(values[2]) ? names.sort(compareStrings) : names;
+function attributes(object: ValueObject, values: List, context: Context): Value {
+  const names = namesOf(object, flag(values[1]), context);
+  return flag(values[2]) ? settle(sortInSteps(names, compareStrings, context), context) : names;
 }
 
 /** Whether the object has every attribute of an example with an equal value; null matches absent. */
-function matchesExample(object: ValueObject, example: ValueObject, context: Context): boolean {
-  context.work(attributeUnits);
-  return Object.keys(example).every((name) => {
-    const wanted = example[name]!;
-    const value = object[name];
-    return value === undefined ? wanted === null : equal(value, wanted, context);
-  });
+function* matchesExample(object: ValueObject, example: ValueObject, context: Context): Steps<boolean> {
+  for (const name of countedNames(example, context)) {
+    const [value, wanted] = [object[name] ?? null, example[name]!];
+    if (context.work(1 + textUnits(value))) yield;
+    if (value === wanted) continue;
+    if (!isContainer(value) || (yield* compareInSteps(value, wanted, context)) !== 0) return false;
+  }
+  return true;
 }
 
-function matches(values: List, context: Context): Value {
-  const [object, examplesValue, returnIndex] = values;
+function* matches([object, given, returnIndex]: List, context: Context): Steps {
   if (!isObject(object)) return false;
-  const examples = isArray(examplesValue) ? examplesValue : [examplesValue!];
-  const index = examples.findIndex((example) =>
-    isObject(example)
-      ? matchesExample(object, example, context)
-      : wrongType(context, 'MATCHES') !== null,
-  );
-  return flag(returnIndex) ? index : index >= 0;
+  for (const [index, example] of (isArray(given) ? given : [given!]).entries()) {
+    if (context.work(attributeUnits)) yield;
+    if (!isObject(example)) wrongType(context, 'MATCHES');
+    else if (yield* matchesExample(object, example, context)) return flag(returnIndex) ? index : true;
+  }
+  return flag(returnIndex) ? -1 : false;
 }
 
 function translate(values: List, context: Context): Value {
   const [value, lookup, fallback] = values;
   if (!isObject(lookup)) return wrongType(context, 'TRANSLATE');
-  const found = lookup[toText(value!)];
+  const found = lookup[countedText(value!, context)];
   if (found !== undefined) return found;
   return values.length > 2 ? fallback! : value!;
 }
@@ -170,7 +175,9 @@ function* zip([keys, values]: List, context: Context): Steps {
   const out = makeObject();
   for (let i = 0; i < keys.length; i++) {
     if (context.work(attributeUnits)) yield;
-    const name = toText(keys[i]!);
+    const name = countedText(keys[i]!, context);
+    context.work(name.length >> 4);
+    context.charge(attributeBytes);
     if (out[name] === undefined) out[name] = values[i]!;
   }
   return out;
@@ -199,17 +206,19 @@ const attributesFunction = ofObject(
 export const objectFunctions: readonly AqlFunction[] = [
   attributesFunction,
   alias('KEYS', attributesFunction),
-  ofObject('VALUES(object, removeSystem?) → array', 'The attribute values.', (object, values) =>
-    namesOf(object, flag(values[1])).map((name) => object[name]!),
+  ofObject('VALUES(object, removeSystem?) → array', 'The attribute values.', (object, values, context) =>
+    namesOf(object, flag(values[1]), context).map((name) => object[name]!),
   ),
-  ofObject('ENTRIES(object) → array', 'The pairs of attribute name and value.', (object) =>
-    Object.keys(object).map((name) => [name, object[name]!]),
-  ),
+  ofObject('ENTRIES(object) → array', 'The pairs of attribute name and value.', (object, _, context) => {
+    const names = countedNames(object, context);
+    context.charge(72 * names.length);
+    return names.map((name) => [name, object[name]!]);
+  }),
   ofObject('VALUE(object, path) → any', 'The value at a path of names and positions.', valueAt),
   define2(
     'HAS(object, name) → bool',
     'Whether the object has the attribute, even if it is null.',
-    (object, name) => isObject(object) && object[toText(name)] !== undefined,
+    (object, name, context) => isObject(object) && object[countedText(name, context)] !== undefined,
   ),
   selecting('KEEP', 'Keeps only the named attributes.', { keep: true, recursive: false }),
   selecting('KEEP_RECURSIVE', 'Like KEEP(), but also in nested objects.', {
@@ -223,7 +232,7 @@ export const objectFunctions: readonly AqlFunction[] = [
   }),
   merging('MERGE', 'Merges objects. For duplicate attribute names, the last value wins.', false),
   merging('MERGE_RECURSIVE', 'Like MERGE(), but also merges nested objects.', true),
-  define(
+  defineSteps(
     'MATCHES(object, examples, returnIndex?) → bool',
     'Whether the object matches one of the examples. With returnIndex, the position of that example or -1.',
     matches,

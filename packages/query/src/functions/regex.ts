@@ -1,6 +1,6 @@
 import { isNumber, type Value } from '@themisdb/base';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { toInteger, toText, truthy } from '../runtime/convert.ts';
+import { textTooLong, textUnitsMax, toInteger, toText, truthy } from '../runtime/convert.ts';
 import { countSearch, tryRegex, type Regex } from '../runtime/regex.ts';
 import type { Steps } from '../runtime/steps.ts';
 import { charactersOf } from './characters.ts';
@@ -32,6 +32,8 @@ function regexMatches(values: readonly Value[], context: Context): Value {
   const regex = regexFor(text, values[1]!, values[2], context);
   if (regex === undefined) return null;
   const matcher = regex.matcher(text);
+  // Capturing takes about ten times as long as testing.
+  context.work(text.length * regex.programSize());
   if (!matcher.find()) return null;
   const out: Value[] = [];
   for (let i = 0; i <= matcher.groupCount(); i++) out.push(matcher.group(i) ?? '');
@@ -43,7 +45,7 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
   const regex = regexFor(text, values[1]!, values[3], context);
   if (regex === undefined) return null;
   const matcher = regex.matcher(text);
-  const template = tryTemplate(toText(values[2]!), matcher.groupCount());
+  const template = yield* tryTemplate(toText(values[2]!), matcher.groupCount(), context);
   if (template === undefined) {
     return warned(
       context,
@@ -59,6 +61,7 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
     let replacement = '';
     for (const part of template) {
       replacement += typeof part === 'string' ? part : (matcher.group(part) ?? '');
+      if (replacement.length > textUnitsMax) throw textTooLong();
     }
     chargeGrowth(out.length, matcher.start() - from + replacement.length, context);
     out += text.slice(from, matcher.start()) + replacement;
@@ -71,10 +74,12 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
  * Parses a replacement into literal strings and group numbers. `$1` refers to a group, using as many digits as still
  * name an existing group. A backslash escapes the next character.
  */
-function tryTemplate(text: string, groups: number): readonly (string | number)[] | undefined {
+function* tryTemplate(text: string, groups: number, context: Context): Steps<readonly (string | number)[] | undefined> {
+  context.charge(32 * text.length);
   const parts: (string | number)[] = [];
   let literal = '';
   for (let i = 0; i < text.length; i++) {
+    if (context.work(5)) yield;
     if (text[i] !== '$') {
       if (text[i] === '\\') i++;
       literal += text[i] ?? '';
@@ -91,7 +96,7 @@ function tryTemplate(text: string, groups: number): readonly (string | number)[]
 
 function longestGroup(text: string, at: number, groups: number): string {
   let end = at;
-  while (/^\d$/.test(text[end] ?? '') && Number(text.slice(at, end + 1)) <= groups) end++;
+  while (end < at + 10 && /^\d$/.test(text[end] ?? '') && Number(text.slice(at, end + 1)) <= groups) end++;
   return text.slice(at, end);
 }
 
@@ -120,6 +125,7 @@ function* splitByRegex(regex: Regex, text: string, context: Context): Steps<stri
   const out: string[] = [];
   const matcher = regex.matcher(text);
   let from = 0;
+  context.work(text.length * regex.programSize());
   while (matcher.find()) {
     if (context.work(matchUnits(regex, text.length - from))) yield;
     context.charge(40 * (1 + matcher.groupCount()));

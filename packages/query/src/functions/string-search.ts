@@ -1,10 +1,11 @@
 import { LRUCache } from 'lru-cache';
 import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
+import { mapInSteps } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { toInteger, toText, truthy } from '../runtime/convert.ts';
+import { countedText, toInteger, toText, truthy } from '../runtime/convert.ts';
 import { findText, findTextLast } from '../runtime/find-text.ts';
 import { compileLike, type TextTest } from '../runtime/like.ts';
-import type { Steps } from '../runtime/steps.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import { characterCount, characterPosition, charactersOf, unitIndex } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 import { chargeGrowth, define, defineSteps, finite, wrongType } from './define.ts';
@@ -56,10 +57,17 @@ function startsWith(values: readonly Value[], context: EvaluationContext): Value
   if (!isArray(prefixes)) return wrongType(context, 'STARTS_WITH');
   const needed = countValue === undefined ? 1 : toInteger(countValue);
   if (needed < 0) return wrongType(context, 'STARTS_WITH', 'the count must not be negative.');
-  const matched = prefixes.filter(
-    (prefix) => typeof prefix === 'string' && text.startsWith(prefix),
-  );
-  return matched.length >= needed;
+  return settle(countPrefixes(text, prefixes, context), context) >= needed;
+}
+
+function* countPrefixes(text: string, prefixes: readonly Value[], context: EvaluationContext): Steps<number> {
+  let count = 0;
+  for (const prefix of prefixes) {
+    if (typeof prefix !== 'string') continue;
+    if (text.startsWith(prefix)) count++;
+    if (context.work(1 + (prefix.length >> 3))) yield;
+  }
+  return count;
 }
 
 /** Separators are literal strings, one or several; the empty one splits into characters. */
@@ -74,10 +82,13 @@ function* split(values: readonly Value[], context: EvaluationContext): Steps {
   if (isObject(separator)) return wrongType(context, 'SPLIT');
   if (separator === undefined) return [value!];
   const text = toText(value!);
-  const separators = isArray(separator) ? separator.map(toText) : [toText(separator)];
-  const parts = yield* splitText(text, separators, limit, context);
-  context.charge(parts.length * 16);
-  return parts;
+  const separators = yield* mapInSteps(
+    isArray(separator) ? separator : [separator],
+    (each) => countedText(each, context),
+    1,
+    context,
+  );
+  return yield* splitText(text, separators, limit, context);
 }
 
 function* splitText(
@@ -96,6 +107,7 @@ function* splitText(
       out.push(text.slice(from));
       break;
     }
+    context.charge(found.index - from < 2 ? 16 : 40);
     out.push(text.slice(from, found.index));
     from = found.index + separators[found.which]!.length;
   }

@@ -134,31 +134,41 @@ interface Sides {
   readonly end: boolean;
 }
 
-function trim(value: Value, characters: Value | undefined, sides: Sides): string {
-  const text = toText(value);
-  const strip = new Set(characters === undefined ? whitespace : toText(characters));
+function trim(value: Value, characters: Value | undefined, sides: Sides, context: EvaluationContext): string {
+  const [text, set] = [toText(value), characters === undefined ? whitespace : toText(characters)];
+  return settle(trimInSteps(text, set, sides, context), context);
+}
+
+function* trimInSteps(text: string, characters: string, sides: Sides, context: EvaluationContext): Steps<string> {
+  const strip = new Set<string>();
+  for (const character of characters) {
+    strip.add(character);
+    if (context.work(2)) yield;
+  }
   let from = 0;
   let to = text.length;
   while (sides.start && from < to) {
     const character = String.fromCodePoint(text.codePointAt(from)!);
     if (!strip.has(character)) break;
     from += character.length;
+    if (context.work(2)) yield;
   }
   while (sides.end && to > from) {
     const isPair = to > 1 && isHighSurrogate(text.charCodeAt(to - 2));
     const start = to - (isPair ? 2 : 1);
     if (!strip.has(text.slice(start, to))) break;
     to = start;
+    if (context.work(2)) yield;
   }
   return text.slice(from, to);
 }
 
 /** The second argument of TRIM() is a set of characters, or 0 both, 1 start, 2 end. */
-function trimBySecond(values: readonly Value[]): string {
+function trimBySecond(values: readonly Value[], context: EvaluationContext): string {
   const [value, second] = values;
-  if (typeof second === 'string') return trim(value!, second, { start: true, end: true });
+  if (typeof second === 'string') return trim(value!, second, { start: true, end: true }, context);
   const how = typeof second === 'number' ? Math.trunc(second) : 0;
-  return trim(value!, undefined, { start: how !== 2, end: how !== 1 });
+  return trim(value!, undefined, { start: how !== 2, end: how !== 1 }, context);
 }
 
 export const stringFunctions: readonly AqlFunction[] = [
@@ -205,12 +215,12 @@ export const stringFunctions: readonly AqlFunction[] = [
   define(
     'LTRIM(text, characters?) → string',
     'Removes white space or the given characters from the start.',
-    (values) => trim(values[0]!, values[1], { start: true, end: false }),
+    (values, context) => trim(values[0]!, values[1], { start: true, end: false }, context),
   ),
   define(
     'RTRIM(text, characters?) → string',
     'Removes white space or the given characters from the end.',
-    (values) => trim(values[0]!, values[1], { start: false, end: true }),
+    (values, context) => trim(values[0]!, values[1], { start: false, end: true }, context),
   ),
   define(
     'REPEAT(text, count, separator?) → string',

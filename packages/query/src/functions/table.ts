@@ -5,7 +5,7 @@ import type { AqlFunction } from './contract.ts';
 import { dateArithmeticFunctions } from './date-arithmetic.ts';
 import { dateFunctions } from './date.ts';
 import { decimalFunctions, typedFunctions } from './decimal.ts';
-import type { Family } from './define.ts';
+import { casting, type Family } from './define.ts';
 import { distanceFunctions } from './distance.ts';
 import { encodingFunctions } from './encoding.ts';
 import { geoFunctions } from './geo.ts';
@@ -40,7 +40,7 @@ export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new
       ...similarityFunctions,
       ...encodingFunctions,
       ...ipFunctions,
-    ],
+    ].map(casting),
   ],
   [
     'Numeric',

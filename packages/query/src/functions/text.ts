@@ -7,9 +7,11 @@ import {
   MinHash,
   occurrencesOf,
   patternOf,
+  unitsOfToken,
   type Analyzer,
 } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
+import { countedText } from '../runtime/convert.ts';
 import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { defineSteps, wrongType } from './define.ts';
@@ -18,30 +20,28 @@ import { highlightFunction } from './highlight.ts';
 
 type Context = EvaluationContext;
 
-/** Arrays keep their shape: each text in them becomes an array of tokens. */
-function* tokens(value: Value, analyzer: Analyzer, context: Context): Steps {
-  if (isObject(value)) return wrongType(context, 'TOKENS');
+/** Arrays keep their shape: each text in them becomes an array of tokens. With `flat`, all go into that array. */
+function* tokens(value: Value, analyzer: Analyzer, context: Context, flat?: Value[]): Steps {
+  const out = flat ?? [];
+  context.charge(64);
+  if (context.work(5)) yield;
   if (isArray(value)) {
-    const out: Value[] = [];
-    for (const element of value) out.push(yield* tokens(element, analyzer, context));
-    return out;
-  }
-  if (typeof value !== 'string') return [value];
-  const out: string[] = [];
-  for (const { term } of analyzer.tokens(value)) {
-    out.push(term);
-    context.charge(16 + term.length);
-    // The stem of a word that was not seen before takes several microseconds.
-    if (context.work(200)) yield;
-  }
+    for (const element of value) {
+      const found = yield* tokens(element, analyzer, context, flat);
+      if (found !== out) out.push(found);
+    }
+  } else if (typeof value === 'string') {
+    for (const token of analyzer.tokens(value)) {
+      // The stem of a word that was not seen before takes several microseconds.
+      if (context.work(150 + unitsOfToken(token))) yield;
+      if (typeof token === 'number') continue;
+      out.push(token.term);
+      context.charge(16 + token.term.length);
+    }
+    context.work(value.length >> 2);
+  } else if (isObject(value)) return wrongType(context, 'TOKENS');
+  else out.push(value);
   return out;
-}
-
-function* flattened(values: readonly Value[]): Generator<Value, void> {
-  for (const value of values) {
-    if (isArray(value)) yield* flattened(value);
-    else yield value;
-  }
 }
 
 /** Whether attributes match a search together. The arguments are a text, a pattern and an analyzer for each. */
@@ -76,10 +76,7 @@ export const textFunctions: readonly AqlFunction[] = [
   defineSteps(
     'TOKENS_FLAT(text, analyzer?) → array',
     'The tokens of all texts in one array.',
-    function* ([value, analyzer = 'identity'], context) {
-      const found = yield* tokens(value!, analyzerOf(analyzer), context);
-      return isArray(found) ? [...flattened(found)] : found;
-    },
+    ([value, analyzer = 'identity'], context) => tokens(value!, analyzerOf(analyzer), context, []),
   ),
   defineSteps(
     'PHRASE(text, phrase, more*) → bool',
@@ -109,8 +106,10 @@ export const textFunctions: readonly AqlFunction[] = [
         return wrongType(context, 'MINHASH', 'the count must lie between 1 and 10000.');
       const minHash = new MinHash(Math.trunc(count));
       for (const value of values) {
+        // A container is serialized at once, so it has the size limit of an implicit cast.
+        const { length } = countedText(value, context);
         minHash.add(value);
-        if (context.work(20)) yield;
+        if (context.work(20 + length)) yield;
       }
       return minHash.signature();
     },

@@ -3,7 +3,7 @@ import { toArray, toNumeric, toText, truthy } from '../runtime/convert.ts';
 import { jsonOf } from '../runtime/json-steps.ts';
 import { isContainer } from '../runtime/large-value.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, define1 } from './define.ts';
+import { alias, charged, countedNames, define1 } from './define.ts';
 
 /** The data type names of the manual. */
 export function typeName(value: Value): string {
@@ -33,7 +33,10 @@ const isObjectFunction = define1(
 const toArrayFunction = define1(
   'TO_ARRAY(value) → array',
   'Casts to an array: null becomes [], an object the array of its values.',
-  (value) => toArray(value),
+  (value, context) =>
+    isObject(value)
+      ? charged(countedNames(value, context).map((name) => value[name]!), context)
+      : toArray(value),
 );
 
 export const typeFunctions: readonly AqlFunction[] = [

@@ -1,11 +1,12 @@
 import {
   fromDouble,
+  isArray,
   tryParseInteger,
   type Numeric,
   type Value,
-  type ValueObject,
 } from '@themisdb/base';
-import { stringifyJson, themisError } from '@themisdb/protocol';
+import { jsonUnitsLeft, stringifyJson, themisError } from '@themisdb/protocol';
+import type { EvaluationContext } from './contract.ts';
 import { subtract } from './exact.ts';
 
 /** AQL truth: null, false, 0 and "" are false; arrays and objects are true, also empty ones. */
@@ -86,7 +87,7 @@ const castUnitsMax = 1024 * 1024;
 
 /** Serializes a value after estimating its length. Throws LIMIT_EXCEEDED above `castUnitsMax`. */
 function jsonText(value: Value): string {
-  if (typeof value === 'object' && unitsLeft(value, castUnitsMax) < 0) {
+  if (typeof value === 'object' && jsonUnitsLeft(value, castUnitsMax) < 0) {
     throw themisError('LIMIT_EXCEEDED', {
       message: `An array or object whose JSON text is longer than ${String(castUnitsMax)} UTF-16 units cannot be cast to a string implicitly: cast it with TO_STRING().`,
       details: { limit: castUnitsMax },
@@ -95,29 +96,39 @@ function jsonText(value: Value): string {
   return stringifyJson(value);
 }
 
+/** Counts the work and memory of a `toText` that is about to happen, and of a pass over its result. */
+export function countCast(value: Value, context: EvaluationContext): void {
+  if (typeof value === 'string') {
+    if (value.length > 1024) context.work(value.length >> 3);
+  } else if (typeof value === 'object' && value !== null) {
+    const units = Math.min(castUnitsMax, castUnitsMax - jsonUnitsLeft(value, castUnitsMax));
+    context.work(units);
+    context.charge(units);
+  }
+}
+
+/** Like `toText`, but counts the work and the memory of serializing a container. */
+export function countedText(value: Value, context: EvaluationContext): string {
+  if (typeof value === 'string') return value;
+  const text = toText(value);
+  context.work(2 * text.length);
+  context.charge(text.length);
+  return text;
+}
+
+/** Like `toNumeric`, but counts the work of parsing a string. */
+export function countedNumeric(value: Value, context: EvaluationContext): Numeric {
+  if (typeof value === 'number') return value;
+  if (isArray(value) && value.length === 1) return countedNumeric(value[0]!, context);
+  if (typeof value === 'string') context.work(value.length >> 1);
+  return toNumeric(value);
+}
+
 export function textTooLong(): Error {
   return themisError('LIMIT_EXCEEDED', {
     message: `A text would be longer than the ${String(textUnitsMax)} UTF-16 units allowed.`,
     details: { limit: textUnitsMax },
   });
-}
-
-/** Subtracts the approximate JSON length of `value` from `budget`. Stops early when the budget is used up. */
-function unitsLeft(value: Value, budget: number): number {
-  if (typeof value === 'string') return budget - value.length - 2;
-  if (typeof value !== 'object' || value === null) return budget - 5;
-  let left = budget - 2;
-  if (Array.isArray(value)) {
-    for (let i = 0; i < value.length && left >= 0; i++)
-      left = unitsLeft(value[i] as Value, left - 1);
-    return left;
-  }
-  const object = value as ValueObject;
-  for (const name of Object.keys(object)) {
-    if (left < 0) break;
-    left = unitsLeft(object[name]!, left - name.length - 4);
-  }
-  return left;
 }
 
 /** TO_ARRAY: null is [], an array itself, an object its values, everything else the only element. */

@@ -19,8 +19,7 @@ function* flattenInto(
 ): Steps<readonly Value[]> {
   for (const item of items) {
     if (depth > 0 && isArray(item)) yield* flattenInto(out, item, depth - 1, context);
-    else out.push(item);
-    if ((out.length & 0xfff) === 0xfff) context.charge(0x1000 * 8);
+    else if ((out.push(item) & 0x7f) === 0) context.charge(0x80 * 8);
     if (context.work(1)) yield;
   }
   return out;

@@ -11,7 +11,7 @@ export type JsonForm = 'plain' | 'canonical';
 /** Serializes a value of any size. Throws LIMIT_EXCEEDED above `textUnitsMax`. */
 export function jsonOf(value: Value, form: JsonForm, context: EvaluationContext): string {
   return isSmall(value)
-    ? smallJson(value, form)
+    ? countedJson(value, form, context)
     : settle(jsonInSteps(value, form, context), context);
 }
 
@@ -21,27 +21,33 @@ export function* jsonInSteps(
   context: EvaluationContext,
 ): Steps<string> {
   if (!isContainer(value) || isSmall(value)) {
-    const text = smallJson(value, form);
-    context.charge(text.length);
-    if (context.work(5 + (text.length >> 3))) yield;
+    const text = countedJson(value, form, context);
+    if (context.work(5)) yield;
     return text;
   }
-  let out = '';
-  if (isArray(value)) {
-    for (const item of value) {
-      out += `${out === '' ? '' : ','}${yield* jsonInSteps(item, form, context)}`;
-      if (out.length > textUnitsMax) throw textTooLong();
-    }
-    return `[${out}]`;
-  }
   const object = value as ValueObject;
-  const names = Object.keys(object);
-  for (const name of form === 'canonical' ? names.sort() : names) {
-    const item = yield* jsonInSteps(object[name]!, form, context);
-    out += `${out === '' ? '' : ','}${JSON.stringify(name)}:${item}`;
-    if (out.length > textUnitsMax) throw textTooLong();
+  const names = isArray(value) ? undefined : Object.keys(object);
+  if (form === 'canonical') names?.sort();
+  const { length } = names ?? (value as readonly Value[]);
+  // Short pieces are joined first, because V8 keeps a node of 32 bytes for each concatenation.
+  const pieces: string[] = [];
+  let [out, units] = ['', 0];
+  for (let i = 0; i < length; i++) {
+    const label = names === undefined ? '' : `${JSON.stringify(names[i])}:`;
+    context.charge(label.length);
+    const item = yield* jsonInSteps(object[names?.[i] ?? i]!, form, context);
+    if ((units += 1 + label.length + item.length) > textUnitsMax + 1) throw textTooLong();
+    if (pieces.length === 256) out += `${pieces.splice(0).join()},`;
+    pieces.push(label + item);
   }
-  return `{${out}}`;
+  return names === undefined ? `[${out}${pieces.join()}]` : `{${out}${pieces.join()}}`;
+}
+
+function countedJson(value: Value, form: JsonForm, context: EvaluationContext): string {
+  const text = smallJson(value, form);
+  context.charge(text.length);
+  context.work(text.length >> 2);
+  return text;
 }
 
 function smallJson(value: Value, form: JsonForm): string {

@@ -55,12 +55,19 @@ export function weighed(value: Value, context: EvaluationContext): Value {
 
 /** A time-sliced `compareValues`. */
 export function compare(a: Value, b: Value, context: EvaluationContext): number {
+  countLongTexts(a, b, context);
   if (!isContainer(a) || !isContainer(b) || (isSmall(a) && isSmall(b))) return compareValues(a, b);
   return settle(compareInSteps(a, b, context), context);
 }
 
+function countLongTexts(a: Value, b: Value, context: EvaluationContext): void {
+  if (typeof a === 'string' && a.length > smallMax && typeof b === 'string')
+    context.work(Math.min(a.length, b.length) >> 2);
+}
+
 /** A time-sliced `equalValues`. */
 export function equal(a: Value, b: Value, context: EvaluationContext): boolean {
+  countLongTexts(a, b, context);
   if (a === b) return true;
   return isContainer(a) && isContainer(b) && compare(a, b, context) === 0;
 }

@@ -13,7 +13,11 @@ export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
   const test = parts.includes(oneCharacter)
     ? generalTest(parts)
     : (simpleTest(parts) ?? generalTest(parts));
-  return ignoreCase ? (text, context) => test(foldCase(text), context) : test;
+  if (!ignoreCase) return test;
+  return (text, context) => {
+    context.work(text.length >> 1);
+    return test(foldCase(text), context);
+  };
 }
 
 /** Lower-case letters that share their capital with a more usual one, such as the final sigma. */

@@ -1,7 +1,7 @@
 import { fromDouble, type Numeric, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
-import { toInteger, toNumeric } from './convert.ts';
+import { countedNumeric, toInteger, toNumeric } from './convert.ts';
 import { add, subtract } from './exact.ts';
 import { settle, type Steps } from './steps.ts';
 
@@ -24,7 +24,7 @@ export function evaluateRange(
   to: Value,
   context: EvaluationContext,
 ): readonly Value[] {
-  const { length, at } = integersBetween(from, to);
+  const { length, at } = integersBetween(countedNumeric(from, context), countedNumeric(to, context));
   checkRangeLength(length, context);
   return settle(listOf(length, at, context), context);
 }

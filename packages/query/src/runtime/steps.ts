@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { EvaluationContext } from './contract.ts';
+import type { Evaluate, EvaluationContext, Row } from './contract.ts';
 
 /**
  * A long computation, written as a generator. It reports its work through `context.work` and yields when its time slice
@@ -35,6 +35,8 @@ export class EvaluationSuspended extends Error {
 /** The intermediate results of a replayed expression, in the order in which it requests them. */
 export class ReplayLog {
   readonly #values: unknown[] = [];
+  /** The completed parts (see `pausingAfter`), by the position at which they began. */
+  readonly #parts = new Map<number, { run: Evaluate; value: Value; end: number }>();
   #position = 0;
 
   add(value: unknown): void {
@@ -44,6 +46,19 @@ export class ReplayLog {
   /** Called before each replay. */
   rewind(): void {
     this.#position = 0;
+  }
+
+  /** Evaluates a part of the expression, or skips it with all its logged results if it was completed before. */
+  recallPart(run: Evaluate, row: Row, context: EvaluationContext): Value {
+    const start = this.#position;
+    const known = this.#parts.get(start);
+    if (known?.run === run) {
+      this.#position = known.end;
+      return known.value;
+    }
+    const value = run(row, context);
+    this.#parts.set(start, { run, value, end: this.#position });
+    return value;
   }
 
   /** Returns the next logged result, or computes and logs a new one. */
@@ -86,6 +101,23 @@ function runFirstSlice<T>(steps: Steps<T>, context: EvaluationContext): T {
 function* afterWait<T>(delayMs: number, steps: Steps<T>): Steps<T> {
   yield delayMs;
   return yield* steps;
+}
+
+/**
+ * Lets an expression be suspended after one of its parts. Without this, an expression of many parts would block the
+ * event loop for the sum of their times, although none of them is long.
+ */
+export function pausingAfter(run: Evaluate): Evaluate {
+  return (row, context) => {
+    const { replayLog } = context;
+    const value = replayLog === undefined ? run(row, context) : replayLog.recallPart(run, row, context);
+    if (replayLog !== undefined || context.work(0)) settle(pauseIfDue(context), context);
+    return value;
+  };
+}
+
+function* pauseIfDue(context: EvaluationContext): Steps<void> {
+  if (context.work(0)) yield;
 }
 
 /** Computes a nondeterministic value, such as a random number, so that a replay sees the same value. */

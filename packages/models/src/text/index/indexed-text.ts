@@ -29,7 +29,12 @@ export class IndexedText {
     this.words.begin(slot);
     if (typeof value === 'string' && this.analyzer.tokens.spellingOf !== undefined)
       return yield* this.#addWords(slot, value, meter);
-    for (const { spelling, position } of eachWord(value, this.analyzer)) {
+    for (const each of eachWord(value, this.analyzer)) {
+      if (typeof each === 'number') {
+        if (meter.work(each)) yield;
+        continue;
+      }
+      const { spelling, position } = each;
       const id = this.vocabulary.add(spelling);
       this.postings.add(this.vocabulary.termOf(id), slot);
       this.words.add(id, position);

@@ -62,5 +62,5 @@ export { checkReferences } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
 export { schemaRules } from './document/schema-rules.ts';
 export type * from './contract/row-expressions.ts';
-export { tryStoredBytes } from './relational/column-types.ts';
+export { tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
 export { Decimal, decimalDigitsMax, decimalSortKey, type Rounding } from './relational/decimal.ts';

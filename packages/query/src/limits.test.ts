@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { makeQueryEngine } from './engine.ts';
 import type { QueryEngine } from './contract/query-engine.ts';
 import { TestDatabase } from './testing/test-database.ts';
@@ -30,6 +30,10 @@ describe('one expression does not block the event loop', () => {
     'RETURN LENGTH((1..1000)[* RETURN RANDOM_TOKEN(65000)])',
     'RETURN SUM((1..1000000)[* RETURN DATE_YEAR(DATE_ADD("2020-01-01", CURRENT, "d", "Europe/Berlin"))])',
     'RETURN LENGTH(UNIQUE(1..5000000))',
+    'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN HIGHLIGHT(b, "x") == 1',
+    'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN PHRASE(b, "x")',
+    'RETURN TOKENS(REPEAT("a ", 500000), {type: "text", properties: {locale: "en", stopwords: ["a"]}})',
+    'LET t = NOOPT(REPEAT("1", 1000000)) FOR i IN 1..900 FILTER [t][i - i] + i < 0 RETURN 1',
     'FOR i IN 1..10 FILTER LENGTH(OUTERSECTION(1..3000000, i..3000001)) > 0 RETURN i',
     'FOR i IN 1..10 SORT SUM(i..10000000) RETURN i',
     'FOR i IN 1..10 COLLECT x = MAX(i..10000000) RETURN x',
@@ -51,6 +55,17 @@ describe('one expression does not block the event loop', () => {
       expect(await reading).toBe('QUERY_KILLED');
       expect(await database.query('RETURN LENGTH(docs)')).toEqual([2000]);
     });
+  });
+});
+
+test('an expression of many short parts is suspended between them', async () => {
+  const parts = Array.from({ length: 200 }, (_, i) => `LENGTH(UPPER(CONCAT(t, ${i}))) + (t + ${i})`);
+  const text = `LET t = NOOPT(REPEAT("a", 20000)) RETURN [${parts.join()}]`;
+  await TestDatabase.with(async (db) => {
+    const yields = vi.spyOn(db.env.timers, 'yield');
+    expect(await db.query(text)).toEqual([parts.map((_, i) => 20_000 + String(i).length + i)]);
+    expect(yields.mock.calls.length).toBeGreaterThan(50);
+    expect(yields.mock.calls.length).toBeLessThan(500);
   });
 });
 

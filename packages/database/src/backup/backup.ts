@@ -31,6 +31,7 @@ import {
 } from '@themisdb/storage';
 import { mustHaveReached } from '../changes/changes.ts';
 import { indexSpecOf, specOf } from '../collections/declarations.ts';
+import { inSmallBatches } from '../entities/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import {
   backupFormat,
@@ -140,7 +141,7 @@ async function* documentsOf(
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    for await (const batch of transaction.scan(collection)) {
+    for await (const batch of inSmallBatches(transaction.scan(collection))) {
       let piece = '';
       for (const record of batch) piece += line(withoutDerived(record.document()));
       count += batch.length;

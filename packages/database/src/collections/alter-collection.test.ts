@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { objectFrom } from '@themisdb/base';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
 import type { Collection, Database } from '../embedded/types.ts';
@@ -124,6 +124,48 @@ describe.each([1, 3])('on %i shards', (shards) => {
       await expect(parent.drop()).rejects.toMatchObject(failure('FOREIGN_KEY_VIOLATION'));
       await database.dropNamespace();
       expect(database.collections()).toEqual([]);
+    }));
+
+  test('a UUID is one value in either case', () =>
+    withDatabase({ shards }, async ({ database }) => {
+      const columns = [{ name: 'id', type: 'uuid', unique: true }] as const;
+      const table = await database.createCollection({ name: 't', model: 'relational', columns });
+      const id = '550E8400-E29B-41D4-A716-446655440000';
+      await table.put('a', { id });
+      await expect(table.put('b', { id: id.toLowerCase() })).rejects.toMatchObject(
+        failure('UNIQUE_VIOLATION'),
+      );
+      const query = 'FOR r IN t FILTER r.id == @id AND r.id IN [@id] RETURN r.id';
+      expect(await database.query(query, { id }).all()).toEqual([id.toLowerCase()]);
+    }));
+
+  test('the columns and the implied indexes of a table are limited', () =>
+    withDatabase({ shards }, async ({ database }) => {
+      const table = await people(database, 1);
+      for (const [length, unique, limit] of [[1599, false, '1600'], [101, true, '100']] as const) {
+        const addColumns = Array.from({ length }, (_, i) => ({ ...text(`c${i}`), unique }));
+        await expect(table.alter({ addColumns })).rejects.toMatchObject(
+          failure('INVALID_FIELD', `may have ${limit}`),
+        );
+      }
+    }));
+
+  test('a long cascade yields to the event loop', () =>
+    withDatabase({ shards }, async ({ database, env }) => {
+      const foreignKeys = [{ column: 'p', references: { collection: 'child' }, onDelete: 'cascade' }] as const;
+      const chain = await database.createCollection({ ...child, foreignKeys });
+      const fill = 'FOR i IN 1..50 INSERT { _key: CONCAT(i), p: i > 1 ? CONCAT(i - 1) : null } INTO child';
+      await database.query(fill).all();
+      await database.transaction(async (transaction) => {
+        // Simulated time does not pass during a computation.
+        let nowMs = env.clock.monotonicMs();
+        const clock = vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += 10));
+        const yields = vi.spyOn(env.timers, 'yield');
+        await transaction.collection('child').delete('1');
+        expect(yields.mock.calls.length).toBeGreaterThan(10);
+        for (const spy of [clock, yields]) spy.mockRestore();
+      });
+      expect(await chain.count()).toBe(0);
     }));
 
   test('a namespace is dropped in one commit, or not at all', () =>

@@ -17,6 +17,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
+import { inSmallBatches } from '../entities/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 
@@ -89,8 +90,10 @@ export class Alteration {
   ): Promise<void> {
     const { database, caller } = this.#session;
     const transaction = await database.store.beginSnapshot({ readOnly: true });
+    const defaults = this.#plan.spec.columns?.map((column) => column.default ?? null) ?? [];
+    const addedBytes = stringifyJson(defaults).length;
     try {
-      for await (const rows of transaction.scan(collection)) {
+      for await (const rows of inSmallBatches(transaction.scan(collection), addedBytes)) {
         await visit(transaction, rows);
         await database.env.timers.yield();
         database.mustBeOpen();

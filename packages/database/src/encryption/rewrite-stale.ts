@@ -1,6 +1,7 @@
 import { makeObject, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
+import { inSmallBatches } from '../entities/small-batches.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 
 export interface ReencryptionDeps {
@@ -23,7 +24,7 @@ export async function rewriteStale(
   const snapshot = await store.beginSnapshot({ readOnly: true });
   let isDone = true;
   try {
-    for await (const records of snapshot.scan(collection, { batchRows })) {
+    for await (const records of inSmallBatches(snapshot.scan(collection, { batchRows }))) {
       const stale = records.filter((record) => cipher.isStale(collection, record.document()));
       do {
         if (isStopped()) return false;

@@ -24,6 +24,8 @@ const unusedBits = 12n;
 const coveringCells = 8;
 /** The maximum number of cells in the covering of a search region. */
 const regionCells = 16;
+/** The work after which a covering is refined no further. An index computes it without yielding. */
+const coverUnitsMax = 2_000_000;
 
 function numberOf(cell: bigint): number {
   return Number(cell >> unusedBits);
@@ -180,15 +182,23 @@ function pointIn({ face, level, i, j }: GridCell, across: number, up: number): V
 
 /**
  * Covers everything within the angle `margin` of a shape. Starting from the six faces, it splits the
- * largest cell first, as long as the number of cells allows.
+ * largest cell first, as long as the number of cells and `coverUnitsMax` allow.
  */
 function* coverOf(
   shape: GeoShape,
   margin: number,
   cellsMax: number,
-  meter: Meter,
+  given: Meter,
 ): Steps<bigint[]> {
   if (shape.type === 'Point' && margin === 0) return [cellOf(shape.centroid)];
+  let unitsLeft = coverUnitsMax;
+  const meter: Meter = {
+    charge: (bytes) => given.charge(bytes),
+    work(units) {
+      unitsLeft -= units;
+      return given.work(units);
+    },
+  };
   function* touched(cells: readonly GridCell[]): Steps<GridCell[]> {
     const found: GridCell[] = [];
     for (const cell of cells) {
@@ -211,7 +221,7 @@ function* coverOf(
       i: 2 * i + x,
       j: 2 * j + y,
     }));
-    const parts = level < levelMax ? yield* touched(quarters) : undefined;
+    const parts = level < levelMax && unitsLeft > 0 ? yield* touched(quarters) : undefined;
     if (parts !== undefined && done.length + open.length + parts.length <= cellsMax)
       open.push(...parts);
     else done.push(cell);

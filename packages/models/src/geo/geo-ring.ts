@@ -89,8 +89,11 @@ export function wayFrom(point: Vector): readonly Arc[] {
 /** Whether the start of a `wayFrom` is inside a ring, by the even-odd rule. */
 export function encloses(ring: Border, way: readonly Arc[], meter: Pick<Meter, 'work'>): boolean {
   let isInside = ring.enclosesOrigin;
-  for (const arc of way)
-    for (const edge of edgesNear(ring.edges, arc, meter)) isInside = isInside !== passes(arc, edge);
+  for (const arc of way) {
+    const edges = edgesNear(ring.edges, arc, meter);
+    meter.work(20 * edges.length);
+    for (const edge of edges) isInside = isInside !== passes(arc, edge);
+  }
   return isInside;
 }
 

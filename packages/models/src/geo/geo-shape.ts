@@ -63,11 +63,11 @@ export function shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> 
   return cached(isArray(coordinates) ? coordinates : value, type, function* () {
     const parts: Parts = { points: [], lines: [], polygons: [] };
     const geometries = geometriesOf(value, meter);
-    admit(
+    const limited = admit(
       geometries.map((each) => each['coordinates'] ?? null),
       meter,
     );
-    for (const geometry of geometries) yield* addParts(geometry, parts, meter);
+    for (const geometry of geometries) yield* addParts(geometry, parts, limited);
     const only = geometries.length === 1 ? geometries[0]!['type'] : undefined;
     return yield* assembled(typeof only === 'string' ? only : 'GeometryCollection', parts, meter);
   });
@@ -77,12 +77,12 @@ export function shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> 
 export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter): Steps<GeoShape> {
   const ring = listOf(given, 3);
   return cached(ring, isLongitudeFirst, function* () {
-    admit(ring, meter);
+    const limited = admit(ring, meter);
     const positions = [...ring, ring[0]!].map((pair) =>
       isArray(pair) && pair.length <= 3 && !isLongitudeFirst ? pair.toReversed() : pair,
     );
     const path = yield* pathOf(positions, meter);
-    const outer = path.length < 4 ? undefined : yield* ringOf(path, 'smaller', meter);
+    const outer = path.length < 4 ? undefined : yield* ringOf(path, 'smaller', limited);
     if (outer === undefined) throw new NotAShape('the ring has no area');
     const polygons = [{ outer, holes: none }];
     return yield* assembled('Polygon', { points: [], lines: [], polygons }, meter);
@@ -109,8 +109,15 @@ const positionsMax = 100_000;
 const tooLarge = `a shape may have ${positionsMax} positions; simplify or split it`;
 const bytesPerPosition = 200;
 
-/** Charges the meter for parsing a shape, or rejects the shape as too large. */
-function admit(coordinates: Value, meter: Meter): void {
+/** The work that parsing may take. Only rings that run along themselves or each other need more. */
+const unitsPerPosition = 600;
+const unitsPerShape = 2_000_000;
+
+/**
+ * Charges the meter for parsing a shape, or rejects the shape as too large. Returns a meter that rejects the
+ * shape when parsing takes more than linear work.
+ */
+function admit(coordinates: Value, meter: Meter): Meter {
   let count = 0;
   const visit = (value: Value, depth: number): void => {
     if (depth < 5 && isArray(value) && isArray(value[0])) for (const each of value) visit(each, depth + 1);
@@ -119,6 +126,15 @@ function admit(coordinates: Value, meter: Meter): void {
   visit(coordinates, 0);
   meter.charge(count * bytesPerPosition);
   meter.work(count);
+  let left = unitsPerShape + count * unitsPerPosition;
+  return {
+    charge: (bytes) => meter.charge(bytes),
+    work(units) {
+      left -= units;
+      if (left < 0) throw new NotAShape('too many of its edges lie on each other; simplify it');
+      return meter.work(units);
+    },
+  };
 }
 
 /** Unwraps features and collections. */

@@ -108,3 +108,8 @@ test('a ring around most of the map encloses that, in either direction', () => {
     expect([-89, 0, 52, 89].map(isIn)).toEqual([false, true, true, false]);
   }
 });
+
+test('a ring that runs along itself is refused before it takes quadratic time', () => {
+  const ring = Array.from({ length: 2001 }, (_, i) => [i % 2, i % 2]);
+  expect(() => shape('Polygon', [ring])).toThrow('lie on each other');
+});

@@ -38,7 +38,7 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
   bool: plain('true or false', (v) => typeof v === 'boolean'),
   timestamp: text('a string of the form 2026-01-31T12:00:00Z (RFC 3339)', tryStoredTimestamp),
   date: formatted('a string of the form 2026-01-31', 'date'),
-  uuid: formatted('a UUID as a string', 'uuid'),
+  uuid: text('a UUID as a string', tryStoredUuid),
   bytes: text('a string of two hexadecimal digits for each byte, such as "00ff"', tryStoredBytes),
   json: plain('any value', () => true),
   array: plain('an array', isArray),
@@ -48,6 +48,11 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
 /** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
 export function tryStored(value: Value, column: DeclaredType): Value | undefined {
   return value === null ? null : columnTypes[column.type].store(value, column);
+}
+
+/** Returns a UUID in lower case, so that equal UUIDs are equal strings. */
+export function tryStoredUuid(uuid: string): string | undefined {
+  return formatChecks['uuid']!(uuid) ? uuid.toLowerCase() : undefined;
 }
 
 /** Returns hexadecimal digits in lower case, whose order is that of the bytes. */

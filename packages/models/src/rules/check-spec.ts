@@ -143,10 +143,20 @@ export function checkSchema(schema: NonNullable<CollectionSpec['schema']>): void
   compileSchema(schema.rule);
 }
 
+/** As in PostgreSQL. */
+const columnsMax = 1600;
+/** Each unique column and foreign key has an index. */
+const keysMax = 100;
+
 function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catalog): void {
   const columns = spec.columns ?? [];
   if (spec.columns?.length === 0)
     throw invalid('columns', 'a relational collection declares at least one column');
+  if (columns.length > columnsMax)
+    throw invalid('columns', `a collection may have ${columnsMax} columns, not ${columns.length}`);
+  const keys = columns.filter(({ unique }) => unique).length + (spec.foreignKeys?.length ?? 0);
+  if (keys > keysMax)
+    throw invalid('columns', `a collection may have ${keysMax} unique columns and foreign keys together, not ${keys}`);
   const names = new Set<string>();
   for (const column of columns) {
     if (names.has(column.name))

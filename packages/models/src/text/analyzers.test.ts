@@ -200,3 +200,18 @@ test.each<[Value, RegExp]>([
     }),
   );
 });
+
+test('an analyzer whose work would multiply is refused', () => {
+  const ngram = { type: 'ngram', properties: { min: 1, max: 8 } };
+  const pipelineOf = (...pipeline: Value[]) => () => analyzerOf({ type: 'pipeline', properties: { pipeline } });
+  expect(pipelineOf(ngram, ngram)).toThrow('Only one stage');
+  expect(pipelineOf(...Array.from({ length: 32 }, () => ({ type: 'identity' })))).toThrow('32 analyzers');
+});
+
+test('a long text is normalized in pieces, with the same result', () => {
+  const norm = { type: 'norm', properties: { locale: 'en', case: 'lower' } };
+  const text = 'E\u0301😀'.repeat(3000);
+  const steps = [...analyzerOf(norm).tokens(text)];
+  expect(steps.length).toBeGreaterThan(4);
+  expect(steps.at(-1)).toMatchObject({ term: 'é😀'.repeat(3000) });
+});

@@ -7,7 +7,7 @@ import type { ColumnSpec } from '@themisdb/storage';
 import type { PlanAggregate } from '../plan/node.ts';
 
 /** A `short-decimal` is a number of at most 15 digits. A `decimal` is a number or a string, and has a sort key. */
-type Scalar = 'timestamp' | 'bytes' | 'short-decimal' | 'decimal';
+type Scalar = 'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal';
 
 /** Undefined for values that need no special treatment, or of which nothing is known. */
 export type StaticType =
@@ -24,7 +24,7 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
     columns.map((column) => {
       const { name, type } = column;
       if (type === 'decimal') return [name, isWideDecimal(column) ? type : 'short-decimal'];
-      return [name, type === 'timestamp' || type === 'bytes' ? type : undefined];
+      return [name, type === 'timestamp' || type === 'bytes' || type === 'uuid' ? type : undefined];
     }),
   );
 }
@@ -71,6 +71,7 @@ const conversions = {
   'short-decimal': 'decimal_number',
   timestamp: 'UTC_TIMESTAMP',
   bytes: 'bytes',
+  uuid: 'uuid',
 } as const;
 
 /** The types of one query's variables and bound expressions. */
@@ -168,8 +169,9 @@ export class StaticTypes {
     const [a, b] = [this.#scalarOf(left), this.#scalarOf(right)];
     for (const [type, name] of Object.entries(conversions)) {
       if (a !== type && b !== type) continue;
+      // A join of a UUID with a key or a string column must keep its index.
       const convert = (node: Expression, own: StaticType): Expression =>
-        own === type || node.type === 'Null' ? node : call(name, node);
+        own === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member') ? node : call(name, node);
       return { left: convert(left, a), right: convert(right, b) };
     }
     if (a !== 'decimal' && b !== 'decimal') return { left, right };

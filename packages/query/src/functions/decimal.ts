@@ -7,7 +7,7 @@ import {
   Decimal,
   decimalDigitsMax,
   decimalSortKey,
-  tryStoredBytes,
+  tryStoredBytes, tryStoredUuid,
   type Rounding,
 } from '@themisdb/models';
 import { doubleDigits } from '@themisdb/protocol';
@@ -230,6 +230,7 @@ export const typedFunctions: ReadonlyMap<string, AqlFunction> = new Map(
     }),
     conversion('decimal_key', decimalSortKey),
     conversion('decimal_number', comparableNumber),
+    conversion('uuid', (value) => (typeof value === 'string' && tryStoredUuid(value)) || value),
     conversion('bytes', (value) => (typeof value === 'string' && tryStoredBytes(value)) || value),
   ].map((entry) => [entry.name, entry]),
 );

@@ -75,7 +75,7 @@ export interface StoredRecord {
   readonly version: Timestamp;
   /** The size of the encoded document. */
   readonly byteLength: number;
-  /** The document with all system attributes, decoded on first use and kept. */
+  /** The document with all system attributes, decoded on first use and kept unless it is very large. */
   document(): ValueObject;
   /** One attribute without decoding the rest; null when absent. Knows the derived attributes. */
   read(path: AttributePath): Value;

@@ -15,6 +15,8 @@ import {
 } from './shape-cache.ts';
 import { formatTimestamp } from './timestamp.ts';
 
+const keptBytesMax = 1024 * 1024;
+
 const readers = new WeakMap<AttributePath, PathReader>();
 const keyReader: PathReader = new PathReader([{ steps: ['_key'] }]);
 
@@ -90,6 +92,8 @@ abstract class EncodedRecord implements StoredRecord {
     out['_rev'] = this.revision();
     out['_urn'] = this.#urn();
     decodeMapInto(out, this.checkedBytes(), this.bodyStart);
+    // A batch of large records would otherwise hold all their documents at once.
+    if (this.byteLength > keptBytesMax) return out;
     this.#document = out;
     this.#documentVersion = this.finalVersion();
     return out;

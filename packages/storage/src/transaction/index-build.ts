@@ -27,7 +27,16 @@ export interface IndexFiller {
   readonly count: (collectionId: number) => number;
 }
 
+interface IndexedBatch {
+  readonly rows: number;
+  readonly bytes: number;
+  /** The key of its last record; undefined at the end of the collection. */
+  readonly last: Uint8Array | undefined;
+}
+
+const batchRowsFirst = 32;
 const batchRowsMax = 1000;
+const batchBytesMax = 4 * 1024 * 1024;
 const zero = new Uint8Array(1);
 
 /**
@@ -56,7 +65,7 @@ export async function buildIndex(
 ): Promise<void> {
   const { gte, lt } = rangeOf(context.keys.owned(space.record, index.collectionId));
   let from = gte;
-  let rows = batchRowsMax;
+  let rows = batchRowsFirst;
   let done = 0;
   for (;;) {
     const batch = await tryBatch(context, index, { gte: from, lt }, rows);
@@ -69,7 +78,7 @@ export async function buildIndex(
     if (batch.last === undefined) return;
     assert(compareBytes(batch.last, from) >= 0, 'invariant 3: the backfill advances in key order');
     from = new Uint8Array([...batch.last, ...zero]);
-    rows = Math.min(batchRowsMax, rows * 2);
+    rows = Math.min(batchRowsMax, rows * 4, Math.ceil((rows * batchBytesMax) / batch.bytes));
   }
 }
 
@@ -78,7 +87,7 @@ async function tryBatch(
   index: IndexInfo,
   range: { readonly gte: Uint8Array; readonly lt: Uint8Array },
   rows: number,
-): Promise<{ readonly rows: number; readonly last: Uint8Array | undefined } | 'conflict'> {
+): Promise<IndexedBatch | 'conflict'> {
   const state = new TransactionState(context, {});
   let status: 'committed' | 'rolled-back' = 'rolled-back';
   try {
@@ -88,7 +97,8 @@ async function tryBatch(
     if (!state.writeBuffer.isEmpty) await context.commit(state);
     status = 'committed';
     const isEnd = records.length < rows;
-    return { rows: records.length, last: isEnd ? undefined : records[records.length - 1]!.key };
+    const bytes = records.reduce((sum, { value }) => sum + value.length, 0);
+    return { rows: records.length, bytes, last: isEnd ? undefined : records[records.length - 1]!.key };
   } catch (error) {
     if (hasCode(error, 'WRITE_CONFLICT')) return 'conflict';
     throw error;
@@ -131,13 +141,14 @@ async function bufferEntries(
   records: readonly KvEntry[],
 ): Promise<void> {
   const encoder = state.context.encoderOf(index);
-  const entries: (RawEntry & { readonly claimant?: Value })[] = [];
+  const entries: (RawEntry & { readonly claimant?: Uint8Array })[] = [];
   for (const { key, value } of records) {
+    if (state.isSliceOver()) await state.pause();
     const document = decodeValue(value, envelopeBytes);
     mustFit(encoder, document);
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
       entries.push(entry);
-      if (index.unique) entries.push({ ...encoder.claimOf(entry.key), claimant: document });
+      if (index.unique) entries.push({ ...encoder.claimOf(entry.key), claimant: value });
     }
   }
   const stored = await state.context.engine.multiGet(
@@ -148,7 +159,7 @@ async function bufferEntries(
     const text = keyText(key);
     const there = stored[i] ?? state.writeBuffer.entries.get(text)?.value;
     if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
-      throw notUnique(state.view.catalog.byId(index.collectionId)!, index, claimant);
+      throw notUnique(state.view.catalog.byId(index.collectionId)!, index, decodeValue(claimant, envelopeBytes));
     if (stored[i] !== undefined) return;
     state.writeBuffer.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.writeBuffer.bytes += key.length + value.length + 8;

@@ -50,6 +50,7 @@ export class TransactionState {
   lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
+  #sliceEndMs: number | undefined;
   #nowMs: number | undefined;
   writes = 0;
   /** See `Transaction.chargeTo`. */
@@ -109,6 +110,19 @@ export class TransactionState {
     });
   }
 
+  /** Whether a series of writes has run for long enough to `pause`. Rules and indexes can make each one slow. */
+  isSliceOver(): boolean {
+    const nowMs = this.context.env.clock.monotonicMs();
+    return nowMs >= (this.#sliceEndMs ??= nowMs + sliceMs);
+  }
+
+  /** Yields to the event loop. Throws if the transaction was cancelled or has ended meanwhile. */
+  async pause(): Promise<void> {
+    await this.waitFor(this.context.env.timers.yield());
+    this.#sliceEndMs = undefined;
+    this.mustBeOpen();
+  }
+
   recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
     return this.context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
   }
@@ -161,6 +175,7 @@ export class TransactionState {
 
 /** The measured heap size of one buffered record or index entry, at its peak during the commit. */
 const itemBytes = 900;
+const sliceMs = 20;
 const readKeyBytes = 120;
 /** Smaller transactions, the common case, are never charged. */
 const chargedTogether = 16 * 1024;

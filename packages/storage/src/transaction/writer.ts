@@ -72,7 +72,6 @@ interface DraftOptions extends InsertOptions {
   readonly isAbsent?: boolean;
 }
 
-const draftSliceMs = 20;
 const uncheckedDraftBytes = 1024 * 1024;
 
 const noneStored: ReadonlyMap<KeyText, Uint8Array | undefined> = new Map();
@@ -115,9 +114,11 @@ export class TransactionWriter {
       attempt(() => this.#draftInsert(collection, rules, document, options));
     const drafts =
       documents.length === 1 ? [draftOf(documents[0]!)] : await this.#draftAll(documents, draftOf);
+    if (this.#mustPause(collection, rules)) await this.#state.pause();
     const stored = await this.#readStored(drafts);
     const results: (WriteResult | { readonly error: unknown })[] = [];
     for (const draft of drafts) {
+      if (rules?.afterWrite !== undefined && this.#state.isSliceOver()) await this.#state.pause();
       if ('error' in draft) results.push(draft);
       else if (rules?.afterWrite === undefined)
         results.push(attempt(() => this.#buffer(draft, stored)));
@@ -136,9 +137,7 @@ export class TransactionWriter {
     draftOf: (document: ValueObject) => Draft | { readonly error: unknown },
   ): Promise<(Draft | { readonly error: unknown })[]> {
     const state = this.#state;
-    const { clock, timers } = state.context.env;
     const drafts: (Draft | { readonly error: unknown })[] = [];
-    let sliceEndMs = clock.monotonicMs() + draftSliceMs;
     let bytes = 0;
     let entries = 0;
     for (const document of documents) {
@@ -150,10 +149,7 @@ export class TransactionWriter {
         entries += draft.changes.length;
         if (bytes > uncheckedDraftBytes) state.mustFit(bytes, entries);
       }
-      if (clock.monotonicMs() < sliceEndMs) continue;
-      await state.waitFor(timers.yield());
-      state.mustBeOpen();
-      sliceEndMs = clock.monotonicMs() + draftSliceMs;
+      if (state.isSliceOver()) await state.pause();
     }
     return drafts;
   }
@@ -269,10 +265,16 @@ export class TransactionWriter {
   /** Buffers one draft, with the reads its index entries need. */
   async #finish(draft: Draft): Promise<WriteResult> {
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
+    if (this.#mustPause(draft.collection, rules)) await this.#state.pause();
     const stored = await this.#readStored([draft]);
     return rules?.afterWrite === undefined
       ? this.#buffer(draft, stored)
       : this.#bufferWithRules(draft, stored, rules);
+  }
+
+  /** A write without rules and indexes is always quick, and does not read the clock. */
+  #mustPause({ indexes }: CollectionInfo, rules: CollectionRules | undefined): boolean {
+    return (rules !== undefined || indexes.length > 0) && this.#state.isSliceOver();
   }
 
   /** The collection as it is now; its indexes may have changed since the caller looked it up. */

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -102,6 +103,10 @@ test('reads of many large documents', () =>
       await server.aql(`INSERT {_key: "${i}", text: REPEAT("x", 8000000)} INTO large`);
     const body = JSON.stringify({ items: Array.from({ length: 1000 }, () => 'large/1') });
     expect(await send({ name: 'batch', method: 'POST', path: '/batch/get', body })).toBe('LIMIT_EXCEEDED');
+    const backup = await server.open('GET', '/api/admin/backup');
+    await finished(backup.resume());
+    const index = await server.send('POST', '/collections/large/indexes', { json: { fields: ['n'] } });
+    expect([backup.statusCode, index.status]).toEqual([200, 201]);
     const feed = await server.send('GET', '/changefeed?collection=large');
     expect(feed.json).toMatchObject({ has_more: true });
     for (const query of ['FOR d IN large RETURN d', 'FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))'])

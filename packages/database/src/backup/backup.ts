@@ -31,7 +31,7 @@ import {
 } from '@themisdb/storage';
 import { mustHaveReached } from '../changes/changes.ts';
 import { indexSpecOf, specOf } from '../collections/declarations.ts';
-import { inSmallBatches } from '../entities/small-batches.ts';
+import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import {
   backupFormat,

@@ -17,7 +17,7 @@ import {
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
-import { inSmallBatches } from '../entities/small-batches.ts';
+import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 

@@ -1,7 +1,7 @@
 import { makeObject, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
-import { inSmallBatches } from '../entities/small-batches.ts';
+import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 
 export interface ReencryptionDeps {

@@ -129,11 +129,10 @@ export class Execution implements Run {
     }
     this.#suspended = undefined;
     this.#hasRepeated = true;
-    if (replayLog === undefined) {
-      // The first evaluation had no replay log, so it restarts with a full time slice.
-      replayLog = new ReplayLog();
-      await this.pause();
-    } else replayLog.add(await this.finish(unfinished.steps));
+    await this.pause();
+    // The first evaluation had no replay log, so it restarts.
+    if (replayLog === undefined) replayLog = new ReplayLog();
+    else replayLog.add(await this.finish(unfinished.steps));
     replayLog.rewind();
     pausable.replayLog = replayLog;
     // Forces a call to `advance` after this row, which discards the replay log.

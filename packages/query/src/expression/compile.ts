@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { Binary, BindParameter, Expression, Range, Reference, Ternary } from '@themisdb/aql';
+import { children, type Binary, type BindParameter, type Expression, type Node, type Range, type Reference, type Ternary } from '@themisdb/aql';
 import { assert } from '@themisdb/base';
 import { bindMissing, compileIndex, compileMember, readRegister } from './access.ts';
 import { compileArithmetic, compileUnary } from './arithmetic.ts';
@@ -30,35 +30,41 @@ export function compileExpression(node: Expression, scope: CompileScope): Evalua
 
 /** Like `compileExpression`, but also returns the value if it is constant. */
 export function compileCode(node: Expression, scope: CompileScope): Code {
-  return new ExpressionCompiler(scope, undefined, { count: 0 }).compile(node);
+  return new ExpressionCompiler(scope, undefined, operationsIn(node) > unpausedMax).compile(node);
 }
 
-/** The first calls and operators of an expression run without a check for the end of the time slice. */
+/** An expression with more calls and operators than this checks for the end of the time slice after each. */
 const unpausedMax = 16;
-const operations: ReadonlySet<Expression['type']> = new Set(['FunctionCall', 'Binary', 'Unary', 'Object']);
+const operations: ReadonlySet<Node['type']> = new Set(['FunctionCall', 'Binary', 'Unary', 'Object']);
+
+/** Counts calls and operators, and stops soon after `unpausedMax`. */
+function operationsIn(node: Node, before = 0): number {
+  let count = before + (operations.has(node.type) ? 1 : 0);
+  for (const child of children(node)) if (count <= unpausedMax) count = operationsIn(child, count);
+  return count;
+}
 
 class ExpressionCompiler implements Compiler {
   readonly scope: CompileScope;
   readonly itemRegister: number | undefined;
-  /** The calls and operators compiled so far. */
-  readonly #operations: { count: number };
+  readonly #isLong: boolean;
 
-  constructor(scope: CompileScope, itemRegister: number | undefined, compiled: { count: number }) {
-    this.#operations = compiled;
+  constructor(scope: CompileScope, itemRegister: number | undefined, isLong: boolean) {
+    this.#isLong = isLong;
     this.scope = scope;
     this.itemRegister = itemRegister;
   }
 
   withVariable(variable: string, register: number): Compiler {
-    return new ExpressionCompiler(shadowed(this.scope, variable, register), this.itemRegister, this.#operations);
+    return new ExpressionCompiler(shadowed(this.scope, variable, register), this.itemRegister, this.#isLong);
   }
 
   withItem(register: number): Compiler {
-    return new ExpressionCompiler(this.scope, register, this.#operations);
+    return new ExpressionCompiler(this.scope, register, this.#isLong);
   }
 
   withScope(scope: CompileScope): Compiler {
-    return new ExpressionCompiler(scope, this.itemRegister, this.#operations);
+    return new ExpressionCompiler(scope, this.itemRegister, this.#isLong);
   }
 
   compileList(node: Expression): Code {
@@ -69,8 +75,8 @@ class ExpressionCompiler implements Compiler {
     const hoisted = this.scope.hoisted(node);
     if (hoisted !== undefined) return dynamicCode(readRegister(hoisted));
     const code = compileNode(node, this);
-    if (code.constant !== undefined || !operations.has(node.type)) return code;
-    return ++this.#operations.count > unpausedMax ? dynamicCode(pausingAfter(code.run)) : code;
+    const mayPause = this.#isLong && code.constant === undefined && operations.has(node.type);
+    return mayPause ? dynamicCode(pausingAfter(code.run)) : code;
   }
 }
 

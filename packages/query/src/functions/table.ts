@@ -7,7 +7,7 @@ import { dateFunctions } from './date.ts';
 import { decimalFunctions, typedFunctions } from './decimal.ts';
 import { casting, type Family } from './define.ts';
 import { distanceFunctions } from './distance.ts';
-import { encodingFunctions } from './encoding.ts';
+import { encodingFunctions, stringifyFunction } from './encoding.ts';
 import { geoFunctions } from './geo.ts';
 import { identifierFunctions } from './identifier.ts';
 import { ipFunctions } from './ip.ts';
@@ -34,13 +34,10 @@ export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new
   [
     'String',
     [
-      ...stringFunctions,
-      ...stringSearchFunctions,
-      ...regexFunctions,
-      ...similarityFunctions,
-      ...encodingFunctions,
-      ...ipFunctions,
-    ].map(casting),
+      ...[...stringFunctions, ...stringSearchFunctions, ...regexFunctions, ...similarityFunctions].map(casting),
+      stringifyFunction,
+      ...[...encodingFunctions, ...ipFunctions].map(casting),
+    ],
   ],
   [
     'Numeric',

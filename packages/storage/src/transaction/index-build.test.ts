@@ -17,8 +17,10 @@ test('builds over existing data, reports its progress, and is idempotent', () =>
     const progress: number[][] = [];
     const index = await store.createIndex(made, uniqueN, (...at) => progress.push(at));
     expect(progress).toEqual([
-      [1000, 2500],
-      [2000, 2500],
+      [32, 2500],
+      [160, 2500],
+      [672, 2500],
+      [1672, 2500],
       [2500, 2500],
     ]);
     expect(index.state).toBe('ready');

@@ -32,7 +32,13 @@ export { searchOptionsOf } from './vector/search-options.ts';
 export { vectorIndex } from './vector/vector-index.ts';
 export { mustVector } from './vector/vector-value.ts';
 export { analyseValue, type AnalysedValue } from './text/analysed-value.ts';
-export { mapInSteps, runToCompletion, unmetered, type Meter, type Steps } from './contract/meter.ts';
+export {
+  mapInSteps,
+  runToCompletion,
+  unmetered,
+  type Meter,
+  type Steps,
+} from './contract/meter.ts';
 export { unitsOfToken, type Analyzer, type Token } from './text/analyzer.ts';
 export { analyzerNames, analyzerOf, defaultTextAnalyzer } from './text/analyzers.ts';
 export { marked, matchRangesOf } from './text/highlight.ts';

@@ -59,7 +59,10 @@ describe('one expression does not block the event loop', () => {
 });
 
 test('an expression of many short parts is suspended between them', async () => {
-  const parts = Array.from({ length: 200 }, (_, i) => `LENGTH(UPPER(CONCAT(t, ${i}))) + (t + ${i})`);
+  const parts = Array.from(
+    { length: 200 },
+    (_, i) => `LENGTH(UPPER(CONCAT(t, ${i}))) + (t + ${i})`,
+  );
   const text = `LET t = NOOPT(REPEAT("a", 20000)) RETURN [${parts.join()}]`;
   await TestDatabase.with(async (db) => {
     const yields = vi.spyOn(db.env.timers, 'yield');

@@ -22,6 +22,7 @@ test('a backup holds only one large document at a time', () =>
     await database.query('FOR i IN 1..3 INSERT { text: REPEAT("x", 1100000) } INTO large').all();
     const session = new Session(open, embeddedCaller('default', unrestricted));
     const sizes: number[] = [];
-    for await (const chunk of backUp(session, undefined)) sizes.push(Math.round(chunk.length / 1e6));
+    for await (const chunk of backUp(session, undefined))
+      sizes.push(Math.round(chunk.length / 1e6));
     expect(sizes.filter((size) => size > 0)).toEqual([1, 1, 1]);
   }));

@@ -142,7 +142,10 @@ describe.each([1, 3])('on %i shards', (shards) => {
   test('the columns and the implied indexes of a table are limited', () =>
     withDatabase({ shards }, async ({ database }) => {
       const table = await people(database, 1);
-      for (const [length, unique, limit] of [[1599, false, '1600'], [101, true, '100']] as const) {
+      for (const [length, unique, limit] of [
+        [1599, false, '1600'],
+        [101, true, '100'],
+      ] as const) {
         const addColumns = Array.from({ length }, (_, i) => ({ ...text(`c${i}`), unique }));
         await expect(table.alter({ addColumns })).rejects.toMatchObject(
           failure('INVALID_FIELD', `may have ${limit}`),
@@ -152,9 +155,12 @@ describe.each([1, 3])('on %i shards', (shards) => {
 
   test('a long cascade yields to the event loop', () =>
     withDatabase({ shards }, async ({ database, env }) => {
-      const foreignKeys = [{ column: 'p', references: { collection: 'child' }, onDelete: 'cascade' }] as const;
+      const foreignKeys = [
+        { column: 'p', references: { collection: 'child' }, onDelete: 'cascade' },
+      ] as const;
       const chain = await database.createCollection({ ...child, foreignKeys });
-      const fill = 'FOR i IN 1..50 INSERT { _key: CONCAT(i), p: i > 1 ? CONCAT(i - 1) : null } INTO child';
+      const fill =
+        'FOR i IN 1..50 INSERT { _key: CONCAT(i), p: i > 1 ? CONCAT(i - 1) : null } INTO child';
       await database.query(fill).all();
       await database.transaction(async (transaction) => {
         // Simulated time does not pass during a computation.

@@ -120,7 +120,8 @@ const unitsPerShape = 2_000_000;
 function admit(coordinates: Value, meter: Meter): Meter {
   let count = 0;
   const visit = (value: Value, depth: number): void => {
-    if (depth < 5 && isArray(value) && isArray(value[0])) for (const each of value) visit(each, depth + 1);
+    if (depth < 5 && isArray(value) && isArray(value[0]))
+      for (const each of value) visit(each, depth + 1);
     else if (++count > positionsMax) throw new NotAShape(tooLarge);
   };
   visit(coordinates, 0);

@@ -156,7 +156,10 @@ function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catal
     throw invalid('columns', `a collection may have ${columnsMax} columns, not ${columns.length}`);
   const keys = columns.filter(({ unique }) => unique).length + (spec.foreignKeys?.length ?? 0);
   if (keys > keysMax)
-    throw invalid('columns', `a collection may have ${keysMax} unique columns and foreign keys together, not ${keys}`);
+    throw invalid(
+      'columns',
+      `a collection may have ${keysMax} unique columns and foreign keys together, not ${keys}`,
+    );
   const names = new Set<string>();
   for (const column of columns) {
     if (names.has(column.name))

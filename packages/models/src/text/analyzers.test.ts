@@ -4,7 +4,9 @@ import { analyzerOf } from './analyzers.ts';
 import { searchTokens } from './search-words.ts';
 
 function terms(text: string, analyzer: Value): string[] {
-  return [...analyzerOf(analyzer).tokens(text)].flatMap((token) => (typeof token === 'number' ? [] : token.term));
+  return [...analyzerOf(analyzer).tokens(text)].flatMap((token) =>
+    typeof token === 'number' ? [] : token.term,
+  );
 }
 
 // Most are the examples of ArangoDB's manual, "Transforming data with Analyzers".
@@ -203,9 +205,14 @@ test.each<[Value, RegExp]>([
 
 test('an analyzer whose work would multiply is refused', () => {
   const ngram = { type: 'ngram', properties: { min: 1, max: 8 } };
-  const pipelineOf = (...pipeline: Value[]) => () => analyzerOf({ type: 'pipeline', properties: { pipeline } });
+  const pipelineOf =
+    (...pipeline: Value[]) =>
+    () =>
+      analyzerOf({ type: 'pipeline', properties: { pipeline } });
   expect(pipelineOf(ngram, ngram)).toThrow('Only one stage');
-  expect(pipelineOf(...Array.from({ length: 32 }, () => ({ type: 'identity' })))).toThrow('32 analyzers');
+  expect(pipelineOf(...Array.from({ length: 32 }, () => ({ type: 'identity' })))).toThrow(
+    '32 analyzers',
+  );
 });
 
 test('a long text is normalized in pieces, with the same result', () => {

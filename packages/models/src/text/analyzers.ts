@@ -57,7 +57,9 @@ export function analyzerOf(definition: Value): Analyzer {
   let analyzer = byIdentity.get(definition);
   if (analyzer !== undefined) return analyzer;
   if (jsonUnitsLeft(definition, definitionUnitsMax) < 0)
-    throw invalidAnalyzer(`The definition of an analyzer may have ${definitionUnitsMax} characters.`);
+    throw invalidAnalyzer(
+      `The definition of an analyzer may have ${definitionUnitsMax} characters.`,
+    );
   const key = stringifyJson(definition);
   analyzer = defined.get(key);
   if (analyzer === undefined) {

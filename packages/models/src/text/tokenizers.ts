@@ -1,5 +1,12 @@
 import { isArray, isObject, type Value } from '@themisdb/base';
-import { unitsOfToken, wholeText, type Spelling, type Token, type Tokenizer, type TokenStream } from './analyzer.ts';
+import {
+  unitsOfToken,
+  wholeText,
+  type Spelling,
+  type Token,
+  type Tokenizer,
+  type TokenStream,
+} from './analyzer.ts';
 import { CharacterClass, classAt } from './characters.ts';
 import { MinHash } from './minhash.ts';
 import { edgeNgramsOf, ngramsOf } from './ngrams.ts';
@@ -111,7 +118,10 @@ const alternatives: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Creates the tokenizer for a `{type, properties}` definition. @throws INVALID_ANALYZER */
-export function tokenizerOf(definition: Value, count: PartCount = { stages: 0, hasNgrams: false }): Tokenizer {
+export function tokenizerOf(
+  definition: Value,
+  count: PartCount = { stages: 0, hasNgrams: false },
+): Tokenizer {
   if (++count.stages > stagesMax)
     throw invalidAnalyzer(`An analyzer may consist of ${stagesMax} analyzers.`);
   const { type, properties, features, ...others } = isObject(definition) ? definition : {};
@@ -219,7 +229,10 @@ function* quotedParts(text: string, delimiter: string): Generator<Token, void> {
     const found = isQuoted ? closed : text.indexOf(delimiter, start);
     const end = found < 0 ? text.length : found;
     const term = isQuoted
-      ? text.slice(start + 1, end - 1).split('""').join('"')
+      ? text
+          .slice(start + 1, end - 1)
+          .split('""')
+          .join('"')
       : text.slice(start, end);
     yield { term, position, start, end };
     start = end + delimiter.length;

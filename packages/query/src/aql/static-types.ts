@@ -171,7 +171,9 @@ export class StaticTypes {
       if (a !== type && b !== type) continue;
       // A join of a UUID with a key or a string column must keep its index.
       const convert = (node: Expression, own: StaticType): Expression =>
-        own === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member') ? node : call(name, node);
+        own === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member')
+          ? node
+          : call(name, node);
       return { left: convert(left, a), right: convert(right, b) };
     }
     if (a !== 'decimal' && b !== 'decimal') return { left, right };

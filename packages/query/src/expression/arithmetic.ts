@@ -38,7 +38,11 @@ function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate)
           const difference = a - b;
           if (difference < unsafe && difference > -unsafe) return difference;
         }
-        return checked(subtract(countedNumeric(a, context), countedNumeric(b, context)), '-', context);
+        return checked(
+          subtract(countedNumeric(a, context), countedNumeric(b, context)),
+          '-',
+          context,
+        );
       };
     case '*':
       return (row, context) => {
@@ -48,7 +52,11 @@ function calculation(operator: '+' | '-' | '*', left: Evaluate, right: Evaluate)
           const product = a * b;
           if (product < unsafe && product > -unsafe) return product + 0;
         }
-        return checked(multiply(countedNumeric(a, context), countedNumeric(b, context)), '*', context);
+        return checked(
+          multiply(countedNumeric(a, context), countedNumeric(b, context)),
+          '*',
+          context,
+        );
       };
   }
 }
@@ -87,7 +95,9 @@ export function compileUnary(node: Unary, compiler: Compiler): Code {
     case '!':
       return foldedCode([operand], (row, context) => !truthy(run(row, context)));
     case '-':
-      return foldedCode([operand], (row, context) => subtract(0, countedNumeric(run(row, context), context)));
+      return foldedCode([operand], (row, context) =>
+        subtract(0, countedNumeric(run(row, context), context)),
+      );
     case '+':
       return foldedCode([operand], (row, context) => countedNumeric(run(row, context), context));
   }

@@ -1,5 +1,14 @@
 import { themisError } from '@themisdb/protocol';
-import { children, type Binary, type BindParameter, type Expression, type Node, type Range, type Reference, type Ternary } from '@themisdb/aql';
+import {
+  children,
+  type Binary,
+  type BindParameter,
+  type Expression,
+  type Node,
+  type Range,
+  type Reference,
+  type Ternary,
+} from '@themisdb/aql';
 import { assert } from '@themisdb/base';
 import { bindMissing, compileIndex, compileMember, readRegister } from './access.ts';
 import { compileArithmetic, compileUnary } from './arithmetic.ts';
@@ -35,7 +44,12 @@ export function compileCode(node: Expression, scope: CompileScope): Code {
 
 /** An expression with more calls and operators than this checks for the end of the time slice after each. */
 const unpausedMax = 16;
-const operations: ReadonlySet<Node['type']> = new Set(['FunctionCall', 'Binary', 'Unary', 'Object']);
+const operations: ReadonlySet<Node['type']> = new Set([
+  'FunctionCall',
+  'Binary',
+  'Unary',
+  'Object',
+]);
 
 /** Counts calls and operators, and stops soon after `unpausedMax`. */
 function operationsIn(node: Node, before = 0): number {
@@ -56,7 +70,11 @@ class ExpressionCompiler implements Compiler {
   }
 
   withVariable(variable: string, register: number): Compiler {
-    return new ExpressionCompiler(shadowed(this.scope, variable, register), this.itemRegister, this.#isLong);
+    return new ExpressionCompiler(
+      shadowed(this.scope, variable, register),
+      this.itemRegister,
+      this.#isLong,
+    );
   }
 
   withItem(register: number): Compiler {

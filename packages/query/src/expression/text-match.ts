@@ -11,7 +11,9 @@ export function compileLikeOperator(negated: boolean, left: Code, right: Code): 
   const testFor = patternTests(right, (source) => compileLike(source, false));
   const run: Evaluate = (row, context) => {
     const value = countedText(text(row, context), context);
-    return testFor(countedText(pattern(row, context), context), context)(value, context) !== negated;
+    return (
+      testFor(countedText(pattern(row, context), context), context)(value, context) !== negated
+    );
   };
   return foldedCode([left, right], run);
 }

@@ -7,7 +7,8 @@ import {
   Decimal,
   decimalDigitsMax,
   decimalSortKey,
-  tryStoredBytes, tryStoredUuid,
+  tryStoredBytes,
+  tryStoredUuid,
   type Rounding,
 } from '@themisdb/models';
 import { doubleDigits } from '@themisdb/protocol';

@@ -134,9 +134,11 @@ function uuid(context: EvaluationContext): string {
   ].join('-');
 }
 
-export const stringifyFunction: AqlFunction = define1('JSON_STRINGIFY(value) → string', 'Serializes a value as JSON.', (value, context) =>
-    jsonOf(value, 'plain', context),
-  );
+export const stringifyFunction: AqlFunction = define1(
+  'JSON_STRINGIFY(value) → string',
+  'Serializes a value as JSON.',
+  (value, context) => jsonOf(value, 'plain', context),
+);
 
 export const encodingFunctions: readonly AqlFunction[] = [
   defineSteps(

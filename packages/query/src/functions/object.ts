@@ -14,7 +14,16 @@ import { compareInSteps, isContainer, textUnits } from '../runtime/large-value.t
 import { sortInSteps } from '../runtime/merge-sort.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, chargeElements, countedNames, define, define1, define2, defineSteps, wrongType } from './define.ts';
+import {
+  alias,
+  chargeElements,
+  countedNames,
+  define,
+  define1,
+  define2,
+  defineSteps,
+  wrongType,
+} from './define.ts';
 
 type Context = EvaluationContext;
 type List = readonly Value[];
@@ -139,7 +148,11 @@ function attributes(object: ValueObject, values: List, context: Context): Value 
 }
 
 /** Whether the object has every attribute of an example with an equal value; null matches absent. */
-function* matchesExample(object: ValueObject, example: ValueObject, context: Context): Steps<boolean> {
+function* matchesExample(
+  object: ValueObject,
+  example: ValueObject,
+  context: Context,
+): Steps<boolean> {
   for (const name of countedNames(example, context)) {
     const [value, wanted] = [object[name] ?? null, example[name]!];
     if (context.work(1 + textUnits(value))) yield;
@@ -154,7 +167,8 @@ function* matches([object, given, returnIndex]: List, context: Context): Steps {
   for (const [index, example] of (isArray(given) ? given : [given!]).entries()) {
     if (context.work(attributeUnits)) yield;
     if (!isObject(example)) wrongType(context, 'MATCHES');
-    else if (yield* matchesExample(object, example, context)) return flag(returnIndex) ? index : true;
+    else if (yield* matchesExample(object, example, context))
+      return flag(returnIndex) ? index : true;
   }
   return flag(returnIndex) ? -1 : false;
 }
@@ -206,14 +220,21 @@ const attributesFunction = ofObject(
 export const objectFunctions: readonly AqlFunction[] = [
   attributesFunction,
   alias('KEYS', attributesFunction),
-  ofObject('VALUES(object, removeSystem?) → array', 'The attribute values.', (object, values, context) =>
-    namesOf(object, flag(values[1]), context).map((name) => object[name]!),
+  ofObject(
+    'VALUES(object, removeSystem?) → array',
+    'The attribute values.',
+    (object, values, context) =>
+      namesOf(object, flag(values[1]), context).map((name) => object[name]!),
   ),
-  ofObject('ENTRIES(object) → array', 'The pairs of attribute name and value.', (object, _, context) => {
-    const names = countedNames(object, context);
-    context.charge(72 * names.length);
-    return names.map((name) => [name, object[name]!]);
-  }),
+  ofObject(
+    'ENTRIES(object) → array',
+    'The pairs of attribute name and value.',
+    (object, _, context) => {
+      const names = countedNames(object, context);
+      context.charge(72 * names.length);
+      return names.map((name) => [name, object[name]!]);
+    },
+  ),
   ofObject('VALUE(object, path) → any', 'The value at a path of names and positions.', valueAt),
   define2(
     'HAS(object, name) → bool',

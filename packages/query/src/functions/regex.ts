@@ -74,7 +74,11 @@ function* regexReplace(values: readonly Value[], context: Context): Steps {
  * Parses a replacement into literal strings and group numbers. `$1` refers to a group, using as many digits as still
  * name an existing group. A backslash escapes the next character.
  */
-function* tryTemplate(text: string, groups: number, context: Context): Steps<readonly (string | number)[] | undefined> {
+function* tryTemplate(
+  text: string,
+  groups: number,
+  context: Context,
+): Steps<readonly (string | number)[] | undefined> {
   context.charge(32 * text.length);
   const parts: (string | number)[] = [];
   let literal = '';
@@ -96,7 +100,8 @@ function* tryTemplate(text: string, groups: number, context: Context): Steps<rea
 
 function longestGroup(text: string, at: number, groups: number): string {
   let end = at;
-  while (end < at + 10 && /^\d$/.test(text[end] ?? '') && Number(text.slice(at, end + 1)) <= groups) end++;
+  while (end < at + 10 && /^\d$/.test(text[end] ?? '') && Number(text.slice(at, end + 1)) <= groups)
+    end++;
   return text.slice(at, end);
 }
 

@@ -60,7 +60,11 @@ function startsWith(values: readonly Value[], context: EvaluationContext): Value
   return settle(countPrefixes(text, prefixes, context), context) >= needed;
 }
 
-function* countPrefixes(text: string, prefixes: readonly Value[], context: EvaluationContext): Steps<number> {
+function* countPrefixes(
+  text: string,
+  prefixes: readonly Value[],
+  context: EvaluationContext,
+): Steps<number> {
   let count = 0;
   for (const prefix of prefixes) {
     if (typeof prefix !== 'string') continue;

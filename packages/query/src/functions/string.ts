@@ -134,12 +134,22 @@ interface Sides {
   readonly end: boolean;
 }
 
-function trim(value: Value, characters: Value | undefined, sides: Sides, context: EvaluationContext): string {
+function trim(
+  value: Value,
+  characters: Value | undefined,
+  sides: Sides,
+  context: EvaluationContext,
+): string {
   const [text, set] = [toText(value), characters === undefined ? whitespace : toText(characters)];
   return settle(trimInSteps(text, set, sides, context), context);
 }
 
-function* trimInSteps(text: string, characters: string, sides: Sides, context: EvaluationContext): Steps<string> {
+function* trimInSteps(
+  text: string,
+  characters: string,
+  sides: Sides,
+  context: EvaluationContext,
+): Steps<string> {
   const strip = new Set<string>();
   for (const character of characters) {
     strip.add(character);

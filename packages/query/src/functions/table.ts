@@ -34,7 +34,12 @@ export const functionFamilies: ReadonlyMap<Family, readonly AqlFunction[]> = new
   [
     'String',
     [
-      ...[...stringFunctions, ...stringSearchFunctions, ...regexFunctions, ...similarityFunctions].map(casting),
+      ...[
+        ...stringFunctions,
+        ...stringSearchFunctions,
+        ...regexFunctions,
+        ...similarityFunctions,
+      ].map(casting),
       stringifyFunction,
       ...[...encodingFunctions, ...ipFunctions].map(casting),
     ],

@@ -35,7 +35,10 @@ const toArrayFunction = define1(
   'Casts to an array: null becomes [], an object the array of its values.',
   (value, context) =>
     isObject(value)
-      ? charged(countedNames(value, context).map((name) => value[name]!), context)
+      ? charged(
+          countedNames(value, context).map((name) => value[name]!),
+          context,
+        )
       : toArray(value),
 );
 

@@ -1,10 +1,4 @@
-import {
-  fromDouble,
-  isArray,
-  tryParseInteger,
-  type Numeric,
-  type Value,
-} from '@themisdb/base';
+import { fromDouble, isArray, tryParseInteger, type Numeric, type Value } from '@themisdb/base';
 import { jsonUnitsLeft, stringifyJson, themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { subtract } from './exact.ts';

@@ -24,7 +24,10 @@ export function evaluateRange(
   to: Value,
   context: EvaluationContext,
 ): readonly Value[] {
-  const { length, at } = integersBetween(countedNumeric(from, context), countedNumeric(to, context));
+  const { length, at } = integersBetween(
+    countedNumeric(from, context),
+    countedNumeric(to, context),
+  );
   checkRangeLength(length, context);
   return settle(listOf(length, at, context), context);
 }

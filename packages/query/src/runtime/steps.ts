@@ -110,7 +110,8 @@ function* afterWait<T>(delayMs: number, steps: Steps<T>): Steps<T> {
 export function pausingAfter(run: Evaluate): Evaluate {
   return (row, context) => {
     const { replayLog } = context;
-    const value = replayLog === undefined ? run(row, context) : replayLog.recallPart(run, row, context);
+    const value =
+      replayLog === undefined ? run(row, context) : replayLog.recallPart(run, row, context);
     if (replayLog !== undefined || context.work(0)) settle(pauseIfDue(context), context);
     return value;
   };

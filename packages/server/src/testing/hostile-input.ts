@@ -30,8 +30,15 @@ export function* hostileRequestsOf(route: Route): Generator<HostileRequest> {
   const at = `${method} ${route.path}`;
   const long = '9'.repeat(7000);
   if (path !== route.path) yield { name: `${at}: a long path`, method, path: pathWith(long) };
+  // A stream that accepts its input would otherwise stay open.
+  const limit = path.endsWith('/stream') ? { 'x-request-timeout': '200' } : {};
   for (const field of Object.keys(route.query?.shape ?? {}))
-    yield { name: `${at}: a long ${field}`, method, path: `${path}?${field}=${long}` };
+    yield {
+      name: `${at}: a long ${field}`,
+      method,
+      path: `${path}?${field}=${long}`,
+      headers: limit,
+    };
   if (spec === undefined) return;
   const headers = { 'content-type': spec.mediaTypes?.[0] ?? 'application/json' };
   const fields: Fields = spec.schema instanceof z.ZodObject ? spec.schema.shape : { a: z.any() };
@@ -139,6 +146,8 @@ const hostileUses: readonly string[] = [
 
 export function hostileClauses(): HostileRequest[][] {
   return hostileUses.map((use) =>
-    Object.entries(hostileValues).map(([kind, setup]) => hostileQuery(`${use} with ${kind}`, `${setup} ${use}`)),
+    Object.entries(hostileValues).map(([kind, setup]) =>
+      hostileQuery(`${use} with ${kind}`, `${setup} ${use}`),
+    ),
   );
 }

@@ -98,7 +98,11 @@ async function tryBatch(
     status = 'committed';
     const isEnd = records.length < rows;
     const bytes = records.reduce((sum, { value }) => sum + value.length, 0);
-    return { rows: records.length, bytes, last: isEnd ? undefined : records[records.length - 1]!.key };
+    return {
+      rows: records.length,
+      bytes,
+      last: isEnd ? undefined : records[records.length - 1]!.key,
+    };
   } catch (error) {
     if (hasCode(error, 'WRITE_CONFLICT')) return 'conflict';
     throw error;
@@ -159,7 +163,11 @@ async function bufferEntries(
     const text = keyText(key);
     const there = stored[i] ?? state.writeBuffer.entries.get(text)?.value;
     if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
-      throw notUnique(state.view.catalog.byId(index.collectionId)!, index, decodeValue(claimant, envelopeBytes));
+      throw notUnique(
+        state.view.catalog.byId(index.collectionId)!,
+        index,
+        decodeValue(claimant, envelopeBytes),
+      );
     if (stored[i] !== undefined) return;
     state.writeBuffer.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.writeBuffer.bytes += key.length + value.length + 8;

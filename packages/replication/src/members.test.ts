@@ -230,6 +230,21 @@ test('a group of one grows to three', async () => {
   });
 });
 
+test('a sole voter is replaced: it promotes its successor, which then removes it', async () => {
+  const group = new SimGroup(69);
+  await group.run(async () => {
+    const first = await group.open(1, [1]);
+    await makeCollection(first);
+    await put(first, 'k', 1);
+    const second = await group.open(2);
+    const change = { type: 'replace', nodeId: 1, by: 2 } as const;
+    await expect(first.changeMembers(change)).rejects.toMatchObject({ code: 'NOT_LEADER' });
+    await (await group.leader([2])).changeMembers(change);
+    expect(votersOf(second)).toEqual([2]);
+    expect(await get(second, 'k')).toBe(1);
+  });
+});
+
 test('leadership is handed over on request and at an orderly end, without an election timeout', () =>
   withGroup(68, async (group) => {
     const leader = await group.leader();

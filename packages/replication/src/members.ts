@@ -63,12 +63,22 @@ export class Members {
         return this.#demote(change.nodeId, endMs);
       case 'remove':
         return this.#remove(change.nodeId, endMs);
-      case 'replace': {
-        const removed = this.#mustBeRemovable(change.nodeId, change.by);
-        if (change.nodeId === this.#context.nodeId) return this.#handOver();
-        return this.#promote(await this.#addLearner(change.by, endMs), [removed], endMs);
-      }
+      case 'replace':
+        return this.#replace(change.nodeId, change.by, endMs);
     }
+  }
+
+  async #replace(node: number, by: number, endMs: number): Promise<void> {
+    const { group, nodeId } = this.#context;
+    const successor = group.replicaOn(by);
+    // An earlier attempt has promoted the successor of a sole voter.
+    if (successor !== undefined && this.#voters.has(successor) && this.#voters.size === 2)
+      return this.#remove(node, endMs);
+    const removed = this.#mustBeRemovable(node, by);
+    if (node !== nodeId) return this.#promote(await this.#addLearner(by, endMs), [removed], endMs);
+    // A sole voter has no replica to transfer its leadership to.
+    if (this.#voters.size === 1) await this.#promote(await this.#addLearner(by, endMs), [], endMs);
+    return this.#handOver();
   }
 
   /** Resolves with the id of the replica on that node once it has caught up. */

@@ -152,7 +152,7 @@ function extend(folder: ClusterFolder, flags: Flags, profile: Profile, { stdout 
     stdout.write(
       profile.role === 'router'
         ? `${path}/node${node}: start it on ${flags.add}; a router need not be added\n`
-        : `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${withPort(place.host, place.port)}\n(With a single shard, add it to cluster.peers of the others instead of giving --endpoint.)\n`,
+        : `${path}/node${node}: start it on ${flags.add}, then run: themisdb node add ${node} --endpoint ${withPort(place.host, place.port)}\n`,
     );
   }
   for (const kind of ['user', 'operator'] as const) {

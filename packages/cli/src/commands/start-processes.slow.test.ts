@@ -127,7 +127,18 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
         'secure',
         '--cluster',
         'shop',
-        ...[1, 2, 3, 4].map((id) => `127.0.0.1:${portOf(id)}`),
+        ...[1, 2, 3].map((id) => `127.0.0.1:${portOf(id)}`),
+      );
+      await themis(
+        'secure',
+        '--in',
+        'shop',
+        '--add',
+        `127.0.0.1:${portOf(4)}`,
+        '--role',
+        'router',
+        '--capabilities',
+        'admin',
       );
       const peers = [1, 2, 3].map((id) => ({
         id,

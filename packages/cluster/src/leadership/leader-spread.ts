@@ -16,6 +16,9 @@ export interface Offer {
   readonly to: number;
 }
 
+/** Finding the successors of a shard is costly, so the search ends after this many if it has found one. */
+const comparedMax = 16;
+
 /**
  * Returns the leadership transfers that node `own` could make, best first: one for each node that leads
  * at least two fewer shards. Every such transfer reduces the imbalance, so balancing terminates. Returns
@@ -29,9 +32,13 @@ export function offersOf(own: number, shards: readonly ShardLeader[]): Offer[] {
   }
   const countOf = (node: number): number => counts.get(node) ?? 0;
   const shardFor = new Map<number, number>();
-  for (const { shard, leader, successors } of shards) {
-    if (leader !== own) continue;
-    for (const to of successors) if (countOf(to) <= countOf(own) - 2) shardFor.set(to, shard);
+  for (const [n, each] of shards
+    .filter(({ leader }) => leader === own)
+    .reverse()
+    .entries()) {
+    if (n >= comparedMax && shardFor.size > 0) break;
+    for (const to of each.successors)
+      if (countOf(to) <= countOf(own) - 2 && !shardFor.has(to)) shardFor.set(to, each.shard);
   }
   return [...shardFor]
     .map(([to, shard]) => ({ shard, to }))
@@ -131,11 +138,18 @@ function leaderOf(
   [shard, { leader, nodeId, isLeading, localReplica }]: readonly [number, Leadership],
   isUpToDate: (member: MemberStatus) => boolean,
 ): ShardLeader {
-  const members = isLeading ? localReplica!.status().members : [];
-  const successors = members
-    .filter((member) => member.nodeId !== nodeId && member.isVoter)
-    .filter(isUpToDate)
-    .map((member) => member.nodeId);
-  // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
-  return { shard, leader, successors: shard === 1 ? [] : successors };
+  return {
+    shard,
+    leader,
+    get successors() {
+      // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
+      if (shard === 1 || !isLeading) return [];
+      return localReplica!
+        .status()
+        .members.filter(
+          (member) => member.nodeId !== nodeId && member.isVoter && isUpToDate(member),
+        )
+        .map((member) => member.nodeId);
+    },
+  };
 }

@@ -46,7 +46,7 @@ export const shardBugs: readonly PlantedBug[] = [
     'return this.#confirmed(() => this.#participant.latest());',
     'return this.#participant.latest();',
   ]),
-  shardBug({ ...oldLeaders, registers: 3 }, 'the reads of one shard need no leadership check', [
+  shardBug({ ...distributed, shards: 1, registers: 3, lists: 0, bank: 0, cutNode: 30, seconds: 20 }, 'the reads of one shard need no leadership check', [
     view,
     'if (!joined.isConfirmed) await joined.state!.confirm();',
     '',
@@ -81,7 +81,7 @@ export const shardBugs: readonly PlantedBug[] = [
     'if (isVisible) addToState(this.state, result);',
     '',
   ]),
-  shardBug({ ...newLeaders, clockJump: 30 }, 'reads exceed the read timestamp limit', [
+  shardBug({ ...distributed, clockJump: 60, commitFaultPercent: 60, lists: 0, clients: 2, thinkMs: 100, seconds: 30 }, 'reads exceed the read timestamp limit', [
     participant,
     'await this.#readLimit.reach(readTimestamp);',
     '',

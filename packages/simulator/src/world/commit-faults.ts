@@ -29,6 +29,12 @@ export class CommitFaults {
     this.#plain.set(`${node.id} ${shard.id}`, shard);
     const hold = (): Promise<void> => node.env.timers.sleep(heldMsMax * this.#prng.float());
     return overriding(shard, {
+      open: async (...given) => {
+        const state = await shard.open(...given);
+        // The next leader knows of this read only through the log.
+        if (this.#strikes(1 / 4)) void this.#transfer(shard.id, node);
+        return state;
+      },
       expect: async () => {
         if (this.#strikes(3)) await hold();
         return shard.expect();

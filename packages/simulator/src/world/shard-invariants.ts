@@ -6,7 +6,11 @@ import type { Violations } from './violation.ts';
 interface ReturnedTimestamps {
   stamp: Timestamp;
   readTimestamp: Timestamp;
+ /** The most recent snapshots: each read timestamp, and the timestamp of the last command that it includes. */
+ readonly snapshots: { readonly at: Timestamp; readonly last: Timestamp }[];
 }
+
+const snapshotsKept = 50;
 
 /**
  * Checks the guarantees of the shard interface on every call. This detects a violation immediately,
@@ -25,13 +29,15 @@ export class ShardInvariants {
   }
 
   watch(shard: Shard): Shard {
-    const answered = this.#returned.get(shard.id) ?? { stamp: 0n, readTimestamp: 0n };
+    const answered = this.#returned.get(shard.id) ?? { stamp: 0n, readTimestamp: 0n, snapshots: [] };
     this.#returned.set(shard.id, answered);
     return overriding(shard, {
       open: async (readTimestamp, absent) => {
         const state = await shard.open(readTimestamp, absent);
         noteRead(answered, readTimestamp);
-        return state;
+ answered.snapshots.push({ at: readTimestamp, last: state.timestamp });
+ answered.snapshots.splice(0, answered.snapshots.length - snapshotsKept);
+ return state;
       },
       validate: async (reads) => {
         await shard.validate(reads);
@@ -101,6 +107,11 @@ export class ShardInvariants {
     const stamp = await write();
     this.#mustBeAbove(stamp, before.stamp, 'stamps rise');
     this.#mustBeAbove(stamp, before.readTimestamp, 'what was read never changes');
+    this.#violations.check(
+      answered.snapshots.every(({ at, last }) => stamp <= last || stamp > at),
+      'a snapshot has every commit up to its read timestamp',
+      () => `a snapshot lacks the commit at ${stamp}`,
+    );
     if (stamp > answered.stamp) answered.stamp = stamp;
     return stamp;
   }

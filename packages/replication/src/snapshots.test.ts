@@ -200,12 +200,11 @@ test.each(['is gone', 'is damaged'])(
 
 test('an engine that is full for a while is waited for during an installation', () =>
   withStraggler(28, async (group, straggler) => {
-    const replica = await group.open(straggler, [1, 2, 3]);
+ group.onFetch = () => group.fillEngine(straggler, 10_000);
+ const replica = await group.open(straggler, [1, 2, 3]);
     const { log } = group.member(straggler).env;
     const isReady = (what: string): boolean =>
       log.lines.some(({ message }) => message.startsWith(what));
-    await group.until(() => isReady('fetching a snapshot'));
-    group.fillEngine(straggler, 10_000);
     await group.until(() => isReady('the engine has no space left for'));
     await group.sleep(5000);
     expect(replica.status().failure).toBeUndefined();

@@ -1,7 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import type { BatchGetResponse } from '@themisdb/protocol';
 import { errorFromBody } from '@themisdb/protocol';
-import { onNextTick } from './next-tick.ts';
+import { BatchTiming } from './batch-timing.ts';
 import type { Session } from './session.ts';
 
 interface Waiting {
@@ -19,12 +19,12 @@ const batchMax = 256;
 
 /**
  * Combines point reads made in one turn of the event loop into one `/batch/get` for each shard, and sends
- * equal reads once. Each read still gets its own result or error. A single read is only delayed by the turn.
+ * equal reads once. Each read still gets its own result or error. See `BatchTiming` for the delay.
  */
 export class ReadCoalescer {
   readonly #session: Session;
   readonly #byShard = new Map<string | undefined, Batch>();
-  #isScheduled = false;
+  readonly #timing = new BatchTiming((shard) => this.#flush(shard));
 
   constructor(session: Session) {
     this.#session = session;
@@ -35,27 +35,23 @@ export class ReadCoalescer {
       const placement = this.#session.placementOf(reference);
       const shard = this.#session.caller.routes.routeOf(placement)?.shard;
       let batch = this.#byShard.get(shard);
-      if (batch === undefined) this.#byShard.set(shard, (batch = { placement, reads: new Map() }));
+      if (batch === undefined) {
+        this.#byShard.set(shard, (batch = { placement, reads: new Map() }));
+        this.#timing.opened(shard);
+      }
       const entry = { resolve, reject };
       const others = batch.reads.get(reference);
       if (others === undefined) batch.reads.set(reference, [entry]);
       else others.push(entry);
-      if (batch.reads.size >= batchMax) this.#flush();
-      else this.#schedule();
+      if (batch.reads.size >= batchMax) this.#flush(shard);
     });
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    onNextTick(() => this.#flush());
-  }
-
-  #flush(): void {
-    this.#isScheduled = false;
-    const batches = [...this.#byShard.values()];
-    this.#byShard.clear();
-    for (const batch of batches) void this.#send(batch);
+  #flush(shard: string | undefined): void {
+    const batch = this.#byShard.get(shard);
+    if (batch === undefined) return;
+    this.#byShard.delete(shard);
+    this.#timing.sent(shard, this.#send(batch));
   }
 
   async #send({ placement, reads: batch }: Batch): Promise<void> {

@@ -1,6 +1,6 @@
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { BatchWriteResponse } from '@themisdb/protocol';
-import { onNextTick } from './next-tick.ts';
+import { BatchTiming } from './batch-timing.ts';
 import type { Session } from './session.ts';
 import type { WriteResult } from './types.ts';
 
@@ -35,6 +35,8 @@ export class WriteCoalescer {
   readonly #batched = new Map<string, Promise<void>>();
   /** By shard. A batch that spanned shards would need a two-phase commit. */
   readonly #waiting = new Map<string | undefined, Waiting[]>();
+
+  readonly #timing = new BatchTiming((shard) => this.#flush(shard));
 
   constructor(session: Session) {
     this.#session = session;
@@ -71,7 +73,7 @@ export class WriteCoalescer {
       const batch = this.#waiting.get(shard) ?? [];
       this.#waiting.set(shard, batch);
       const count = batch.push({ item, placement, resolve, reject });
-      if (count === 1) onNextTick(() => this.#flush(shard));
+      if (count === 1) this.#timing.opened(shard);
       else if (count === batchMax) this.#flush(shard);
     });
     const forget = (): void => void this.#batched.delete(reference);
@@ -82,7 +84,8 @@ export class WriteCoalescer {
   #flush(shard: string | undefined): void {
     const batch = this.#waiting.get(shard) ?? [];
     this.#waiting.delete(shard);
-    if (batch.length > 1) void this.#send(batch);
+    // With shards even a single put goes as a batch, so that the next ones collect behind it.
+    if (batch.length > (shard === undefined ? 1 : 0)) this.#timing.sent(shard, this.#send(batch));
     else batch[0]?.resolve(undefined);
   }
 

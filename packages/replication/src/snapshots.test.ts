@@ -200,8 +200,8 @@ test.each(['is gone', 'is damaged'])(
 
 test('an engine that is full for a while is waited for during an installation', () =>
   withStraggler(28, async (group, straggler) => {
- group.onFetch = () => group.fillEngine(straggler, 10_000);
- const replica = await group.open(straggler, [1, 2, 3]);
+    group.onFetch = () => group.fillEngine(straggler, 10_000);
+    const replica = await group.open(straggler, [1, 2, 3]);
     const { log } = group.member(straggler).env;
     const isReady = (what: string): boolean =>
       log.lines.some(({ message }) => message.startsWith(what));

@@ -46,11 +46,11 @@ export const shardBugs: readonly PlantedBug[] = [
     'return this.#confirmed(() => this.#participant.latest());',
     'return this.#participant.latest();',
   ]),
-  shardBug({ ...distributed, shards: 1, registers: 3, lists: 0, bank: 0, cutNode: 30, seconds: 20 }, 'the reads of one shard need no leadership check', [
-    view,
-    'if (!joined.isConfirmed) await joined.state!.confirm();',
-    '',
-  ]),
+  shardBug(
+    { ...distributed, shards: 1, registers: 3, lists: 0, bank: 0, cutNode: 30, seconds: 20 },
+    'the reads of one shard need no leadership check',
+    [view, 'if (!joined.isConfirmed) await joined.state!.confirm();', ''],
+  ),
   shardBug(distributed, 'the reads of several shards are not validated', [
     view,
     'await allOrFirstError(validations);',
@@ -81,11 +81,19 @@ export const shardBugs: readonly PlantedBug[] = [
     'if (isVisible) addToState(this.state, result);',
     '',
   ]),
-  shardBug({ ...distributed, clockJump: 60, commitFaultPercent: 60, lists: 0, clients: 2, thinkMs: 100, seconds: 30 }, 'reads exceed the read timestamp limit', [
-    participant,
-    'await this.#readLimit.reach(readTimestamp);',
-    '',
-  ]),
+  shardBug(
+    {
+      ...distributed,
+      clockJump: 60,
+      commitFaultPercent: 60,
+      lists: 0,
+      clients: 2,
+      thinkMs: 100,
+      seconds: 30,
+    },
+    'reads exceed the read timestamp limit',
+    [participant, 'await this.#readLimit.reach(readTimestamp);', ''],
+  ),
   shardBug(distributed, 'the clock ignores read timestamps', [
     participant,
     'clock.observe(readTimestamp);',
@@ -171,11 +179,17 @@ export const shardBugs: readonly PlantedBug[] = [
     'mustOwnStill(transfer, owned);',
     ';',
   ]),
-  shardBug(moves, 'a transaction that used a range before it moved may still commit', [
-    transfer,
-    'ranges: writtenBy(keys, catalog, transfer),',
-    'ranges: [],',
-  ]),
+  // Either check suffices, unless the range moves away and back during the transaction.
+  shardBug(
+    moves,
+    'a transaction that used a range before it moved may still commit',
+    [transfer, 'ranges: writtenBy(keys, catalog, transfer),', 'ranges: [],'],
+    [
+      'storage/src/participant/preconditions.ts',
+      'if (isWholeRing(owned) || writeSet.transfer !== undefined) return;',
+      'return;',
+    ],
+  ),
   shardBug(
     { ...moves, keyed: 3, kill: 10 },
     'idempotency records stay behind when their range moves',

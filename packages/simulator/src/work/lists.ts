@@ -82,14 +82,17 @@ export class Lists implements Workload {
   #plan({ prng }: Session): Plan {
     const isolation = prng.pick(['serializable', 'snapshot'] as const);
     const odds = prng.pick([0, 0.5, 0.8]);
-    // Reading one list and appending to another provokes write skew across shards.
+    // Reading one list and appending to others provokes write skew across shards.
     const isSkewed = this.#world.settings.shards > 1 && prng.chance(0.5);
-    const steps = Array.from({ length: isSkewed ? 2 : prng.between(1, 4) }, (_, n) => {
-      const type = (isSkewed ? n === 1 : prng.chance(odds))
-        ? ('append' as const)
-        : ('read' as const);
-      return { type, key: prng.pick(this.#keys) };
-    });
+    const steps = Array.from(
+      { length: isSkewed ? prng.between(2, 3) : prng.between(1, 4) },
+      (_, n) => {
+        const type = (isSkewed ? n > 0 : prng.chance(odds))
+          ? ('append' as const)
+          : ('read' as const);
+        return { type, key: prng.pick(this.#keys) };
+      },
+    );
     const values = steps.map(() => this.#next++);
     return { isolation, steps, values, isStrong: isolation === 'serializable' };
   }

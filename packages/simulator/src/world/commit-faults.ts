@@ -44,6 +44,8 @@ export class CommitFaults {
         return shard.prepare(...given);
       },
       decide: async (id, decision) => {
+        // Other transactions meet the locks of the prepared shards meanwhile.
+        if (this.#strikes(3)) await node.env.timers.sleep(50 * this.#prng.float());
         if (this.#strikes()) await shard.outcome(id).catch(ignoreRefusal);
         if (this.#strikes()) {
           const leader = this.#world.leader(shard.id)?.node.id;

@@ -1,4 +1,11 @@
-import { preparedOn, type Shard, type Store, type Timestamp } from '@themisdb/storage';
+import { latin1Decode } from '@themisdb/base';
+import {
+  preparedOn,
+  type Shard,
+  type ShardWriteSet,
+  type Store,
+  type Timestamp,
+} from '@themisdb/storage';
 import { overriding } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 
@@ -6,8 +13,8 @@ import type { Violations } from './violation.ts';
 interface ReturnedTimestamps {
   stamp: Timestamp;
   readTimestamp: Timestamp;
- /** The most recent snapshots: each read timestamp, and the timestamp of the last command that it includes. */
- readonly snapshots: { readonly at: Timestamp; readonly last: Timestamp }[];
+  /** The most recent snapshots: each read timestamp, and the timestamp of the last command that it includes. */
+  readonly snapshots: { readonly at: Timestamp; readonly last: Timestamp }[];
 }
 
 const snapshotsKept = 50;
@@ -20,6 +27,8 @@ export class ShardInvariants {
   readonly #violations: Violations;
   readonly #newestStore: (shard: number) => Store | undefined;
   readonly #returned = new Map<number, ReturnedTimestamps>();
+  /** The keys that each prepared write set has read, by shard and id, until a node begins to end it. */
+  readonly #locked = new Map<string, { keys: readonly string[] }>();
   readonly #outcomes = new Map<string, Timestamp | 'aborted'>();
 
   /** `newestStore` returns a replica's store that has applied all committed entries, if one exists. */
@@ -29,15 +38,19 @@ export class ShardInvariants {
   }
 
   watch(shard: Shard): Shard {
-    const answered = this.#returned.get(shard.id) ?? { stamp: 0n, readTimestamp: 0n, snapshots: [] };
+    const answered = this.#returned.get(shard.id) ?? {
+      stamp: 0n,
+      readTimestamp: 0n,
+      snapshots: [],
+    };
     this.#returned.set(shard.id, answered);
     return overriding(shard, {
       open: async (readTimestamp, absent) => {
         const state = await shard.open(readTimestamp, absent);
         noteRead(answered, readTimestamp);
- answered.snapshots.push({ at: readTimestamp, last: state.timestamp });
- answered.snapshots.splice(0, answered.snapshots.length - snapshotsKept);
- return state;
+        answered.snapshots.push({ at: readTimestamp, last: state.timestamp });
+        answered.snapshots.splice(0, answered.snapshots.length - snapshotsKept);
+        return state;
       },
       validate: async (reads) => {
         await shard.validate(reads);
@@ -56,9 +69,19 @@ export class ShardInvariants {
           this.#mustBeAbove(result.state.timestamp + 1n, stamp, 'no read is stale');
         return result;
       },
-      commit: (part) => this.#stamped(answered, () => shard.commit(part)),
-      prepare: (...given) => this.#stamped(answered, () => shard.prepare(...given)),
+      commit: (part) =>
+        this.#unlocked(part, () => this.#stamped(answered, () => shard.commit(part))),
+      prepare: async (id, primary, part) => {
+        const lock = { keys: [] as readonly string[] };
+        this.#locked.set(`${shard.id} ${id}`, lock);
+        const stamp = await this.#unlocked(part, () =>
+          this.#stamped(answered, () => shard.prepare(id, primary, part)),
+        );
+        lock.keys = part.reads?.keys ?? [];
+        return stamp;
+      },
       decide: async (id, decision) => {
+        this.#locked.delete(`${shard.id} ${id}`);
         const { own } = decision;
 
         const decide = (): Promise<Timestamp> => shard.decide(id, decision);
@@ -75,6 +98,7 @@ export class ShardInvariants {
         return version;
       },
       commitPrepared: async (id, version) => {
+        this.#locked.delete(`${shard.id} ${id}`);
         this.#noteOutcome(id, version);
         const wasThere = await shard.commitPrepared(id, version);
         const store = this.#newestStore(shard.id);
@@ -87,6 +111,7 @@ export class ShardInvariants {
         return wasThere;
       },
       abort: (id) => {
+        this.#locked.delete(`${shard.id} ${id}`);
         this.#noteAbort(id);
         return shard.abort(id);
       },
@@ -97,6 +122,18 @@ export class ShardInvariants {
         return outcome;
       },
     });
+  }
+
+  /** Checks that a write does not succeed while a prepared transaction has read one of its keys. */
+  async #unlocked({ records }: ShardWriteSet, write: () => Promise<Timestamp>): Promise<Timestamp> {
+    const written = records.map(({ key }) => latin1Decode(key));
+    const holders = [...this.#locked].filter(([, { keys }]) =>
+      keys.some((key) => written.includes(key)),
+    );
+    const stamp = await write();
+    const [name] = holders.find(([each]) => this.#locked.has(each)) ?? [];
+    this.#violations.check(name === undefined, 'prepared reads stay locked', () => `by ${name}`);
+    return stamp;
   }
 
   async #stamped(

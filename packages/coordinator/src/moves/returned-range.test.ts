@@ -1,0 +1,23 @@
+import { tokensEnd } from '@themisdb/sharding';
+import { runTransaction } from '@themisdb/storage';
+import { doc, idOf } from '@themisdb/storage/testing';
+import { expect, test } from 'vitest';
+import { withShards } from '../testing/with-shards.ts';
+
+test('a transaction conflicts with a write that happened while its range was on another shard', () =>
+  withShards(1, 2, async ({ store }) => {
+    const counters = await store.createCollection('default', { name: 'counters' });
+    const id = idOf(counters, 'a');
+    const moveAll = async (from: number, to: number): Promise<void> => {
+      for await (const _ of store.moveRange({ from, to, range: { start: 0n, end: tokensEnd } }));
+    };
+    await moveAll(1, 2);
+    await runTransaction(store, {}, (t) => t.insert(counters, doc({ _key: 'a', n: 0 })));
+
+    const late = store.begin();
+    await late.update(counters, id, doc({ n: 1 }));
+    await moveAll(2, 1);
+    await runTransaction(store, {}, (t) => t.update(counters, id, doc({ n: 2 })));
+    await moveAll(1, 2);
+    await expect(late.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+  }));

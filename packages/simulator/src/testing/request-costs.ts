@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ServerCluster } from '../servers/server-cluster.ts';
 import { urlOf } from '../servers/sim-server.ts';
 
@@ -27,6 +27,8 @@ const syncMs = 20;
 /** The time after which a two-phase commit has deleted its decision, which is not counted. */
 const cleanUpMs = 150;
 const attemptsMax = 30;
+/** Starting a hundred servers takes minutes on a busy machine. */
+const startMsMax = 1_200_000;
 const counted = /^(themis_shard_\w+_total|themis_raft_last_index)(?:\{shard="(\w+)"\})? (\d+)$/gm;
 
 async function metricsOf({ servers }: ServerCluster): Promise<string[]> {
@@ -80,7 +82,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
   const isWhole = stopped.length === 0;
   const title = `${shards} shards on ${nodes} nodes${isWhole ? '' : `, without nodes ${stopped.join(', ')}`}`;
   describe(title, () => {
-    const cluster = new ServerCluster({ seed: 1, nodes, shards, syncMs });
+    let cluster = new ServerCluster({ seed: 1, nodes, shards, syncMs });
     const tenants = 20;
     const samplesWanted = shards < 100 ? 4 : 1;
     let client: ThemisClient;
@@ -144,45 +146,57 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       return error.message;
     }
 
-    beforeAll(() =>
-      cluster.run(async () => {
-        await cluster.start();
-        client = cluster.client();
-        await client.createCollection({ name: 'notes' });
-        const people = await client.createCollection({ name: 'people' });
-        const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
-        await client.createCollection({ name: 'lines', shardKey: 'tenant' });
-        await client.createCollection({
-          name: 'next',
-          type: 'edge',
-          shardKey: 'tenant',
-          disjoint: true,
-        });
-        await people.createIndex({ fields: ['email'], unique: true });
-        await people.createIndex({ fields: ['code'] });
-        await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
-        await aql('FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people');
-        const each = `FOR t IN 0..${tenants - 1} FOR n IN 1..5 LET tenant = CONCAT("t", t)`;
-        await aql(`${each} INSERT { _key: CONCAT(tenant, ":", n), tenant, number: n } INTO orders`);
-        await aql(`${each} INSERT { tenant, order: n } INTO lines`);
-        await aql(`${each} FILTER n < 5 INSERT { tenant, _from: CONCAT("orders/", tenant, ":", n),
+    beforeAll(
+      () =>
+        cluster.run(async () => {
+          await cluster.start();
+          client = cluster.client();
+          await client.createCollection({ name: 'notes' });
+          const people = await client.createCollection({ name: 'people' });
+          const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+          await client.createCollection({ name: 'lines', shardKey: 'tenant' });
+          await client.createCollection({
+            name: 'next',
+            type: 'edge',
+            shardKey: 'tenant',
+            disjoint: true,
+          });
+          await people.createIndex({ fields: ['email'], unique: true });
+          await people.createIndex({ fields: ['code'] });
+          await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
+          await aql(
+            'FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people',
+          );
+          const each = `FOR t IN 0..${tenants - 1} FOR n IN 1..5 LET tenant = CONCAT("t", t)`;
+          await aql(
+            `${each} INSERT { _key: CONCAT(tenant, ":", n), tenant, number: n } INTO orders`,
+          );
+          await aql(`${each} INSERT { tenant, order: n } INTO lines`);
+          await aql(`${each} FILTER n < 5 INSERT { tenant, _from: CONCAT("orders/", tenant, ":", n),
           _to: CONCAT("orders/", tenant, ":", n + 1) } INTO next`);
-        await untilIdle();
-        // The client learns the shard map, and the shard key of each collection, from its first responses.
-        await client.get('orders/t0:1');
-        await client.get('people/p0');
-        for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
-        if (isWhole) return;
+          await untilIdle();
+          // The client learns the shard map, and the shard key of each collection, from its first responses.
+          await client.get('orders/t0:1');
+          await client.get('people/p0');
+          for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
+          if (isWhole) return;
 
-        await cluster.sleep(10_000);
-        client = cluster.client({
-          urls: cluster.servers.filter(({ isRunning }) => isRunning).map(({ id }) => urlOf(id)),
-          timeoutMs: 500,
-        });
-        for (let n = 0; n < tenants; n++)
-          await client.get(`orders/t${n}:1`).catch(errorOfLostShard);
-      }),
+          await cluster.sleep(10_000);
+          client = cluster.client({
+            urls: cluster.servers.filter(({ isRunning }) => isRunning).map(({ id }) => urlOf(id)),
+            timeoutMs: 500,
+          });
+          for (let n = 0; n < tenants; n++)
+            await client.get(`orders/t${n}:1`).catch(errorOfLostShard);
+        }),
+      startMsMax,
     );
+
+    // Later test files share this process, and a hundred servers take gigabytes.
+    afterAll(() => {
+      cluster = new ServerCluster({ seed: 1, nodes, shards });
+      client = cluster.client({ urls: [urlOf(1)] });
+    });
 
     // After a request for a lost shard has failed, the client avoids that node for a while, which costs one hop.
     const rpcs = isWhole ? 0 : 1;

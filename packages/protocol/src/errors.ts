@@ -642,6 +642,12 @@ export const errorCatalog = {
     meaning:
       'A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999.',
   },
+  AQL_AMBIGUOUS_TYPE: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'A warning: a value may come from a decimal or timestamp column, but is treated as plain JSON.',
+  },
   AQL_USER_WARNING: {
     kind: 'invalid',
     status: 400,

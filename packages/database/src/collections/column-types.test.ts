@@ -76,12 +76,61 @@ describe.each([1, 3])('on %i shards', (shards) => {
       const distinct = [null, ...new Set(sorted)];
       expect(await all('FOR r IN t COLLECT v = r.v RETURN v')).toEqual(distinct);
       expect(await all('RETURN SORTED_UNIQUE(FOR r IN t RETURN r.v)')).toEqual([distinct]);
+      const inRange = 'FOR r IN t FILTER IN_RANGE(r.v, -3, 9, true, true) SORT r.v RETURN r.v';
+      expect(await all(inRange)).toEqual(sorted.slice(1, 4));
+      expect(await all('RETURN POSITION((FOR r IN t RETURN r.v), 9)')).toEqual([true]);
       const totals = 'a = MIN(r.v), b = MAX(r.v), c = SUM(r.v), d = SORTED_UNIQUE(r.v)';
       expect(await all(`FOR r IN t COLLECT AGGREGATE ${totals} RETURN [a, b, c, d]`)).toEqual([
         ['-11.00', big, '12345678901234567905.62', distinct],
       ]);
     }),
   );
+
+  test('decimals reached by traversals and lookups are exact, or the query warns', () =>
+    withDatabase({ shards }, async ({ database }) => {
+      await table(database, [wide], [10, 9, 0.1]);
+      const people = await database.createCollection({ name: 'people' });
+      await people.put('p', { v: 'text' });
+      const edges = { type: 'edge', model: 'relational', columns: [short] } as const;
+      for (const name of ['owns', 'loose']) {
+        const collection = await database.createCollection({ ...edges, name });
+        for (const n of [0, 1, 2])
+          await collection.put(`e${n}`, { _from: 'people/p', _to: `t/k${n}`, v: 0.1 });
+      }
+      const edgeDefinitions = [{ collection: 'owns', from: ['people'], to: ['t'] }];
+      await database.createGraph({ name: 'g', edgeDefinitions });
+      const sorted = ['0.10', '9.00', '10.00'];
+      const keys = '(FOR r IN t RETURN r._key)';
+      const out = 'OUTBOUND "people/p"';
+      const run = async (query: string): Promise<[Value[], string[]]> => {
+        const params = query.includes('@name') ? { name: 'v' } : {};
+        const cursor = await database.query(query, params).run();
+        return [await cursor.all(), cursor.warnings.map(({ code }) => code)];
+      };
+      const exact: [string, Value[]][] = [
+        [`FOR x IN ${out} GRAPH "g" SORT x.v RETURN x.v`, sorted],
+        [`FOR x IN ${out} owns FILTER x.v > 9.5 RETURN x.v`, ['10.00']],
+        [`FOR x IN ${out} loose OPTIONS {vertexCollections: "t"} SORT x.v RETURN x.v`, sorted],
+        [`FOR x IN ${out} loose SORT TO_DECIMAL(x.v) RETURN x.v`, sorted],
+        [`RETURN SUM(FOR x, e IN ${out} loose RETURN e.v)`, [0.3]],
+        [`FOR x, e, p IN ${out} owns FILTER p.edges[*].v ALL == "0.10" RETURN 1`, [1, 1, 1]],
+        [`FOR p IN ANY K_PATHS "t/k0" TO "people/p" owns RETURN SUM(p.edges[*].v) * 3`, [0.3]],
+        [`RETURN SORTED(DOCUMENT(t, ${keys})[*].v)`, [sorted]],
+        [`FOR k IN ${keys} LET d = DOCUMENT(CONCAT("t/", k)) || {} SORT d.v RETURN d.v`, sorted],
+        ['FOR r IN t SORT r[@name] RETURN r.v', sorted],
+        ['FOR r IN APPEND([], (FOR r IN t RETURN r)) SORT r.v RETURN r.v', sorted],
+        [`FOR x IN ${out} loose FILTER x.v != null AND x._key < "k1" RETURN x.v`, ['10.00']],
+      ];
+      for (const [query, rows] of exact) expect(await run(query), query).toEqual([rows, []]);
+      for (const query of [
+        `FOR x IN ${out} loose SORT x.v RETURN x.v`,
+        `FOR x IN 0..1 ${out} owns COLLECT AGGREGATE m = MAX(x.v) RETURN m`,
+        'FOR e IN owns FILTER DOCUMENT(e._to).v > 9.5 RETURN 1',
+        'FOR r IN t FOR name IN ["v"] RETURN r[name] * 3',
+        'FOR r IN UNION((FOR r IN t RETURN r), (FOR p IN people RETURN p)) SORT r.v RETURN 1',
+      ])
+        expect((await run(query))[1], query).toEqual(['AQL_AMBIGUOUS_TYPE']);
+    }));
 
   test('equal decimals and bytes are one value for unique columns and foreign keys', () =>
     withDatabase({ shards }, async ({ database }) => {

@@ -35,7 +35,7 @@ type Alternatives = readonly (readonly TypedToken[])[];
  * Parses search box syntax such as `solar "flat roof" panel* -wind`: quotes mark a phrase, a trailing
  * star a prefix, and a minus an exclusion. A word that the analyzer splits, such as "wi-fi", is a phrase.
  *
- * @throws LIMIT_EXCEEDED if the search is too long.
+ * @throws LIMIT_EXCEEDED if the search is too long, or AQL_INVALID_ARGUMENT if it only excludes words.
  */
 export function searchWords(
   text: string,
@@ -45,7 +45,9 @@ export function searchWords(
   // Many short words may be as much work as a long one.
   searchTokens(text, analyzer);
   const leaves = new Map<string, PatternLeaf>();
-  for (const [item, [, minus, phrase, star, word]] of [...text.matchAll(items)].entries()) {
+  const parsed = [...text.matchAll(items)];
+  mustWantWord(parsed);
+  for (const [item, [, minus, phrase, star, word]] of parsed.entries()) {
     const typed = phrase ?? word!;
     const isPrefix = star === '*' || word?.endsWith('*') === true;
     const isLiteral = minus === '-' || phrase !== undefined;
@@ -70,6 +72,15 @@ export function searchWords(
       if (exact !== undefined) add([[{ ...token, test: exact }]], { isOptional: true });
   }
   return [...leaves.values()];
+}
+
+/** An exclusion only narrows a search, so on its own it would silently find nothing. */
+function mustWantWord(parsed: readonly RegExpMatchArray[]): void {
+  const words = parsed.filter(([item]) => /[^\p{P}\s]/u.test(item));
+  if (words.length === 0 || words.some(([, minus]) => minus !== '-')) return;
+  throw themisError('AQL_INVALID_ARGUMENT', {
+    message: `The search only excludes words (${words[0]![0].slice(0, 80)}). Add a word to search for, or use FILTER NOT FULLTEXT(…) in AQL to list the documents without a word.`,
+  });
 }
 
 function typedTokens(

@@ -4,7 +4,7 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, GraphInfo } from '@themisdb/storage';
 import type { PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
-import { StaticTypes } from './static-types.ts';
+import { entityType, StaticTypes, type StaticType } from './static-types.ts';
 import type { Loop } from '../plan/search/search-term.ts';
 
 export interface BindInput {
@@ -15,6 +15,7 @@ export interface BindInput {
 }
 
 const subqueriesMax = 1_000;
+const ambiguousWarningsMax = 5;
 
 /** The state shared while binding one query. */
 export class BindContext {
@@ -27,7 +28,7 @@ export class BindContext {
   readonly loops: Map<string, Loop> = new Map();
   /** The variables that hold a row of a relational collection. */
   readonly tables: Map<string, CollectionInfo> = new Map();
-  readonly types: StaticTypes = new StaticTypes();
+  readonly types: StaticTypes = new StaticTypes((type, span) => this.#warnAmbiguous(type, span));
   /** Parameters that are read at run time. Structural parameters, in contrast, are embedded in the plan. */
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();
@@ -37,6 +38,8 @@ export class BindContext {
   readonly constants: Map<string, Expression> = new Map();
   #nextId = 1;
   #subqueries = 0;
+  #anyEntity: { readonly type: StaticType } | undefined;
+  readonly #ambiguous = new Set<string>();
 
   constructor(input: BindInput) {
     this.input = input;
@@ -85,6 +88,33 @@ export class BindContext {
 
   warn(code: string, message: string): void {
     this.warnings.push({ code, message });
+  }
+
+  #warnAmbiguous(type: string, { start, end }: Span): void {
+    const operand = this.input.text.slice(start, Math.min(end, start + 80));
+    if (this.#ambiguous.has(operand) || this.#ambiguous.size === ambiguousWarningsMax) return;
+    this.#ambiguous.add(operand);
+    const [column, advice] =
+      type === 'maybe-decimal'
+        ? ['decimal', 'Wrap each value in TO_DECIMAL() for exact results, or in TO_NUMBER()']
+        : ['timestamp', 'Wrap the other operand in UTC_TIMESTAMP()'];
+    this.warn(
+      'AQL_AMBIGUOUS_TYPE',
+      `${operand} may come from a ${column} column, but its type cannot be determined, so it is treated as plain JSON. ${advice}.`,
+    );
+  }
+
+  /** The type of an entity whose collection is not known until the query runs. */
+  anyEntityType(): StaticType {
+    const { catalog, namespace } = this.input;
+    this.#anyEntity ??= {
+      type: entityType(
+        catalog
+          .collections(namespace)
+          .filter(({ type, model, columns }) => columns ?? (type !== 'edge' && model !== 'timeseries')),
+      ),
+    };
+    return this.#anyEntity.type;
   }
 
   /** The value of a parameter, by its key (`@name` for `@@name`). */

@@ -27,8 +27,9 @@ import type { PlanNode } from '../plan/node.ts';
 import { requireUndeclared, type BindSite } from './bind-site.ts';
 import { reference } from '../plan/build.ts';
 import { checkedColumn } from './bind-columns.ts';
+import type { BindContext } from './bind-context.ts';
 import { Scope } from './scope.ts';
-import { arrayOf, elementOf, expansionItem, rowType, type StaticType } from './static-types.ts';
+import { arrayOf, attributesOf, elementOf, expansionItem, oneOrMany, rowType, type StaticType } from './static-types.ts';
 
 /**
  * Resolves names and parameters. Asynchronous parts (subqueries, DOCUMENT(), collection counts) are hoisted into plan
@@ -49,6 +50,14 @@ function bindUntyped(node: Expression, site: BindSite): Expression {
       throw collectionInExpression(site, node, site.context.collectionName(node));
     case 'BoundMember':
       return bindMember(node, site);
+    case 'Index': {
+      const object = bindExpression(node.object, site);
+      // The type of `row[@name]` depends on the parameter's value.
+      const isTyped = attributesOf(site.context.types.of(object)) !== undefined;
+      const index = (isTyped ? bindFixed : bindExpression)(node.index, site);
+      const access = { ...node, object, index };
+      return node.index.type === 'String' ? checkedColumn(access, site.context) : access;
+    }
     case 'Array':
       return bindLiteral(node, node.elements.length, site) ?? bindOperands(node, site);
     case 'Object':
@@ -549,20 +558,37 @@ function bindDocument(node: FunctionCall, site: BindSite): Expression {
     ids: bindExpression(second ?? first, site),
   };
   site.emit(lookup);
-  context.types.declare(variable, lookupType(first, second ?? first, named, site));
+  context.types.declare(variable, oneOrMany(lookupType(first, second === undefined, named, site)));
   return reference(variable, node.span);
 }
 
-/** The type of DOCUMENT() if the query names its collection. Keys that are not a literal array count as one key. */
+/** The type of the entities that DOCUMENT() returns. `first` is an id or a list of ids if `isId`, else a collection. */
 function lookupType(
   first: Expression,
-  keys: Expression,
+  isId: boolean,
   named: CollectionInfo | undefined,
   { context }: BindSite,
 ): StaticType {
-  const name = first.type === 'String' ? first.value.split('/')[0]! : '';
-  const row = rowType((named ?? context.findCollection(name))?.columns);
-  return keys.type === 'Array' ? arrayOf(row) : row;
+  if (named !== undefined) return rowType(named.columns);
+  const any = context.anyEntityType();
+  if (any === undefined) return undefined;
+  const name = isId ? collectionOfIds(first) : constantName(first, context);
+  return name === undefined ? any : rowType(context.findCollection(name)?.columns);
+}
+
+function constantName(node: Expression, context: BindContext): string | undefined {
+  if (node.type === 'String') return node.value;
+  const name = node.type === 'BindParameter' && context.param(node.name, node.span, 'structural');
+  return typeof name === 'string' ? name : undefined;
+}
+
+/** The collection of `"items/a"`, of `CONCAT("items/", key)`, or of an array of such ids. */
+function collectionOfIds(node: Expression): string | undefined {
+  if (node.type === 'String') return /^([^/:]+)\//.exec(node.value)?.[1];
+  if (node.type === 'FunctionCall' && node.name === 'CONCAT')
+    return node.arguments[0] && collectionOfIds(node.arguments[0]);
+  const names = new Set(node.type === 'Array' ? node.elements.map(collectionOfIds) : []);
+  return names.size === 1 ? [...names][0] : undefined;
 }
 
 /** Finds an inline variable that `node` depends on. Such a node cannot be hoisted. */

@@ -1,20 +1,25 @@
 // AQL values are JSON, so a timestamp, a decimal or a byte string looks like any string or number at run time. The
 // binder therefore infers which expressions hold the values of such columns, and rewrites the operations on them.
 
-import type { Expression, FunctionCall } from '@themisdb/aql';
+import type { Expression, FunctionCall, Span } from '@themisdb/aql';
 import { isWideDecimal } from '@themisdb/protocol';
-import type { ColumnSpec } from '@themisdb/storage';
+import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
 import type { PlanAggregate } from '../plan/node.ts';
 
 /** A `short-decimal` is a number of at most 15 digits. A `decimal` is a number or a string, and has a sort key. */
-type Scalar = 'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal';
+type Scalar = 'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | Ambiguous;
+
+/** A value that may come from a typed column or from elsewhere. Operations on it stay unchanged, and warn. */
+type Ambiguous = 'maybe-decimal' | 'maybe-timestamp';
+
+/** An array, an object, or a value that can be either. */
+interface Composite {
+  readonly element?: StaticType;
+  readonly attributes?: ReadonlyMap<string, StaticType>;
+}
 
 /** Undefined for values that need no special treatment, or of which nothing is known. */
-export type StaticType =
-  | Scalar
-  | { readonly element: StaticType }
-  | { readonly attributes: ReadonlyMap<string, StaticType> }
-  | undefined;
+export type StaticType = Scalar | Composite | undefined;
 
 /** The name under which the element of the innermost `[*]` has its type. */
 export const expansionItem = '[*]';
@@ -34,17 +39,45 @@ export function arrayOf(element: StaticType): StaticType {
 }
 
 export function elementOf(type: StaticType, levels = 1): StaticType {
-  if (typeof type !== 'object' || !('element' in type)) return undefined;
+  if (typeof type !== 'object') return undefined;
   return (levels > 1 ? elementOf(type.element, levels - 1) : undefined) ?? type.element;
 }
 
-function objectOf(entries: readonly (readonly [string, StaticType])[]): StaticType {
+/** The type of a value that is either a row or an array of rows. */
+export function oneOrMany(row: StaticType): StaticType {
+  return typeof row === 'object' ? { ...row, element: row } : undefined;
+}
+
+/** The type of an entity of any of the collections. A missing column reads as null, which fits every type. */
+export function entityType(collections: readonly Pick<CollectionInfo, 'columns'>[]): StaticType {
+  const types = new Map<string, StaticType>();
+  for (const { columns = [] } of collections) {
+    const row = attributesOf(rowType(columns));
+    for (const { name } of columns) {
+      const type = row?.get(name);
+      types.set(name, types.has(name) ? eitherScalar(types.get(name), type) : type);
+    }
+  }
+  const isOpen = collections.some(({ columns }) => columns === undefined);
+  return objectOf([...types].map(([name, type]) => [name, isOpen ? eitherScalar(type) : type]));
+}
+
+export function objectOf(entries: readonly (readonly [string, StaticType])[]): StaticType {
   const typed = [...new Map(entries)].filter(([, type]) => type !== undefined);
   return typed.length === 0 ? undefined : { attributes: new Map(typed) };
 }
 
-function attributesOf(type: StaticType): ReadonlyMap<string, StaticType> | undefined {
-  return typeof type === 'object' && 'attributes' in type ? type.attributes : undefined;
+export function attributesOf(type: StaticType): Composite['attributes'] {
+  return typeof type === 'object' ? type.attributes : undefined;
+}
+
+/** The type of a value that has one of two types, ignoring their elements and attributes. */
+function eitherScalar(a: StaticType, b?: StaticType): StaticType {
+  if (a === b) return a;
+  if (isDecimal(a) && isDecimal(b)) return 'decimal';
+  const names = [a, b].filter((type) => typeof type === 'string').join();
+  if (names.includes('decimal')) return 'maybe-decimal';
+  return names.includes('timestamp') ? 'maybe-timestamp' : undefined;
 }
 
 function isDecimal(type: StaticType): boolean {
@@ -59,12 +92,23 @@ const operators: Readonly<Record<string, string>> = {
   '%': 'decimal_modulo',
 };
 const comparison = /^([=!]=|[<>]=?|(NOT )?IN)$/;
+/** The functions that compare their first arguments with each other, and the number of those arguments. */
+const comparedArguments: Readonly<Record<string, number>> = {
+  IN_RANGE: 3,
+  POSITION: 2,
+  CONTAINS_ARRAY: 2,
+};
 const ofDecimal = /^(ABS|ROUND|FLOOR|CEIL)$/;
 const givesDecimal = /^(TO_DECIMAL|DECIMAL_ROUND|decimal_(?!key|number|sorted).*)$/;
 const givesElement = /^(FIRST|LAST|NTH|MIN|MAX)$/;
 const keepsType =
-  /^(UNIQUE|SORTED|SORTED_UNIQUE|decimal_sorted|REVERSE|SLICE|POP|SHIFT|MINUS|REMOVE_(NTH|VALUES?)|KEEP|UNSET|NOOPT|NOEVAL)$/;
-const joinsTypes = /^(NOT_NULL|UNION|UNION_DISTINCT|INTERSECTION)$/;
+  /^(UNIQUE|SORTED|SORTED_UNIQUE|decimal_sorted|REVERSE|SLICE|POP|SHIFT|MINUS|REMOVE_(NTH|VALUES?)|(KEEP|UNSET)(_RECURSIVE)?|NOOPT|NOEVAL)$/;
+const joinsTypes = 
+  /^(NOT_NULL|FIRST_(LIST|DOCUMENT)|UNION|UNION_DISTINCT|(INTER|OUTER)SECTION|INTERLEAVE)$/;
+/** The aggregates and functions whose result depends on whether their argument holds decimals. */
+const dependsOnType = /^(SUM|AVG|AVERAGE|MIN|MAX|SORTED(_UNIQUE)?|ABS|ROUND|FLOOR|CEIL)$/;
+/** Types can share parts, so merging them without a limit could take exponential time. */
+const mergesMax = 100_000;
 
 /** The function that brings the other operand of a comparison into the form of a column. */
 const conversions = {
@@ -80,6 +124,13 @@ export class StaticTypes {
   readonly #known = new Map<Expression, StaticType>();
   /** False until the first type appears, which in most queries is never. */
   #isActive = false;
+  #merges = 0;
+  readonly #onAmbiguous: (type: Ambiguous, span: Span) => void;
+
+  /** @param onAmbiguous Called for each operand whose type matters to its operation but cannot be determined. */
+  constructor(onAmbiguous: (type: Ambiguous, span: Span) => void = () => {}) {
+    this.#onAmbiguous = onAmbiguous;
+  }
 
   declare(variable: string, type: StaticType): void {
     this.#isActive ||= type !== undefined;
@@ -113,6 +164,7 @@ export class StaticTypes {
 
   /** Returns an expression that sorts and groups as the values of `node` should. */
   sortKey(node: Expression): Expression {
+    this.#reportIf('maybe-decimal', node);
     return this.#scalarOf(node) === 'decimal' ? call('decimal_key', node) : node;
   }
 
@@ -121,6 +173,7 @@ export class StaticTypes {
     const { variable, function: name, argument } = aggregate;
     const type = this.of(argument);
     const exact = exactAggregate(name, type);
+    if (dependsOnType.test(name)) this.#reportIf('maybe-decimal', argument);
     if (exact !== undefined) this.declare(variable, 'decimal');
     else if (name === 'MIN' || name === 'MAX') this.declare(variable, type);
     else if (/^(PUSH|(SORTED_)?UNIQUE)$/.test(name)) this.declare(variable, arrayOf(type));
@@ -131,16 +184,20 @@ export class StaticTypes {
   #rewrite(node: Expression): Expression {
     switch (node.type) {
       case 'ArrayComparison':
-        return { ...node, ...this.#comparable(node.left, node.right) };
+        return this.#comparison(node);
       case 'Binary': {
         const { operator, left, right } = node;
-        if (comparison.test(operator)) return { ...node, ...this.#comparable(left, right) };
+        if (comparison.test(operator)) return this.#comparison(node);
         const name = operators[operator];
-        const isExact = isDecimal(this.of(left)) || isDecimal(this.of(right));
-        return name !== undefined && isExact ? call(name, left, right) : node;
+        if (name === undefined) return node;
+        if (isDecimal(this.of(left)) || isDecimal(this.of(right))) return call(name, left, right);
+        this.#reportIf('maybe-decimal', left, right);
+        return node;
       }
       case 'Unary':
-        if (node.operator === '!' || !isDecimal(this.of(node.operand))) return node;
+        if (node.operator === '!') return node;
+        this.#reportIf('maybe-decimal', node.operand);
+        if (!isDecimal(this.of(node.operand))) return node;
         return call(
           operators[node.operator]!,
           { type: 'Number', span: node.span, value: 0 },
@@ -155,7 +212,13 @@ export class StaticTypes {
 
   #rewriteCall(node: FunctionCall): Expression {
     const { name, arguments: operands } = node;
+    const compared = comparedArguments[name];
+    if (compared !== undefined) {
+      const converted = this.#comparable(operands.slice(0, compared));
+      return { ...node, arguments: [...converted, ...operands.slice(compared)] };
+    }
     const type = operands[0] && this.of(operands[0]);
+    if (type !== undefined && dependsOnType.test(name)) this.#reportIf('maybe-decimal', operands[0]!);
     if (ofDecimal.test(name) && isDecimal(type))
       return { ...node, name: `decimal_${name.toLowerCase()}` };
     if (elementOf(type) === 'decimal' && /^SORTED(_UNIQUE)?$/.test(name))
@@ -164,20 +227,34 @@ export class StaticTypes {
     return exact === undefined ? node : { ...node, name: exact };
   }
 
-  /** Leaves a column as it is where that is possible, so that its indexes remain usable. */
-  #comparable(left: Expression, right: Expression): Record<'left' | 'right', Expression> {
-    const [a, b] = [this.#scalarOf(left), this.#scalarOf(right)];
+  /** Converts the operands of a comparison. Leaves a column as it is where possible, so that its indexes remain usable. */
+  #comparable(operands: readonly Expression[]): readonly Expression[] {
+    const types = operands.map((node) => this.#scalarOf(node));
     for (const [type, name] of Object.entries(conversions)) {
-      if (a !== type && b !== type) continue;
+      if (!types.includes(type as Scalar)) continue;
       // A join of a UUID with a key or a string column must keep its index.
-      const convert = (node: Expression, own: StaticType): Expression =>
-        own === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member')
+      return operands.map((node, i) =>
+        types[i] === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member')
           ? node
-          : call(name, node);
-      return { left: convert(left, a), right: convert(right, b) };
+          : call(name, node),
+      );
     }
-    if (a !== 'decimal' && b !== 'decimal') return { left, right };
-    return { left: call('decimal_key', left), right: call('decimal_key', right) };
+    if (types.includes('decimal')) return operands.map((node) => call('decimal_key', node));
+    if (operands.some(({ type }) => type === 'Null')) return operands;
+    this.#reportIf('maybe-decimal', ...operands);
+    if (!operands.some((node) => node.type === 'FunctionCall' && node.name === 'UTC_TIMESTAMP'))
+      this.#reportIf('maybe-timestamp', ...operands);
+    return operands;
+  }
+
+  #comparison<T extends Record<'left' | 'right', Expression>>(node: T): T {
+    const [left, right] = this.#comparable([node.left, node.right]);
+    return { ...node, left, right };
+  }
+
+  #reportIf(type: Ambiguous, ...operands: readonly Expression[]): void {
+    const operand = operands.find((node) => this.#scalarOf(node) === type);
+    if (operand !== undefined) this.#onAmbiguous(type, operand.span);
   }
 
   /** The type of a value, or of the elements of an array. */
@@ -195,9 +272,9 @@ export class StaticTypes {
       case 'Member':
         return attributesOf(this.of(node.object))?.get(node.name);
       case 'Index':
-        return node.index.type === 'String'
-          ? attributesOf(this.of(node.object))?.get(node.index.value)
-          : elementOf(this.of(node.object));
+        if (node.index.type === 'String')
+          return attributesOf(this.of(node.object))?.get(node.index.value);
+        return elementOf(this.of(node.object)) ?? this.#anyAttribute(node.object);
       case 'Expansion':
         return arrayOf(this.of(node.body));
       case 'Array':
@@ -222,34 +299,60 @@ export class StaticTypes {
   #inferCall({ name, arguments: operands }: FunctionCall): StaticType {
     if (givesDecimal.test(name)) return 'decimal';
     if (joinsTypes.test(name)) return this.#common(operands);
-    if (name === 'MERGE')
+    if (/^MERGE(_RECURSIVE)?$/.test(name))
       return objectOf(operands.flatMap((each) => [...(attributesOf(this.of(each)) ?? [])]));
-    const first = operands[0] && this.of(operands[0]);
+    const [head, added] = operands;
+    if (head === undefined) return undefined;
+    const first = this.of(head);
+    if (name === 'VALUES') return arrayOf(this.#anyAttribute(head));
+    if (name === 'TO_ARRAY') return arrayOf(elementOf(first) ?? this.#anyAttribute(head) ?? first);
+    if (added !== undefined && /^(APPEND|PUSH|UNSHIFT)$/.test(name)) {
+      const isList = name === 'APPEND' && (added.type === 'Array' || !!elementOf(this.of(added)));
+      return this.#common([
+        head,
+        isList ? added : { type: 'Array', span: added.span, elements: [added] },
+      ]);
+    }
     if (name === 'FLATTEN') return arrayOf(elementOf(first, 2));
     if (givesElement.test(name)) return elementOf(first);
     return keepsType.test(name) ? first : undefined;
   }
 
+  /** The type of an attribute whose name is computed. */
+  #anyAttribute(object: Expression): StaticType {
+    const types = [...(attributesOf(this.of(object))?.values() ?? [])];
+    return types.reduce((all, type) => this.#either(all, type), undefined);
+  }
+
   /** The type of a value that is one of `nodes`. A decimal beside a constant or a parameter is still a decimal. */
   #common(nodes: readonly Expression[]): StaticType {
-    const present = nodes.filter(({ type }) => type !== 'Null');
+    const present = nodes.filter((node) => !isEmpty(node));
     const types = present.map((node) => this.of(node));
-    const [first] = types;
-    if (types.every((type) => isSameType(type, first))) return first;
     const fits = (node: Expression, i: number): boolean =>
       isDecimal(types[i]) ||
       /^(Number|String|Unary)$/.test(node.type) ||
       (node.type === 'Reference' && node.name.startsWith('@'));
-    return types.some(isDecimal) && present.every(fits) ? 'decimal' : undefined;
+    const type = types.reduce((all, each) => this.#either(all, each), types[0]);
+    return type === 'maybe-decimal' && present.every(fits) ? 'decimal' : type;
+  }
+
+  /** The type of a value that has one of two types. */
+  #either(a: StaticType, b: StaticType): StaticType {
+    if (a === b || (typeof a !== 'object' && typeof b !== 'object')) return eitherScalar(a, b);
+    if (++this.#merges > mergesMax) return undefined;
+    const [ofA, ofB] = [attributesOf(a), attributesOf(b)];
+    const names = [...new Set([...(ofA?.keys() ?? []), ...(ofB?.keys() ?? [])])];
+    this.#merges += names.length;
+    const object = objectOf(names.map((n) => [n, this.#either(ofA?.get(n), ofB?.get(n))]));
+    const element = this.#either(elementOf(a), elementOf(b));
+    return element === undefined ? object : { ...(object as Composite | undefined), element };
   }
 }
 
-function isSameType(a: StaticType, b: StaticType): boolean {
-  if (a === b || typeof a !== 'object' || typeof b !== 'object') return a === b;
-  if ('element' in a) return isSameType(a.element, elementOf(b));
-  // Only one level is compared, because types may share parts and would take exponential time.
-  const others = attributesOf(b);
-  return [...a.attributes].every(([name, type]) => type === others?.get(name));
+/** Whether an expression is `null`, `[]` or `{}`, which fit every type. */
+function isEmpty(node: Expression): boolean {
+  if (node.type === 'Array') return node.elements.length === 0;
+  return node.type === 'Object' ? node.properties.length === 0 : node.type === 'Null';
 }
 
 function exactAggregate(name: string, type: StaticType): string | undefined {

@@ -180,7 +180,7 @@ function mustFit({ check }: EntryEncoder, document: Value): void {
   } catch (error) {
     if (!isThemisError(error)) throw error;
     throw themisError(error.code as ErrorCode, {
-      message: `the entity with the key ${shown(document, ['_key'])} cannot be indexed: ${error.message}`,
+      message: `the entity with the key ${shown(document, ['_key'])} cannot be indexed: ${error.message.replace(/\.$/, '')}; correct or delete that entity, and create the index again`,
       cause: error,
     });
   }

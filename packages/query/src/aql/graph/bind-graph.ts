@@ -12,6 +12,7 @@ import type { CollectionInfo, GraphInfo } from '@themisdb/storage';
 import type { BindContext } from '../bind-context.ts';
 import { bindExpression } from '../bind-expression.ts';
 import { declare, type BindSite } from '../bind-site.ts';
+import { declareTypes } from './graph-types.ts';
 import { reference } from '../../plan/build.ts';
 import { bindPathOptions, bindTraversalOptions, type GraphOptions } from './bind-graph-options.ts';
 import {
@@ -38,6 +39,8 @@ export function bindTraversal(clause: Traversal, site: BindSite): void {
   const vertex = declare(clause.vertex.name, clause.vertex.span, site);
   const edge = clause.edge && declare(clause.edge.name, clause.edge.span, site);
   const path = clause.path && declare(clause.path.name, clause.path.span, site);
+  const skipsStart = min.type === 'Number' && min.value >= 1;
+  declareTypes(graph, { vertex, edge, path }, skipsStart, context);
   const prune = bindPrune(clause, site);
   const { order, uniqueVertices, uniqueEdges } = options;
   emitWhole(site, {
@@ -76,6 +79,7 @@ export function bindPathSearch(clause: PathSearch, site: BindSite): void {
   const edge = clause.edge && declare(clause.edge.name, clause.edge.span, site);
   const [vertex, path] = kind === 'SHORTEST_PATH' ? [first, undefined] : [undefined, first];
   const variables = { vertex, edge, path };
+  declareTypes(graph, variables, false, context);
   const search = { type: 'path-search', id: context.id(), kind, start, target, min, max } as const;
   emitWhole(site, { ...search, graph, tests, ...variables });
 }

@@ -271,7 +271,7 @@ export interface Update extends NodeBase {
   readonly options: ObjectLiteral | undefined;
 }
 
-/** As `Update`. */
+/** Has the same parts as `Update`. */
 export interface Replace extends NodeBase {
   readonly type: 'Replace';
   readonly key: Expression | undefined;

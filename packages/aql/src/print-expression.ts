@@ -14,8 +14,9 @@ import { isReserved } from './keywords.ts';
 import { binaryPower, power, type BindingPower } from './power.ts';
 
 /**
- * The context of an operand, which decides whether it needs parentheses. Operators at its left edge must bind tighter
- * than `floor`. Its right edge must not capture the following operator, whose power is `next` (0 if none).
+ * The context of an operand, which decides whether it needs parentheses. `floor` is the binding power (precedence)
+ * that the operand must exceed on its left. `next` is the binding power of the operator on its right, or 0 if there
+ * is none.
  */
 interface OperandContext {
   readonly floor: number;
@@ -208,7 +209,7 @@ export class ExpressionPrinter {
   }
 }
 
-/** The nodes an access can follow without parentheses. */
+/** The node types that need no parentheses before `.name` or `[index]`. */
 const accessible: ReadonlySet<Expression['type']> = new Set<Expression['type']>([
   'Reference',
   'BindParameter',

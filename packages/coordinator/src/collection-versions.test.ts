@@ -10,7 +10,7 @@ async function contentOf(t: Transaction, collection: CollectionInfo): Promise<st
   return (await allOf(t.scan(collection))).map(({ uuid, version }) => `${uuid}@${version}`).join();
 }
 
-test('equal editions mean equal content, while leaders change and ranges move', async () => {
+test('equal collection versions mean equal content, while leaders change and ranges move', async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {
     const { prng, timers, clock } = env;

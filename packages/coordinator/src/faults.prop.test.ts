@@ -16,24 +16,24 @@ import { openOverGroups, type Carry } from './testing/coordinators.ts';
 import { checkSettled } from './testing/settled.ts';
 
 // Strategy: clients on two nodes run transactions over three shards, while calls between nodes are delayed,
-// lost, repeated and overtake each other, leaders change, ranges of tokens move between the shards, and nodes that
-// run all this die in the middle. Then all is calm. Invariants:
-// 1. What was committed is serializable in the order of its versions, over all shards.
+// lost, repeated and overtake each other, leaders change, ranges of tokens move between the shards, and coordinators
+// crash. Then the faults stop. Invariants:
+// 1. Committed transactions are serializable in version order, across all shards.
 // 2. No two entities ever have the same value of a unique index.
-// 3. Nothing stays locked, and nothing that was decided is remembered for ever.
-// 4. Replicas are sound in themselves.
-// 5. Each token has one owner, and nothing stands where its token is not owned.
-// 6. Who follows the changes, now at this node and then at that one, hears of each transaction once, as a whole, and
+// 3. Every lock is eventually released, and every commit decision is eventually deleted.
+// 4. Every replica is internally consistent.
+// 5. Each token has one owner, and no shard holds data of a token that it does not own.
+// 6. A change feed consumer that switches between nodes receives each transaction once, as a whole, and
 //    in the order of versions.
-// 7. Fragments, which scan cached pages, find what their transaction finds in the engines.
+// 7. Query fragments, which scan cached pages, return the same rows as their transaction reads from the engines.
 
 const nodes = 2;
 const shards = [1, 2, 3];
 const faultyMs = 20_000;
 
-/** These are sent once: nobody knows whether a lost one was done. */
+/** These calls are never retried, because the outcome of a lost one is unknown. */
 const sentOnce: readonly (keyof Shard)[] = ['commit', 'prepare', 'decide'];
-/** They hold something for their caller. */
+/** These calls reserve a resource for their caller. */
 const neverLost: readonly (keyof Shard)[] = ['latest', 'open', 'read'];
 
 /** A node that runs transactions; its replicas are others'. */
@@ -194,7 +194,7 @@ async function runFaults(env: SimEnv): Promise<Outcome> {
   const isFaulty = (): boolean => env.clock.monotonicMs() < endMs;
   const open = (node: number): Promise<FaultyNode> =>
     FaultyNode.open(env, groups, { node, isFaulty });
-  // The first node leads everything at first. It is opened last, and so changes the catalogue.
+  // The first node leads everything at first. It is opened last, and so changes the catalog.
   const coordinators = [await open(1), await open(0)].reverse();
   const workplace = await makeWorkplace(coordinators[0]!.store, true);
   endMs = env.clock.monotonicMs() + faultyMs;

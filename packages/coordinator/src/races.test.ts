@@ -43,7 +43,7 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
       return run();
     };
     const store = await openOverGroups(groups, 0, ({ name }, run) => carry(name, run));
-    // Changes of the catalogue are decided by the node's own replica, without a call between nodes.
+    // Catalog changes are decided by the node's own replica, without a call between nodes.
     const { participant } = groups[0]!.replicas[0]!.store;
     const decide = participant.decide.bind(participant);
     participant.decide = (...given) => carry('decide', () => decide(...given));
@@ -128,7 +128,7 @@ test('a shard that takes two ranges in the same instant owns both', () =>
     expect(tokens.map((token) => store.shardMap.shardOf(token))).toEqual([3, 3]);
   }));
 
-test('a shard that takes a range in the instant in which the catalogue changes keeps both', () =>
+test('a shard that receives a range while the catalog changes applies both', () =>
   race(async ({ store, hold }) => {
     const token = map.rangesOf(2)[0]!.start;
     const first = hold('decide');

@@ -26,7 +26,7 @@ import { themisError } from '@themisdb/protocol';
  * - array: its elements without trailing nulls (an absent element counts as null), then 00.
  * - object: per attribute that is not null, by ascending name: the complement of the name's string
  *   encoding, then the value; in the end 00. Where two objects first differ in a name, the one with
- *   the smaller name is greater, as the other one has null there: hence the complement.
+ *   the smaller name is greater, because the other one has null there. That is why names are complemented.
  *
  * Not kept: −0 (becomes 0), trailing nulls of arrays, null attributes, the order of attributes. None
  * of them tells values apart in AQL.

@@ -13,7 +13,7 @@ export function memoryExhausted({ quota }: Lease): Error {
 /**
  * Charges the memory that a request body takes as bytes, text or parsed values.
  *
- * @throws BODY_TOO_LARGE if the body would not fit on an idle server either.
+ * @throws BODY_TOO_LARGE if the body is too large even for an idle server.
  * @throws TOO_MANY_REQUESTS if it does not fit at present.
  */
 export function chargeBody(memory: Lease, bytes: number): void {

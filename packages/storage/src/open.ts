@@ -52,7 +52,7 @@ export interface OpenMachineOptions {
   readonly env: Env;
   /** The caller opens the engine, and closes it after the store. */
   readonly engine: KvEngine;
-  /** u32; first part of every key, and the group in the log. Default 1. */
+  /** The shard's number (u32), which prefixes every key and identifies its group in the log. Default 1. */
   readonly shard?: number | undefined;
   readonly rules?: RulesFactory | undefined;
   /** The index kinds available in addition to `persistent`. */
@@ -78,8 +78,7 @@ export interface OpenMachineOptions {
   /** Time between automatic checkpoints, if anything was logged. Default ten minutes. */
   readonly checkpointMs?: number | undefined;
   /**
-   * A command of more bytes goes into the log as parts, each an entry of its own. Default 32 MiB; the
-   * replicas of a group need not agree.
+   * A command larger than this is split into several log entries. Replicas may use different values. Default 32 MiB.
    */
   readonly partBytesMax?: number | undefined;
 }
@@ -174,7 +173,7 @@ function makeContext(
   const limits = { ...defaultLimits, ...options.limits };
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
-  // Pipeline and sealer work on the context they are part of.
+  // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
   const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'shard' | 'home' | 'indexReader'> & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;

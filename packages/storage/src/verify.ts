@@ -30,9 +30,8 @@ const faultsMax = 100;
 
 /**
  * Checks a store against itself, on one snapshot and in constant memory: every record and every kept
- * version passes its checksum; every index entry and every claim of a unique value that a record must
- * have is there with the right value; there are no others; counts are exact. Building indexes are
- * skipped.
+ * version passes its checksum; the index entries and the claims of unique values match the records exactly; and the
+ * counts are exact. Indexes that are still being built are skipped.
  *
  * For a sharded database, pass all shards, because a claim may be on a different shard from its entity.
  * There must be no concurrent writes.

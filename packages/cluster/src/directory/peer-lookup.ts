@@ -13,9 +13,9 @@ const everyMs = 500;
 const askedMax = 3;
 
 /**
- * Keeps `ClusterNodes` informed about the members. A node that was away for long may know neither the present
- * leader of shard 1 nor its address, and would refuse its messages. So while it has no leader it asks members
- * that it knows for their peers, or else the nodes in `cluster.peers`. The answer is only a hint, which is
+ * Keeps `ClusterNodes` informed about the members. After a long absence, a node may not know the current leader of
+ * shard 1, and would refuse its messages. While it has no leader, it therefore fetches the member list from the
+ * members that it knows, or from the nodes in `cluster.peers`. That list is only a hint, which is
  * dropped once the local replica has caught up.
  */
 export class PeerLookup {

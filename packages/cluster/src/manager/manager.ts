@@ -42,7 +42,10 @@ export class Manager {
   readonly #follower: ManagerOptions['follower'];
   readonly #directory: DirectoryWriter;
   #lastSurvey: Survey | undefined;
-  /** What the state was last tidied from. While that is unchanged, the manager reads and writes nothing. */
+  /**
+   * The inputs of the last cleanup of the cluster state. While they are unchanged, the manager reads and writes
+   * nothing.
+   */
   #tidiedFrom: readonly unknown[] = [];
   /** The manager's term and the id of the last job when the current load measurement started. */
   #measuredSince = '';

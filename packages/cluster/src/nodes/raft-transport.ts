@@ -29,8 +29,8 @@ export interface TransportOptions {
 }
 
 /**
- * Carries Raft traffic between nodes: one-way messages, and snapshots as streams. What all shards send to
- * one peer before the next microtask shares a frame.
+ * Carries Raft traffic between nodes: one-way messages, and snapshots as streams. The messages that all shards send
+ * to one peer before the next microtask are batched into one frame.
  */
 export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;

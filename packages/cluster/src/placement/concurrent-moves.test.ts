@@ -9,12 +9,12 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, n) 
 
 /** Five nodes hold 60 shards; `added` more have just joined, and `leaving` is drained. */
 function placementOf(added: number, leaving?: number): Placement {
-  const founders = range(5);
+  const initialVoters = range(5);
   return {
     replicas: 3,
     nodes: range(5 + added).map((id) => ({ id, isReachable: true, isLeaving: id === leaving })),
     shards: range(60).map((shard) => {
-      const voters = firstMembers(founders, shard, 3);
+      const voters = firstMembers(initialVoters, shard, 3);
       return { shard, voters, learners: [], leader: voters[0]! };
     }),
   };

@@ -11,13 +11,13 @@ import {
 import { disagreementMs, estimateTime, type Sample } from './cluster-time.ts';
 import { RetentionHold } from './retention-hold.ts';
 
-/** What a node tells others about its clocks. */
+/** The clock values that a node reports to its peers. */
 export interface ClockReading {
   readonly wallMs: number;
   readonly clusterMs: number;
   /** The time by which data expires. Absent until a new node first knows the time. */
   readonly retentionMs?: number | undefined;
-  /** The running time until a hold on retention ends, or 0 if there is none. */
+  /** The uptime that remains until the retention hold ends, or 0 if there is none. */
   readonly holdRemainingMs: number;
 }
 
@@ -30,7 +30,7 @@ export interface ClockPeers {
 }
 
 export interface ClusterClockOptions {
-  /** Its clock is the machine's. */
+  /** `env.clock` is the machine's own clock. */
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
   /** Undefined if the node keeps no data on disk. */
   readonly disk: Disk | undefined;
@@ -43,7 +43,7 @@ const sampleEveryMs = 1000;
 const firstSampleEveryMs = 100;
 const samplesMax = 6;
 const saveEveryMs = 60_000;
-/** Within this difference the wall clock itself is cluster time, which keeps rounding errors out. */
+/** If cluster time is this close to the wall clock, the wall clock is used, to avoid rounding errors. */
 const roundingMs = 5;
 /** A shorter hold is the normal result of a restart, and is logged without a warning. */
 const warnedGapMs = 3_600_000;
@@ -54,8 +54,8 @@ const warnedGapMs = 3_600_000;
  *
  * Every second the node samples the wall clocks of up to six other servers and sets cluster time to the
  * median (`cluster-time.ts`). Between samples it runs on the monotonic clock, so a jump of the wall clock has
- * no effect. Without a peer's sample it is never set, unless the server is alone and has only its wall clock.
- * What a majority, or a single server, gets wrong is kept from deleting data by `RetentionHold`.
+ * no effect. Setting the time requires a sample from a peer. A server without peers uses its wall clock.
+ * If most clocks are wrong, or that of a lone server is, `RetentionHold` prevents data from expiring early.
  *
  * @example
  * const clock = await ClusterClock.open({ env, disk: env.disk, peers });
@@ -167,7 +167,7 @@ export class ClusterClock implements Clock, ClusterTime {
    * Ends a hold on retention, because an operator has confirmed that cluster time is correct. Does nothing
    * while cluster time is not set.
    *
-   * @throws DISK_FULL, DISK_IO if the hold would return after a restart.
+   * @throws DISK_FULL, DISK_IO if the confirmation was not saved, so that the hold returns after a restart.
    */
   async confirm(): Promise<void> {
     if (!this.isSet) return;
@@ -232,7 +232,7 @@ export class ClusterClock implements Clock, ClusterTime {
 
   #review(): void {
     const [nowMs, monotonicMs] = [this.nowMs(), this.monotonicMs()];
-    // A tie may have been decided for a clock that is behind. Trusting it would make its correction a jump.
+    // After a tie the time may be too early. If it were trusted, its correction would look like a forward jump.
     const isDoubtful = this.#isTied && nowMs < (this.#hold.trustedMs(monotonicMs) ?? Infinity);
     if (this.isSet && !isDoubtful && this.#hold.remainingMs(nowMs, monotonicMs) === 0)
       this.#hold.trust(nowMs, monotonicMs);

@@ -1,4 +1,4 @@
-/** A reading of a peer's wall clock, taken at some moment of a round trip. */
+/** A reading of a peer's wall clock, taken at an unknown point during a round trip. */
 export interface Sample {
   readonly wallMs: number;
   /** The local monotonic clock at the start and the end of the round trip. */
@@ -19,9 +19,10 @@ export const disagreementMs = 60_000;
 /**
  * Computes cluster time: the lower median of the peers' wall clocks and this node's own.
  *
- * With an even number of clocks whose middle two disagree, either half may be wrong. A time that was set
- * before is then kept, as far as it lies between them, so that a peer that is behind does not pull this node
- * along while the third is down. Otherwise the lower wins, because a time that is behind deletes nothing.
+ * If the number of clocks is even and the middle two disagree, either half may be wrong. The current cluster time is
+ * then kept, clamped to those two clocks. With one of three servers down, a peer whose clock is behind therefore
+ * cannot set this node back. If there is no current time, the earlier clock wins, because a time that is too early
+ * deletes no data.
  *
  * Invariant: while fewer than half of the clocks are wrong, the result lies between two correct clocks. If
  * exactly half are wrong, it is not ahead of all correct clocks unless `currentOriginMs` was.
@@ -31,8 +32,8 @@ export function estimateTime(
   samples: readonly Sample[],
   currentOriginMs: number | undefined,
 ): Estimate {
-  // A peer's origin is known only to within the round trip. Of its possible values the one nearest to the
-  // local clock is taken, so that correct clocks are not disturbed by network delay.
+  // A peer's origin is known only to within the round trip. The estimate is the possible value nearest to the local
+  // clock, so that network delay does not disturb correct clocks.
   const origins = samples.map(({ wallMs, sentMs, receivedMs }) =>
     clamp(ownOriginMs, wallMs - receivedMs - 1, wallMs - sentMs + 1),
   );

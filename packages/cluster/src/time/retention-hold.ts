@@ -5,11 +5,11 @@ const file = 'clock.json';
 
 interface Stored {
   readonly trustedMs: number;
-  /** The running time for which cluster time has been ahead of the trusted time. */
+  /** The uptime during which cluster time has been ahead of the trusted time. */
   readonly heldMs: number;
 }
 
-/** A jump is trusted once the node has run for this share of it: 30 hours for 30 days. */
+/** A jump is trusted after an uptime of its length divided by this number: 30 hours for 30 days. */
 const jumpPerHeld = 24;
 
 /**
@@ -51,7 +51,7 @@ export class RetentionHold {
     return this.#originMs === undefined ? undefined : this.#originMs + monotonicMs;
   }
 
-  /** The running time until `nowMs` is trusted. */
+  /** The uptime that remains until `nowMs` is trusted. */
   remainingMs(nowMs: number, monotonicMs: number): number {
     const gapMs = nowMs - (this.trustedMs(monotonicMs) ?? nowMs);
     return Math.max(0, gapMs / jumpPerHeld - (monotonicMs - this.#heldSinceMs));

@@ -159,7 +159,7 @@ export class TwoPhaseCommit {
   }
 }
 
-/** Waits for all calls. Of several errors it throws the one for which a retry is least likely to help. */
+/** Waits for all calls. If several fail, throws the error for which a retry is least likely to help. */
 async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Result[]> {
   const settled = await Promise.allSettled(calls);
   const errors = settled.flatMap((each) =>

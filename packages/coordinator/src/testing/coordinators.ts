@@ -4,7 +4,7 @@ import { participantOf, type Shard, type Store } from '@themisdb/storage';
 import type { ShardGroup } from '@themisdb/storage/testing';
 import { Coordinator } from '../coordinator.ts';
 
-/** What a coordinator asks of a shard when it commits. */
+/** The calls that a coordinator makes to a shard during a commit. */
 export const commitCalls = [
   'commit',
   'expect',

@@ -129,8 +129,8 @@ export class Session implements TransactionSource {
     visibleCatalog(catalog, this.caller, this.database.isAllowed);
 
   /**
-   * Runs `work` in the caller's open transaction, or else in a read-only one of its own. That one is validated
-   * before its result or error is returned, and repeated after a conflict.
+   * Runs `work` in the caller's open transaction, or else in a read-only one of its own. A transaction of its own is
+   * validated before its result or error is returned, and retried after a conflict.
    */
   async read<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
     if (this.#joined !== undefined) return work(this.#joined);

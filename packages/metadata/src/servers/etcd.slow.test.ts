@@ -31,10 +31,10 @@ function write(name: string, text: string): string {
 test('a hanging member is skipped, and a minority serves no reads', async ({ skip }) => {
   const { members } = (await start(3)) ?? skip();
   const store = open(`etcd://${members.map(({ endpoint }) => endpoint).join(',')}`, 3000);
-  const patience = { timeout: 120_000 };
-  await vi.waitFor(() => store.put('key', 'value', undefined), patience);
+  const waitOptions = { timeout: 120_000 };
+  await vi.waitFor(() => store.put('key', 'value', undefined), waitOptions);
   process.kill(members[0]!.pid, 'SIGSTOP');
-  expect(await vi.waitFor(() => store.get('key'), patience)).toMatchObject({ value: 'value' });
+  expect(await vi.waitFor(() => store.get('key'), waitOptions)).toMatchObject({ value: 'value' });
   await members[1]!.end('SIGKILL');
   await expect(store.get('key')).rejects.toMatchObject({ code: 'METADATA_UNAVAILABLE' });
 });

@@ -5,7 +5,7 @@ import type { MetadataStore } from '../contract.ts';
 import { startTestEtcd, startTestPostgres } from '../testing/index.ts';
 import { openMetadata } from './index.ts';
 
-const patience = { timeout: 120_000 };
+const waitOptions = { timeout: 120_000 };
 
 /** Appends numbers to a list shared by all writers, and records the outcome of each write. */
 class Writer {
@@ -37,7 +37,7 @@ async function untilEachHasMore(
   await Promise.all(
     writers.map((writer) => {
       const before = writer[list].length;
-      return vi.waitUntil(() => writer[list].length > before + 1, patience);
+      return vi.waitUntil(() => writer[list].length > before + 1, waitOptions);
     }),
   );
 }
@@ -69,13 +69,13 @@ test.for([
 
     const reader = open();
     onTestFinished(() => reader.close());
-    const list = (await vi.waitFor(() => reader.get('list'), patience))!.value.split(' ');
+    const list = (await vi.waitFor(() => reader.get('list'), waitOptions))!.value.split(' ');
     for (const { acknowledged, refused, errors } of writers) {
       expect(list.filter((item) => acknowledged.includes(item))).toEqual(acknowledged);
       expect(list.filter((item) => refused.includes(item))).toEqual([]);
       expect(errors.filter((error) => !hasCode(error, 'METADATA_UNAVAILABLE'))).toEqual([]);
     }
     await server.wipe();
-    expect(await vi.waitFor(() => reader.get('list'), patience)).toBeUndefined();
+    expect(await vi.waitFor(() => reader.get('list'), waitOptions)).toBeUndefined();
   },
 );

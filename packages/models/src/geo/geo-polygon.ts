@@ -15,7 +15,7 @@ export interface GeoPolygon {
 
 type Positions = readonly (readonly [longitude: number, latitude: number])[];
 
-/** Defects that concern less than this share of a shape's area are taken for rounding errors. */
+/** An invalid part that covers less than this fraction of a shape's area is treated as a rounding error. */
 const negligibleShare = 0.01;
 
 /**

@@ -37,7 +37,7 @@ export interface AggregateColumns {
   readonly columns: Readonly<Record<string, readonly (number | null)[]>>;
 }
 
-/** What lies on both sides of the requested range, outside of it. */
+/** The nearest values before and after the requested range. */
 export interface Neighbours<T> {
   readonly before?: T | undefined;
   readonly after?: T | undefined;

@@ -38,7 +38,7 @@ export class CodeTable {
   readonly #metric: Metric;
   /** A multiple of 16, as the kernel requires. */
   readonly #rowBytes: number;
-  /** Bounds the squared length of an error, in variances of one component. */
+  /** An upper bound of the squared quantization error of a vector, as a multiple of one component's variance. */
   readonly #errorSquares: number;
   #arena: Arena | undefined;
   readonly #blocks: number[] = [];
@@ -170,8 +170,8 @@ export class CodeTable {
   }
 
   /**
-   * Scores the first `count` of `positions`, at most `rowsMax`, into `scores`. Higher is nearer; for l2 it is the negative
-   * square of the distance.
+   * Compares `target` with the vectors at the first `count` positions (at most `rowsMax`), and writes the results to
+   * `scores`. A higher score is nearer. For l2, the score is the negated squared distance.
    */
   compare(target: Target, positions: Int32Array, count: number, scores: Float64Array): void {
     const { rows, products } = this.#arena!;
@@ -199,13 +199,13 @@ export class CodeTable {
     // With the error e of a difference d, the score is -(|d|² + 2 d·e + |e|²). Solve this for |d|.
     const variance = (scale * scale + own * own) / 12;
     const rest = -score - this.#errorSquares * variance;
-    // More than any exact score, so that all copies of the target are read before their tie is broken.
+    // Exceeds every exact score, so that all duplicates of the query vector are read before any is returned.
     if (rest <= 0) return Number.MIN_VALUE;
     const margin = deviations * Math.sqrt(variance);
     return -((Math.sqrt(margin * margin + rest) - margin) ** 2);
   }
 
-  /** What the exact score behind an upper bound probably reaches: a little less than its estimate. */
+  /** Returns a likely lower bound of a vector's exact score: slightly less than its estimated score. */
   likelyScore(code: Code, position: number, bound: number): number {
     const scores = new Float64Array(1);
     this.compare(this.load(code), Int32Array.of(position), 1, scores);

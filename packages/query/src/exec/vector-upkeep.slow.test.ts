@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
-// A vector index stays exact enough and cheap, whatever was written to it before.
+// A vector index keeps its recall and speed after any sequence of writes.
 
 const dimension = 12;
 const measures = {

@@ -51,7 +51,7 @@ export function defineSteps(
   return define(signature, summary, (values, context) => settle(call(values, context), context));
 }
 
-/** As `define`, for functions of one argument. */
+/** Like `define`, for functions of one argument. */
 export function define1(
   signature: string,
   summary: string,
@@ -60,7 +60,7 @@ export function define1(
   return define(signature, summary, (values, context) => call(values[0]!, context));
 }
 
-/** As `define`, for functions of two arguments. */
+/** Like `define`, for functions of two arguments. */
 export function define2(
   signature: string,
   summary: string,

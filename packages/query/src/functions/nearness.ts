@@ -17,8 +17,8 @@ function metricNamed(name: Metric['name']): Metric {
 }
 
 /**
- * Defines a function that compares a stored vector with a query vector. Its value is exact. Only the set of entities
- * that a vector index finds for a SORT by it is approximate.
+ * Defines a function that compares a stored vector with a query vector. The value is always exact. A SORT by it that
+ * uses a vector index is approximate only in that it may miss entities.
  */
 function nearness(name: string, summary: string): AqlFunction {
   const { measure } = nearnessMetrics.get(name)!;

@@ -113,7 +113,7 @@ function* median(list: readonly Value[], context: Context): Steps {
   return finite(divide(add(numbers[middle - 1]!, numbers[middle]!), 2));
 }
 
-/** As ArangoDB from 3.12.6 on, after the NIST handbook ("Percentiles"). */
+/** Computes a percentile as ArangoDB 3.12.6 and later do, following the NIST handbook ("Percentiles"). */
 function* percentile(values: readonly Value[], context: Context): Steps {
   const [list, p, method] = values;
   if (!isArray(list)) return arrayExpected(context, 'PERCENTILE');

@@ -59,7 +59,7 @@ function describe({ bug, found }: Row): string {
 const waiting = plantedBugs.filter(({ name }) => name.includes(values.only));
 const total = waiting.length;
 let missed = 0;
-console.log('| Bug | Seeds, median | Seeds of each start | Found by |\n|---|---|---|---|');
+console.log('| Bug | Seeds, median | Seeds in each search | Found by |\n|---|---|---|---|');
 await Promise.all(
   Array.from({ length: Number(values.workers) }, async () => {
     for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {

@@ -58,7 +58,7 @@ function highestPrepare(state: State, id: number): number | undefined {
   );
   return prepares.includes(undefined)
     ? undefined
-    : Math.max(0, ...prepares.map((each) => each!.stamp));
+    : Math.max(0, ...prepares.map((each) => each!.timestamp));
 }
 
 function* validateReaders(model: Model, state: State, id: number): Steps {

@@ -26,7 +26,7 @@ export function* electionSteps(model: Model, state: State): Steps {
       : (deposedOf(state, shard).at(-1)?.expected ?? []);
     for (let applied = leader.applied; applied <= leader.log.length; applied++) {
       const log = leader.log.slice(0, applied);
-      const clock = Math.max(leader.readLimit, log.at(-1)?.stamp ?? 0);
+      const clock = Math.max(leader.readLimit, log.at(-1)?.timestamp ?? 0);
       yield [
         `shard ${shard} gets a new leader, which has ${applied} of ${leader.log.length} commands`,
         withLeader(lost, shard, { log, applied, clock, expected }),

@@ -1,6 +1,6 @@
 import { builtRules, type Rules } from './rules.ts';
 
-/** A protocol rule, how to disable it, and the scene and violation that show why it is needed. */
+/** A protocol rule that a test disables, with the scenario to check and the violation that must then occur. */
 export interface Omission {
   readonly rule: string;
   readonly instead: Partial<Rules>;
@@ -87,7 +87,7 @@ export const omissions: readonly Omission[] = [
   },
   {
     rule: 'shards use disjoint timestamps',
-    instead: { nextStamp: (last) => last + 1 },
+    instead: { nextTimestamp: (last) => last + 1 },
     scene: 'two local commits',
     breaks: 'the version of another',
   },

@@ -165,12 +165,12 @@ function* serve(
   const { readTimestamp } = run;
   if (
     rules.waitsForFormed &&
-    leader.log.slice(leader.applied).some(({ stamp }) => stamp <= readTimestamp)
+    leader.log.slice(leader.applied).some(({ timestamp }) => timestamp <= readTimestamp)
   )
     return;
   if (
-    preparedOf(leader, rules.readersWaitUntil).some(({ stamp }) =>
-      rules.isAwaited(stamp, readTimestamp),
+    preparedOf(leader, rules.readersWaitUntil).some(({ timestamp }) =>
+      rules.isAwaited(timestamp, readTimestamp),
     )
   )
     return;

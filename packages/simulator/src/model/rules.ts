@@ -44,10 +44,10 @@ export interface Rules extends Restated {
   readonly readersWaitUntil: 'formed' | 'applied';
   readonly confirmsFinishWhen: 'formed' | 'applied';
   // The remaining rules call the store's own functions.
-  readonly nextStamp: (last: number, shard: number) => number;
+  readonly nextTimestamp: (last: number, shard: number) => number;
 
   readonly isBeyondReadLimit: (readTimestamp: number, leader: Leader) => boolean;
-  readonly isAwaited: (stamp: number, readTimestamp: number) => boolean;
+  readonly isAwaited: (timestamp: number, readTimestamp: number) => boolean;
   readonly isLockedOut: typeof real.isLockedOut;
   readonly outcomeOf: typeof real.outcomeOf;
   readonly takesUnknownForRefused: boolean;
@@ -61,7 +61,7 @@ export const builtRules: Rules = {
   ...(Object.fromEntries(restated.map((name) => [name, true])) as Restated),
   readersWaitUntil: 'applied',
   confirmsFinishWhen: 'applied',
-  nextStamp: (last, shard) => {
+  nextTimestamp: (last, shard) => {
     const clock = new real.HybridClock(stopped, () => shard + 1);
     clock.observe(BigInt(last));
     return Number(clock.next());
@@ -71,8 +71,8 @@ export const builtRules: Rules = {
       applied: BigInt(lastStamp(leader)),
       readLimit: BigInt(leader.readLimit),
     }),
-  isAwaited: (stamp, readTimestamp) =>
-    real.isAwaited({ prepareTimestamp: BigInt(stamp) }, BigInt(readTimestamp)),
+  isAwaited: (timestamp, readTimestamp) =>
+    real.isAwaited({ prepareTimestamp: BigInt(timestamp) }, BigInt(readTimestamp)),
   isLockedOut: real.isLockedOut,
   outcomeOf: real.outcomeOf,
   takesUnknownForRefused: real.wasRefused(

@@ -18,7 +18,7 @@ export function appliedOf({ log, applied }: Leader): readonly Command[] {
 }
 
 export function lastStamp({ log, applied }: Leader): number {
-  return applied === 0 ? 0 : log[applied - 1]!.stamp;
+  return applied === 0 ? 0 : log[applied - 1]!.timestamp;
 }
 
 export function findApplied(
@@ -61,7 +61,7 @@ export function viewOf(
     Object.assign(values, command.part.writes);
     owned = command.part.transfer?.after ?? owned;
   }
-  return { since: commands.filter(({ stamp }) => stamp <= readTimestamp).length, owned, values };
+  return { since: commands.filter(({ timestamp }) => timestamp <= readTimestamp).length, owned, values };
 }
 
 export function firstValue({ unborn = '' }: Scene, key: string): number | null {
@@ -117,10 +117,10 @@ export function form(
 ): State {
   const { type, id, part, observed = 0, version } = command;
   const { log, clock } = state.leaders[shard]!;
-  const stamp = rules.nextStamp(Math.max(clock, observed), shard);
+  const timestamp = rules.nextTimestamp(Math.max(clock, observed), shard);
   return withLeader(state, shard, {
-    clock: stamp,
-    log: [...log, { type, id, stamp, version: version ?? stamp, part }],
+    clock: timestamp,
+    log: [...log, { type, id, timestamp, version: version ?? timestamp, part }],
   });
 }
 

@@ -55,7 +55,7 @@ export interface WriteSet {
 export interface Command {
   readonly type: 'prepare' | 'decide' | 'finish' | 'abort';
   readonly id: number;
-  readonly stamp: number;
+  readonly timestamp: number;
   readonly version: number;
   readonly part: WriteSet;
 }

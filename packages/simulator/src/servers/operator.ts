@@ -25,7 +25,7 @@ const settleMsMax = 300_000;
  * succeeds. Faults continue meanwhile.
  */
 export class Operator {
-  /** The servers that are not members, or whose machine is gone for good. Faults spare them. */
+  /** The servers that are not members, or whose machine is permanently lost. No faults are injected into them. */
   readonly retired: Set<SimServer> = new Set<SimServer>();
   readonly #cluster: ServerCluster;
   readonly #prng: Prng;

@@ -132,7 +132,7 @@ export class SimNode {
     this.#engine = isFlushed ? this.#engine.crashFlushed(prng) : this.#engine.crash(prng);
   }
 
-  /** Stops the replicas for good, while the process lives on. */
+  /** Stops the replicas permanently, while the process keeps running. */
   quarantine(): void {
     this.#isQuarantined = true;
     for (const replica of this.#replicas.values()) replica.quarantine(new Error('quarantined'));

@@ -128,7 +128,7 @@ export class Migrations {
     );
     for (const each of [collection, ...locked])
       if (each.indexes.some(({ state }) => state === 'building')) throw beingChanged(each);
-    // Refuse now whatever the last step would refuse.
+    // Run the checks of the last step now, so that an invalid change fails early.
     const last = this.#publication(collection, target, migration, held);
     for (const { info } of entriesOfStep(last))
       mustNotBeMigrating(this.#deps.catalog().byId(info.id));

@@ -32,7 +32,7 @@ export type SchemaStep =
   /** Drops a namespace. `related` are its collections; the graphs and analyzers are those that remain. */
   | ({ readonly type: 'namespace'; readonly related: readonly CatalogEntry[] } & NamedEntries);
 
-/** What a step deletes of one collection. */
+/** The data of one collection that a schema change deletes. */
 export type Clearing = Pick<
   Extract<SchemaStep, { type: 'collection' }>,
   'entry' | 'clear' | 'change'

@@ -28,7 +28,10 @@ export interface SeriesWritten {
   readonly written: number;
   /** The input positions of points that were skipped because they are older than the retention period. */
   readonly tooOld: readonly { readonly series: number; readonly point: number }[];
-  /** Those of points that replaced an earlier point of the call, or a stored one because their time was rounded. */
+  /**
+   * The input positions of points that replaced another point: an earlier one of the same call, or a stored one whose
+   * time is equal only after rounding.
+   */
   readonly merged: readonly { readonly series: number; readonly point: number }[];
 }
 

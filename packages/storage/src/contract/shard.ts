@@ -3,8 +3,7 @@ import type { TokenRange } from '@themisdb/sharding';
 import type { Transaction } from './transaction.ts';
 
 /**
- * Runs a fragment of a query by a transaction that reads one shard. What a fragment is, and what it gives, only the query
- * engine knows.
+ * Runs a query fragment in a transaction that reads one shard. The fragment and its result are opaque to the store.
  */
 export type FragmentRunner = (
   transaction: Transaction,

@@ -251,7 +251,9 @@ export function spaceOf(key: Uint8Array): number {
   return key[4]!;
 }
 
-/** The collection or index id of a key in record, history or index space, the claims id of a claim. */
+/**
+ * Returns the id in a key: the collection of a record or old version, the index of an entry, or a claim's `claimsId`.
+ */
 export function ownerOf(key: Uint8Array): number {
   return getU32(key, key[4] === space.placed ? claimIdOffset : prefixBytes);
 }

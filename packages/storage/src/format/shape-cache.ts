@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import type { CollectionInfo } from '../contract/catalog.ts';
 
 // Large records with coordinates stay decoded, so that every read of one version returns the same
-// objects. What the geo functions prepare from a shape hangs on those objects, and is freed with them.
+// objects. The geo functions cache each prepared shape by those objects, so it is freed with them.
 
 /** Smaller records are decoded and prepared in a fraction of a millisecond. */
 export const cachedBytesMin = 4096;
@@ -54,7 +54,7 @@ function freeze(value: Value): void {
   for (const each of isArray(value) ? value : Object.values(value)) freeze(each);
 }
 
-/** Whether a value holds a list of positions. Of an array, only the first element is examined. */
+/** Whether a value holds a list of positions. Only the first element of an array is examined. */
 export function holdsPositions(value: Value | undefined): boolean {
   if (isObject(value)) return Object.values(value).some(holdsPositions);
   if (!isArray(value)) return false;

@@ -35,7 +35,10 @@ export function isFarAhead(
   return readTimestamp > timestampOfMs(clock.nowMs() + offsetMs + readLimitLeadMs);
 }
 
-/** The timestamp up to which data has expired. The hybrid clock will not do: it keeps any jump for good. */
+/**
+ * The timestamp up to which data has expired. It is not taken from the hybrid clock, which never recovers from a
+ * forward jump.
+ */
 export function expiredUpTo(clock: Clock): Timestamp {
   return timestampOfMs(retentionNowMs(clock));
 }

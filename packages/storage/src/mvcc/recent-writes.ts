@@ -45,9 +45,9 @@ export class RecentWrites {
   /** Commits before these positions of `#commits` are in `#latest` and `#sorted`. */
   #mappedUpTo = 0;
   #sortedUpTo = 0;
-  /** Those of `#commits` with `WrittenKeys`, which are not in `#latest`; few. */
+  /** The few entries of `#commits` that have `WrittenKeys`. They are not indexed in `#latest`. */
   #withKeys: Commit[] = [];
-  /** Those of `#commits` that wrote whole ranges; few. */
+  /** The few entries of `#commits` that wrote whole ranges. */
   #withRanges: Commit[] = [];
   #floor = 0;
   /** Commits up to this index have kept only the texts of their keys. */

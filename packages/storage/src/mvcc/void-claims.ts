@@ -15,7 +15,7 @@ interface Walk {
 
 /**
  * Deletes the claims left by a dropped index or a truncation. They are interleaved with the claims of
- * other indexes, so one pass over all claims deletes every claim that was void when the pass began. A
+ * other indexes, so one pass over all claims deletes every claim that was obsolete when the pass began. A
  * pass may span several runs. A new leader starts its own.
  */
 export class VoidClaims {

@@ -138,11 +138,11 @@ export interface ShardSnapshot extends SnapshotHead {
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]>;
   /** Scans a whole collection through the page cache. Only states on this node offer it. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
-  /** As `Transaction.search`, for the index with this id. */
+  /** Like `Transaction.search`, for the index with this id. */
   search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void>;
-  /** As `Transaction.edges`, for the collection with this id. */
+  /** Like `Transaction.edges`, for the collection with this id. */
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists>;
-  /** As `Transaction.measure`. */
+  /** See `Transaction.measure`. */
   measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
   /** Runs a query fragment that reads the collection with this id. */
   run(collection: number, fragment: Value): AsyncGenerator<Value, void>;

@@ -5,9 +5,9 @@ import { bitWidth, pack, packedBytes, unpack } from './bits.ts';
 const groupSize = 32;
 
 /**
- * Integers of one column are within ±2^49, so that differences of differences are exact. They are written as
- * `[order u8][first or least, zigzag varint][common factor varint]`; where the factor is 0 all are equal, and
- * nothing follows. Then groups of 32, each `[width u8][packed integers]`, of
+ * The integers of a column are within ±2^49, so that deltas of deltas are exact. They are written as
+ * `[order u8][first or least, zigzag varint][common factor varint]`; a factor of 0 means that all are equal, and
+ * nothing follows. Otherwise groups of 32 follow, each `[width u8][packed integers]`. The order says what they hold:
  *
  * - order 0: the offsets from the minimum (noise around a level);
  * - order 1: deltas (slowly changing values);
@@ -40,7 +40,7 @@ export function writeIntegers(out: ByteWriter, integers: Float64Array): void {
 }
 
 const orders: readonly Order[] = [2, 1, 0];
-/** For the residuals of each order. */
+/** One scratch buffer for each order of differences. */
 const scratch = orders.map(() => new Float64Array(0));
 
 interface Residuals {
@@ -72,7 +72,7 @@ function residuals(integers: Float64Array, unit: number, order: Order): Residual
   return { order, base, rest, bytes: groupBytes(rest) };
 }
 
-/** 0 when all are equal. */
+/** Returns the greatest common divisor of the differences between the integers, or 0 if all are equal. */
 function commonFactor(integers: Float64Array): number {
   let factor = 0;
   for (let i = 1; i < integers.length && factor !== 1; i++) {
@@ -84,12 +84,12 @@ function commonFactor(integers: Float64Array): number {
 }
 
 function zigzag(value: number): number {
-  // Without a branch, which noise would make unpredictable.
+  // Avoids a branch, which would be mispredicted on noisy data.
   return 2 * Math.abs(value) - +(value < 0);
 }
 
 function unzigzag(value: number): number {
-  // The remainder of a double is slow.
+  // Uses 32-bit operations where possible, because `%` on doubles is slow.
   if (value <= 0x7fff_ffff) return (value >>> 1) ^ -(value & 1);
   return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
 }

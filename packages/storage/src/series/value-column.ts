@@ -9,7 +9,7 @@ import { integerMax, readIntegers, writeIntegers } from './integer-column.ts';
  *   number of equal bytes at the end (high half) and of bytes that follow (low half). It is the idea of
  *   Facebook's Gorilla (VLDB 2015, section 4.1.2), in bytes instead of bits.
  *
- * Both give back exactly what was written, but for −0, which becomes 0.
+ * Both forms are lossless, except for −0, which becomes 0.
  */
 const floats = 255;
 const decimalsMax = 15;
@@ -29,7 +29,7 @@ export function writeValues(out: ByteWriter, values: Float64Array): void {
   writeIntegers(out, integers);
 }
 
-/** Decimal places with which all values are exact as integers; undefined when there is no such number. */
+/** Returns the number of decimal places that represents all values exactly, or undefined if there is none. */
 function decimalsOf(values: Float64Array): number | undefined {
   let decimals = 0;
   let most = 0;

@@ -9,7 +9,7 @@ import { openMachine } from '../open.ts';
 import type { ReadRequest, ReadResult, Shard } from '../participant/shard.ts';
 import type { ShardStore } from '../store.ts';
 
-/** What has to be true now, and not only when this replica last heard of the others. */
+/** The calls that need a leadership check, because their response must be current. */
 const provenCalls: readonly (keyof Shard)[] = ['latest', 'validate', 'outcome', 'commitPrepared'];
 
 /** Carries a call to a replica, or does not. */

@@ -193,8 +193,9 @@ export async function* scanEntries(
 }
 
 /**
- * Looks up all fields of a unique index through the claim, because a point read is cheaper than a scan.
- * `prefix` is the entry's key without the owner.
+ * Finds the entity with given values in all fields of a unique index. Reads the claim (the entry that reserves those
+ * values), because a point read is cheaper than a scan. `prefix` is the key of the index entry without its last part,
+ * which identifies the entity.
  */
 async function readUnique(
   state: TransactionState,
@@ -228,8 +229,8 @@ async function readEntry(
 }
 
 /**
- * The index as the snapshot knows it: the caller's description may be older. An index that became ready
- * after the snapshot lacks entries in it.
+ * Returns the snapshot's definition of the index, because the caller's may be outdated. An index that became ready
+ * after the snapshot was taken is incomplete in that snapshot.
  */
 export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexInfo {
   const seen = state.view.catalog
@@ -246,7 +247,7 @@ export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexIn
 }
 
 interface ScanSources<Own extends { readonly text: KeyText }, Out> {
-  /** Own writes within the range, in key order. */
+  /** The transaction's own writes within the range, in key order. */
   readonly own: readonly Own[];
   readonly rowsAtOnce: number;
   fromEngine(entry: KvEntry): Out;

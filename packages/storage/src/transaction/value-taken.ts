@@ -9,7 +9,7 @@ import type { TransactionState } from './state.ts';
 
 const shownCharacters = 100;
 
-/** The record key of an owner, which is token and uuid as claims hold them. */
+/** Returns the record key of the entity that owns a claim, from the ring token and uuid that the claim stores. */
 export function recordKeyOf(
   state: TransactionState,
   { id }: CollectionInfo,

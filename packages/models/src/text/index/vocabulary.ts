@@ -6,9 +6,9 @@ import { Dictionary } from './dictionary.ts';
 
 /** The words that a test accepts. */
 export interface Selection {
-  /** The terms of which all words are accepted. */
+  /** The ids of the terms (stems) that match in all their written forms. */
   readonly terms: ReadonlySet<number>;
-  /** The terms of which only some words are accepted, and those words. */
+  /** The ids of the terms that match in only some written forms, and the ids of those forms. */
   readonly partialTerms: ReadonlySet<number>;
   readonly words: ReadonlySet<number>;
 }

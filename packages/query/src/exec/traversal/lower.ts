@@ -11,7 +11,7 @@ import { partsUsed } from '../../plan/graph/parts-used.ts';
 import type { LoweringTools } from '../lower-scan.ts';
 import type { Operator } from '../operator.ts';
 import { makePathSearch } from './path-search.ts';
-import type { EdgeParts } from './neighbours-of.ts';
+import type { EdgeDeps } from './neighbours-of.ts';
 import { StepFields } from './step-fields.ts';
 import type { StepTestCode } from './step-tests.ts';
 import { makeWalk } from './walk.ts';
@@ -60,7 +60,7 @@ export function lowerPathSearch(node: PathSearchNode, lowering: LoweringTools): 
   });
 }
 
-function lowerKnown({ edges }: GraphPlan, lowering: LoweringTools): EdgeParts['known'] {
+function lowerKnown({ edges }: GraphPlan, lowering: LoweringTools): EdgeDeps['known'] {
   const known = new Set(edges.flatMap((edge) => edge.known));
   return new Map([...known].map((each) => [each, lowering.compile(each.value)]));
 }

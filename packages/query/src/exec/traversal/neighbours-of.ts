@@ -8,7 +8,7 @@ import { IndexNeighbours } from './index-neighbours.ts';
 import type { Neighbours } from './neighbours.ts';
 import { ScanNeighbours } from './scan-neighbours.ts';
 
-export interface EdgeParts {
+export interface EdgeDeps {
   /** The plan node on whose behalf edges are read. */
   readonly nodeId: number;
   /** Computes the values of the edge plan's known attributes. */
@@ -18,7 +18,7 @@ export interface EdgeParts {
 /** `row` must contain the query's parameters. */
 export async function neighboursOf(
   edges: readonly EdgePlan[],
-  parts: EdgeParts,
+  parts: EdgeDeps,
   row: Row,
   run: Run,
 ): Promise<Neighbours> {
@@ -29,7 +29,7 @@ export async function neighboursOf(
 
 async function readerOf(
   edges: readonly EdgePlan[],
-  { nodeId, known }: EdgeParts,
+  { nodeId, known }: EdgeDeps,
   row: Row,
   run: Run,
 ): Promise<Neighbours> {

@@ -9,13 +9,13 @@ import { EntityReader } from './entity-reader.ts';
 import type { ExpanderTools } from './expander.ts';
 import { kShortestPaths } from './k-shortest-paths.ts';
 import { CachedNeighbours } from './cached-neighbours.ts';
-import { neighboursOf, type EdgeParts } from './neighbours-of.ts';
+import { neighboursOf, type EdgeDeps } from './neighbours-of.ts';
 import { shortestPath, type PathEnds } from './path-finder.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
 import { startStep, pathTo, type Step } from './step.ts';
 
-export interface PathSearchDeps extends EdgeParts {
+export interface PathSearchDeps extends EdgeDeps {
   readonly kind: PathSearchNode['kind'];
   readonly start: Evaluate;
   readonly target: Evaluate;

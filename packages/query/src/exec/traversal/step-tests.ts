@@ -24,7 +24,7 @@ export class StepTests {
   readonly #tests: readonly StepTestCode[];
   readonly #reader: EntityReader;
   readonly #run: Run;
-  /** Whether a TYPE clause has met an edge with a type. Undefined until it has met an edge. */
+  /** Whether any edge tested by a TYPE clause had a `type` attribute. Undefined until the first edge is tested. */
   #hasMetType: boolean | undefined;
 
   constructor(tests: readonly StepTestCode[], reader: EntityReader, run: Run) {
@@ -40,7 +40,7 @@ export class StepTests {
   /** Returns the steps whose last edge and vertex allow a path to continue through them. */
   async passable(steps: readonly Step[]): Promise<readonly Step[]> {
     return this.#keep(steps, (test, step) => {
-      const place = placeOf(test, step);
+      const place = indexInPath(test, step);
       return test.at === place || (test.at === 'every' && place >= 0);
     });
   }
@@ -110,7 +110,7 @@ function holdsWithoutPart(
   return tests.every(
     (test) =>
       typeof test.at !== 'number' ||
-      test.at <= placeOf(test, step) ||
+      test.at <= indexInPath(test, step) ||
       holds(test, step.origin, null, context),
   );
 }
@@ -125,7 +125,7 @@ function holds(
   return test(scratch, context);
 }
 
-/** The position of a step's own edge (-1 at the start) or vertex on its path. */
-function placeOf({ part }: StepTestCode, { depth }: Step): number {
+/** The index of a step's edge or vertex in its path. The start has no edge, so its edge index is -1. */
+function indexInPath({ part }: StepTestCode, { depth }: Step): number {
   return part === 'edge' ? depth - 1 : depth;
 }

@@ -9,12 +9,12 @@ import { depthFirst } from './depth-first.ts';
 import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
 import { Expander, type ExpanderDeps } from './expander.ts';
-import { neighboursOf, type EdgeParts } from './neighbours-of.ts';
+import { neighboursOf, type EdgeDeps } from './neighbours-of.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
 import { startStep, type Step } from './step.ts';
 
-export interface WalkDeps extends ExpanderDeps, EdgeParts {
+export interface WalkDeps extends ExpanderDeps, EdgeDeps {
   readonly start: Evaluate;
   readonly min: Evaluate;
   readonly max: Evaluate;

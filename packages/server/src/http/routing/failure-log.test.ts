@@ -13,7 +13,7 @@ let client: TestClient;
 beforeAll(async () => {
   const rules = () => ({
     prepare() {
-      throw new TypeError('a defect of ours');
+      throw new TypeError('a bug of ours');
     },
   });
   server = await startServer(makeConfig({ port: 0, engine: 'memory' }), { log, rules });

@@ -154,7 +154,7 @@ function setConsistency(ctx: RequestContext, placement: Placement): Promise<void
     : readConsistency(ctx, inBody));
   const { store } = services.database;
   if (after === undefined || after <= store.lastCommit) return undefined;
-  // Another node may have issued the token, unless there is none.
+  // In a cluster, a token that is newer than this node's state may have been issued by another node.
   const isPlausible = isWrite || services.cluster.nodes.hasOthers;
   if (isPlausible && !isFarAhead(after, services.env.clock)) return undefined;
   return store.beginSnapshot({ readOnly: true }).then((transaction) => {
@@ -194,7 +194,7 @@ const unknownNameCodes = [
   'AQL_UNKNOWN_VARIABLE',
 ];
 
-/** Errors that come from the data of a shard, which has checked the definitions. */
+/** Errors about the data itself. An outdated catalog cannot cause them, because the shard checks definitions first. */
 const dataErrorCodes = [
   'ENTITY_NOT_FOUND',
   'KEY_EXISTS',
@@ -208,7 +208,7 @@ function isUnknownName(error: unknown): boolean {
   return hasCode(error, ...unknownNameCodes);
 }
 
-/** Whether an error may come from this node's catalog alone, and no part of the request has committed. */
+/** Whether an outdated catalog on this node could have caused the error, and the request has committed nothing. */
 function isCatalogError(error: unknown): boolean {
   return (
     revealsState(error) &&
@@ -225,7 +225,7 @@ async function hasNewerCatalog(
 ): Promise<boolean> {
   const { database, cluster } = ctx.services;
   if (!ctx.isRepeatable) return false;
-  // Only the absence of a name is worth waiting for a leader of shard 1.
+  // Wait for shard 1 to have a leader only if the error is an unknown name.
   const mustKnow = isUnknownName(error) && ctx.consistency?.maxLagMs !== Infinity;
   if (mustKnow) await database.store.syncCatalog();
   else if (cluster.leadership.leader !== undefined)

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { TestCluster } from '../../testing/test-cluster.ts';
 
-const patience = { timeout: 60_000, interval: 100 };
+const waitOptions = { timeout: 60_000, interval: 100 };
 
 test('with shards, other nodes report the true outcome of the commits of a lost node', async () => {
   const cluster = await TestCluster.start(3, { 'cluster-shards': 2 });
@@ -22,7 +22,7 @@ test('with shards, other nodes report the true outcome of the commits of a lost 
       const headers = { ...inside, 'idempotency-key': id };
       if (commits) await done('POST', '/transaction/commit', { headers });
       return headers;
-    }, patience);
+    }, waitOptions);
   const [committed, open] = [await write('a', true), await write('b', false)];
   await cluster.stopNode(owner);
   for (const node of others) {
@@ -31,7 +31,7 @@ test('with shards, other nodes report the true outcome of the commits of a lost 
         const response = await node.send('POST', '/transaction/commit', { headers });
         expect(response.status).not.toBe(503);
         return response.code ?? response.json.state;
-      }, patience);
+      }, waitOptions);
     expect(await outcome(committed)).toBe('committed');
     expect(await outcome(open)).toBe('TRANSACTION_LOST');
     // The idempotency key is now in use, which fences off a commit that is still in flight.

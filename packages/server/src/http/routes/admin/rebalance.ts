@@ -133,7 +133,7 @@ export const rebalanceRoutes: readonly Route[] = [
   ),
 ];
 
-interface Pace {
+interface MoveOptions {
   readonly bytes_per_second?: number | undefined;
   readonly dry_run?: boolean | undefined;
 }
@@ -141,7 +141,7 @@ interface Pace {
 async function begin(
   ctx: RequestContext,
   wanted: Resharding,
-  { bytes_per_second, dry_run }: Pace,
+  { bytes_per_second, dry_run }: MoveOptions,
 ): Promise<HttpResponse> {
   if (dry_run === true) {
     const moves = await managerOf(ctx).plan(wanted);

@@ -66,7 +66,7 @@ export const transactionRoutes: readonly Route[] = [
       ),
     summary: 'Open a transaction.',
     description:
-      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, the response header X-Themis-Owner holds the part of the id before the hyphen if the transaction lives on the node that received the request. Other nodes forward its requests.',
+      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, a transaction lives on one node, and other nodes forward its requests there. If that node received this request, the response has the header X-Themis-Owner, whose value is the part of the id before the hyphen.',
     body: { schema: begin, isOptional: true },
     responses: { 201: { description: 'Open.', schema: response } },
     errors: ['TOO_MANY_REQUESTS'],

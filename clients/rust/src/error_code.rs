@@ -241,6 +241,9 @@ pub enum ErrorCode {
     AqlInvalidArithmetic,
     /// A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999.
     AqlInvalidDate,
+    /// A warning: a value may come from a decimal or timestamp column, but is treated as plain
+    /// JSON.
+    AqlAmbiguousType,
     /// The condition of a WARN() call was false.
     AqlUserWarning,
     /// The query called FAIL(), or the condition of an ASSERT() call was false.
@@ -419,6 +422,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::AqlInvalidArgumentType, "AQL_INVALID_ARGUMENT_TYPE", ErrorKind::Invalid, false),
     (ErrorCode::AqlInvalidArithmetic, "AQL_INVALID_ARITHMETIC", ErrorKind::Invalid, false),
     (ErrorCode::AqlInvalidDate, "AQL_INVALID_DATE", ErrorKind::Invalid, false),
+    (ErrorCode::AqlAmbiguousType, "AQL_AMBIGUOUS_TYPE", ErrorKind::Invalid, false),
     (ErrorCode::AqlUserWarning, "AQL_USER_WARNING", ErrorKind::Invalid, false),
     (ErrorCode::AqlFail, "AQL_FAIL", ErrorKind::Invalid, false),
     (ErrorCode::NotImplemented, "NOT_IMPLEMENTED", ErrorKind::Unsupported, false),

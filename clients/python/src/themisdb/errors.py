@@ -685,6 +685,13 @@ class AqlInvalidDate(InvalidError):
     code = "AQL_INVALID_DATE"
 
 
+class AqlAmbiguousType(InvalidError):
+    """A warning: a value may come from a decimal or timestamp column, but is treated as plain
+    JSON."""
+
+    code = "AQL_AMBIGUOUS_TYPE"
+
+
 class AqlUserWarning(InvalidError):
     """The condition of a WARN() call was false."""
 
@@ -982,6 +989,7 @@ _classes: tuple[type[ThemisError], ...] = (
     AqlInvalidArgumentType,
     AqlInvalidArithmetic,
     AqlInvalidDate,
+    AqlAmbiguousType,
     AqlUserWarning,
     AqlFail,
     NotImplemented,
@@ -1018,6 +1026,7 @@ __all__ = [
     "AnalyzerExists",
     "AnalyzerNotFound",
     "AqlAccessAfterModification",
+    "AqlAmbiguousType",
     "AqlArrayExpected",
     "AqlBindMissing",
     "AqlBindType",

@@ -18,7 +18,7 @@ interface Section {
   readonly series: SeriesWrite[];
 }
 
-/** Collects the points of a backup as they are read, and writes them to their collections. */
+/** Collects the time series points of a backup as they are read, and writes them to their collections. */
 export class RestorePoints {
   readonly #store: Store;
   readonly #declare: Declare;
@@ -31,8 +31,8 @@ export class RestorePoints {
   }
 
   /**
-   * Starts the points of a collection. With `isLater` they are newer than the restore target, and are
-   * skipped.
+   * Begins a section with the time series points of one collection. If `isLater` is set, the section is newer than
+   * the restore target, and is skipped.
    */
   begin(
     declared: BackedUpCollection,
@@ -69,7 +69,9 @@ export class RestorePoints {
   }
 }
 
-/** Counts the points of a collection without a retention that `retention` would expire at `nowMs`. */
+/**
+ * Counts the points that would be expired at `nowMs` if the collection, which has no retention yet, had `retention`.
+ */
 export async function countExpired(
   store: Store,
   collection: CollectionInfo,

@@ -52,8 +52,8 @@ export function* polygonsOf(
 }
 
 /**
- * Chooses the side of a ring that is its inside: the smaller one, unless the ring stays on the map and
- * encloses more than half of it there.
+ * Chooses the side of a ring that is its inside: the smaller one, unless the ring, drawn on a flat world map, does
+ * not cross the map's edge and encloses more than half of the map.
  */
 function sideOf(ring: Positions): 'smaller' | 'larger' {
   let area = 0;
@@ -66,8 +66,8 @@ function sideOf(ring: Positions): 'smaller' | 'larger' {
 }
 
 /**
- * Refuses the box of a map that is zoomed out, whose edges would take the short way across the
- * antimeridian. A small box across the antimeridian is taken as such.
+ * Refuses a wide bounding box, such as the viewport of a zoomed-out map, because its edges would take the short way
+ * across the antimeridian. A small box that crosses the antimeridian is accepted.
  */
 function mustNotBeWideBox(positions: readonly Value[]): void {
   if (positions.length !== 5) return;

@@ -79,14 +79,17 @@ function triangleArea(start: Vector, end: Vector): number {
   );
 }
 
-/** The arcs from a point to the origin. One arc has no direction if the two are equal or opposite. */
+/**
+ * Returns a path from a point to the origin. It takes a detour if the two are equal or antipodal, because a single
+ * arc would then be undefined.
+ */
 export function wayFrom(point: Vector): readonly Arc[] {
   const way = arcOf(point, origin);
   const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
   return hasDirection ? [way] : [arcOf(point, detour), arcOf(detour, origin)];
 }
 
-/** Whether the start of a `wayFrom` is inside a ring, by the even-odd rule. */
+/** Whether the start of a path from `wayFrom` is inside a ring, by the even-odd rule. */
 export function encloses(ring: Border, way: readonly Arc[], meter: Pick<Meter, 'work'>): boolean {
   let isInside = ring.enclosesOrigin;
   for (const arc of way) {

@@ -35,7 +35,7 @@ export async function* geoScan(
   if (place === undefined || (nearest === undefined && metres !== undefined && bound === undefined))
     return yield* source.all();
   if (withNull === true || nearest !== undefined) yield* withoutLocation(source);
-  // Between points both distances are the same, and the search by centroids reads less.
+  // If all locations are points, the distance between centroids is exact, and that search reads fewer entries.
   const byCentroid = byOutline !== true || (place.type === 'Point' && !(await hasShapes(source)));
   if (nearest !== undefined) {
     const end = Math.min(halfWayRound, bound ?? halfWayRound);
@@ -166,7 +166,8 @@ const wantedDefault = 20;
 async function* byNearestOutline(shape: GeoShape, end: number, source: IndexSource): Records {
   const wanted = source.limit ?? wantedDefault;
   const seen = new Set<Uuid>();
-  // Records are fetched again when they are due, because a zone can hold more than fit in memory.
+  // Only uuids are kept, and each record is fetched again when it is yielded, because the records of a zone may not
+  // fit in memory.
   const held: { readonly uuid: Uuid; readonly metres: number }[] = [];
   for (let radius = await radiusOf(wanted, shape.centroid, source); ; radius *= growth) {
     const reach = Math.min(radius, end);

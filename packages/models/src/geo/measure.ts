@@ -72,6 +72,6 @@ function* areaOnEllipsoid(ring: GeoRing, meter: Meter): Steps<number> {
     polygon.AddPoint(latitude, longitude);
     if (meter.work(200)) yield;
   }
-  // A sliver can turn the other way on the ellipsoid, and must not become the rest of the earth.
+  // A very thin ring can reverse its orientation on the ellipsoid, so take the absolute value of the signed area.
   return Math.abs(polygon.Compute(false, ring.area < 1).area!);
 }

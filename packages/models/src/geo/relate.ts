@@ -59,7 +59,7 @@ function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
   };
   const arcs = arcsAt(shape, point, meter);
   if (arcs.length === 0) return true;
-  // The parts that meet at one point are few in any real shape, and each test cannot yield.
+  // The number of tests is limited because they cannot yield. In real shapes, few parts meet at one point.
   if (arcs.slice(0, 16).some(isBorder)) return false;
   meter.work(shape.lines.length);
   const ends = shape.lines.flatMap((line) => [line[0]!, line.at(-1)!]);

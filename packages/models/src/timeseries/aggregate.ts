@@ -72,7 +72,10 @@ export class SeriesAggregate {
   readonly #counters: Counters | undefined;
   #current: Bucket | undefined;
   #lastSpan: Span = { start: 0, end: 0 };
-  /** The points of the current series in one bucket. They count as one rise, however they were read. */
+  /**
+   * The points of the current series in one bucket. They count as one rise, whether they were read individually or as
+   * precomputed totals.
+   */
   #run: { readonly bucket: Bucket; last: Point; amount: number; steps: number } | undefined;
 
   constructor(request: AggregateRequest) {

@@ -44,7 +44,7 @@ export function bucketStart(time: number, size: BucketSize, zone?: Zone): number
   if (zone === undefined) return localStart(time, size);
   const local = localStart(toLocal(time, zone), size);
   if (spansDays(size)) {
-    // A transition at the edge of a bucket can put a time before or after its bucket by the clock.
+    // If the UTC offset changes at a bucket's edge, the instant can lie outside the bucket that its local time names.
     const [start, next] = [toUtc(local, zone), toUtc(localNext(local, size), zone)];
     if (start > time) return toUtc(localStart(local - 1, size), zone);
     return next <= time ? next : start;
@@ -71,7 +71,7 @@ function spansDays(size: BucketSize): boolean {
   return 'months' in size || size.millis >= millisPerDay;
 }
 
-/** The first instant after `from` that has the offset of `to`. */
+/** Finds the first instant after `from` that has the same UTC offset as `to`. */
 function transitionIn(from: number, to: number, zone: Zone): number {
   let [low, high] = [from, to];
   while (high - low > 1) {

@@ -15,7 +15,7 @@ interface Rise extends Span {
   readonly steps: number;
 }
 
-/** A series is still running if it is at most this many of its intervals behind, as in Prometheus. */
+/** As in Prometheus, a series counts as running if its last point is at most this many sampling intervals old. */
 const intervalsMax = 1.1;
 
 /**
@@ -24,7 +24,7 @@ const intervalsMax = 1.1;
  * it, so the results do not depend on where the buckets and the range are cut.
  *
  * The rate divides by the part of the bucket that lies between the first and the last point of the group.
- * Its series are not sampled at the same instant, so for the rate, each running series is extended to
+ * The series of a group are sampled at different instants, so for the rate, each running series is extrapolated to
  * those two points.
  */
 export class Counters {
@@ -54,7 +54,7 @@ export class Counters {
     else this.addRun(point, riseBetween(previous.value, point.value), 1);
   }
 
-  /** Adds further points within the bucket of the latest one: their last, their rise and their number. */
+  /** Adds a run of points in the current bucket, given as its last point, its total rise and its length. */
   addRun(last: Point, amount: number, steps: number): void {
     if (steps === 0) return;
     const rise = { start: this.#previous!.time, end: last.time, amount, steps };
@@ -85,7 +85,7 @@ export class Counters {
       const from = Math.max(bucket.start, this.#range.start, start);
       const to = Math.min(bucket.end, this.#range.end);
       if (from >= to || from > end) return undefined;
-      // A bucket that begins with the last point has no time of its own to divide by.
+      // If a bucket begins at the last point, the time that it covers is zero.
       const rate =
         from === end ? finalRate : (1000 * (inside + added)) / (Math.min(to, end) - from);
       return { rate, increase: inside, skipped };
@@ -114,8 +114,8 @@ class Shares {
   readonly #range: Span;
   readonly #bucketAt: (time: number) => Span;
   /**
-   * By the start of a bucket: the amounts of the rises that begin or end in it, and the change in the
-   * number and the total rate of the rises that pass through whole buckets.
+   * Keyed by the start of a bucket. An entry sums the rises that begin or end in that bucket. For rises that span
+   * whole buckets, it records how their count and their total rate change there.
    */
   readonly #entries = new Map<number, { amount: number; passing: number; rate: number }>();
 

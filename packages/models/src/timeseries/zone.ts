@@ -93,7 +93,7 @@ export class Zone {
 
 // Offsets are cached per span, because the formatter is slow. No offset changes twice within one span.
 const spanMs = 10 * millisPerDay;
-/** The formatter refuses instants not far beyond this. */
+/** A limit just below the largest instant that the formatter accepts. */
 const dateMax = 8e15;
 const spansMax = 20_000;
 const spansSearched = 3_700;

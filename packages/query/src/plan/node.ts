@@ -251,7 +251,10 @@ export interface MaterializeNode extends NodeBase {
   readonly variable: string;
 }
 
-/** COUNT(collection) and similar calls. With `words`, it computes the term statistics for a relevance score. */
+/**
+ * Counts the entities of a collection, as in COUNT(collection). If `words` is not empty, the node instead computes
+ * the term statistics that a relevance score needs.
+ */
 export interface CountNode extends NodeBase {
   readonly type: 'count';
   readonly variable: string;

@@ -11,8 +11,8 @@ import { getU16, getU32, getU64 } from './integers.ts';
 import { cachedName, decodeText } from './text.ts';
 
 // The decoder works on module state rather than on an object: decoding is synchronous and never
-// re-entered, and locals of the module are what V8 reads fastest. No DataView either: making one per
-// record would cost more than all its numbers.
+// re-entered, and V8 reads module variables fastest. It avoids DataView, because creating one per record would cost
+// more than decoding all of the record's numbers.
 let source: Uint8Array = new Uint8Array(0);
 let at = 0;
 
@@ -135,7 +135,7 @@ function readString(length: number): string {
 /** The minimum array length at which creating a DataView is worthwhile. */
 const floatsMin = 32;
 
-/** Reads a vector. With a function of its own, V8 keeps its numbers unboxed. */
+/** Reads an array that holds mostly floats. This is a separate function so that V8 keeps the numbers unboxed. */
 function readMostlyFloats(length: number): Value[] {
   const bytes = source;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -395,6 +395,12 @@ public enum ErrorCode {
   /** A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999. */
   AQL_INVALID_DATE(ErrorKind.INVALID, false),
 
+  /**
+   * A warning: a value may come from a decimal or timestamp column, but is treated as plain
+   * JSON.
+   */
+  AQL_AMBIGUOUS_TYPE(ErrorKind.INVALID, false),
+
   /** The condition of a WARN() call was false. */
   AQL_USER_WARNING(ErrorKind.INVALID, false),
 

@@ -313,7 +313,7 @@ impl Caller {
         Ok(headers)
     }
 
-    /// Shards have clocks of their own, so only the token keeps this client's writes in order.
+    /// Each shard has its own clock, so the commit token is needed to order this client's writes.
     fn commit_token(&self, call: &Call) -> Option<String> {
         let is_needed = call.is_write && self.routes.is_sharded();
         is_needed.then(|| lock(&self.seen).clone()).filter(|seen| !seen.is_empty())

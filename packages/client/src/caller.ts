@@ -257,7 +257,7 @@ export class Caller {
     if (call.json !== undefined) headers['content-type'] ??= 'application/json';
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
     if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;
-    // Shards have clocks of their own, so only the token keeps this client's writes in order.
+    // Each shard has its own clock, so the commit token is needed to order this client's writes.
     if (call.isWrite === true && this.routes.isSharded && this.#token !== '')
       headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);

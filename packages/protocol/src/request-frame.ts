@@ -72,7 +72,7 @@ export function decodeRequest(bytes: Uint8Array): FramedRequest {
   });
 }
 
-/** `head` alternates names and values of headers. */
+/** Encodes a response. `head` lists its headers as `[name, value, name, value, …]`. */
 export function encodeResponse(
   status: number,
   head: readonly string[],

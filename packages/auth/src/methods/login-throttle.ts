@@ -11,7 +11,7 @@ const windowMs = 60_000;
 /** Bounds the memory that an attacker with many addresses can consume. */
 const cachedMax = 10_000;
 
-/** The limit on the attempts of one address that wait for their turn. */
+/** The maximum number of queued login attempts per address. */
 const waitingMax = 100;
 
 interface Attempts {

@@ -562,7 +562,7 @@ function bindDocument(node: FunctionCall, site: BindSite): Expression {
   return reference(variable, node.span);
 }
 
-/** The type of the entities that DOCUMENT() returns. `first` is an id or a list of ids if `isId`, else a collection. */
+/** The type of the entities that DOCUMENT() returns. `isId` tells DOCUMENT(ids) from DOCUMENT(collection, keys). */
 function lookupType(
   first: Expression,
   isId: boolean,

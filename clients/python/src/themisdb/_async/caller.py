@@ -178,7 +178,7 @@ class AsyncCaller:
             headers["x-themis-namespace"] = call.namespace
         if call.transaction is not None:
             headers["x-themis-transaction"] = call.transaction
-        # Shards have clocks of their own, so only the token keeps this client's writes in order.
+        # Each shard has its own clock, so the commit token is needed to order this client's writes.
         if call.write and self.routes.is_sharded and self._seen:
             headers["x-themis-commit-token"] = self._seen
         consistency = None if call.write else self._consistency_of(call)

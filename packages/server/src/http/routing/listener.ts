@@ -36,7 +36,7 @@ interface Target {
   readonly bodyBytesMax: number;
 }
 
-/** A response of this length fits the socket's buffer. Channels limit their own buffers. */
+/** Responses up to this length fit the socket's buffer, so they do not count against the caller's memory limit. */
 const unchargedResponseMax = 256 * 1024;
 
 const noWatch = (): void => undefined;

@@ -157,7 +157,7 @@ final class Caller {
     if (token != null) headers.put("authorization", "Bearer " + token.get());
     headers.put("x-themis-namespace", session.namespace());
     if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
-    // Shards have clocks of their own, so only the token keeps this client's writes in order.
+    // Each shard has its own clock, so the commit token is needed to order this client's writes.
     String newest = call.isWrite && routes.isSharded() ? seen() : "";
     if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);
     String consistency = call.isWrite ? null : consistency(call);

@@ -7,7 +7,7 @@ import { recordName, type ShardDirectory } from '../state/shard-directory.ts';
 export class DirectoryWriter {
   readonly #embedded: MetadataStore;
   readonly #serial = new Serial();
-  /** The fingerprint of the survey that the directory reflects. */
+  /** Identifies the placement of replicas that was last written to the directory. */
   #written: string | undefined;
 
   constructor(embedded: MetadataStore) {

@@ -62,7 +62,7 @@ export class Placer {
   #term = 0;
   /** The moves that have begun, by shard. */
   readonly #begun = new Map<number, BegunMove>();
-  /** The survey and state that needed no move. */
+  /** The last placement and cluster state for which no replica had to move. */
   #idleAt: string | undefined;
 
   constructor(context: ManagerContext, everyMs: number) {

@@ -63,7 +63,10 @@ export class Alteration {
     });
   }
 
-  /** Whether the new definition has a constraint that existing rows may break, and that a copy does not check. */
+  /**
+   * Whether the new definition has a constraint that existing rows may violate, and that copying the rows does not
+   * already check.
+   */
   #needsCheck(): boolean {
     const old = this.#old;
     const { spec, rewrites, kept } = this.#plan;

@@ -1,6 +1,6 @@
 import { convertValue, mustHaveColumn } from '@themisdb/models';
 import { columnTypeText, otherAttributes, themisError } from '@themisdb/protocol';
-import { renameAttributes } from '@themisdb/query';
+import { checkRowExpression, renameAttributes } from '@themisdb/query';
 import {
   columnIndexes,
   encryptionOf,
@@ -125,6 +125,17 @@ function columnsAfter(
   }
   for (const name of [...dropColumns, ...renames.keys()]) mustBeColumn(old, name);
   const remaining = old.columns.filter(({ name }) => !dropColumns.includes(name));
+  for (const { name, generated } of change.columns === undefined ? remaining : []) {
+    const isChanged = alterColumns.some((each) => each.name === (renames.get(name) ?? name));
+    if (generated === undefined || isChanged) continue;
+    const source = checkRowExpression(generated, 'generated column').find((each) =>
+      dropColumns.includes(each),
+    );
+    if (source !== undefined)
+      throw invalid(
+        `column ${source} cannot be dropped, because ${name} is generated from it; drop ${name} too, or change its expression`,
+      );
+  }
   const names = remaining.map(({ name }) => [name, renames.get(name) ?? name] as const);
   if (new Set(names.map(([, name]) => name)).size < names.length)
     throw invalid('renameColumns gives two columns the same name');

@@ -154,6 +154,29 @@ describe.each([1, 3])('on %i shards', (shards) => {
         await expect(refused()).rejects.toMatchObject(failure('FOREIGN_KEY_VIOLATION'));
     }));
 
+  test('a foreign key matches equal decimals of another precision and scale', () =>
+    withDatabase({ shards }, async ({ database }) => {
+      const t = await table(database, [{ ...wide, unique: true }], [1.5, 2]);
+      const references = { collection: 't', column: 'v' };
+      const columns = [short, { ...wide, scale: 3 }, { name: 'v', type: 'decimal' } as const];
+      for (const [n, column] of columns.entries()) {
+        const child = await database.createCollection({
+          name: `child${n}`,
+          model: 'relational',
+          columns: [column],
+          foreignKeys: [{ column: 'v', references, onDelete: 'cascade' }],
+        });
+        await child.put('a', { v: 1.5 });
+        await child.put('b', { v: 2 });
+        await expect(child.put('c', { v: 1.51 })).rejects.toMatchObject(
+          failure('FOREIGN_KEY_VIOLATION'),
+        );
+      }
+      await t.delete('k0');
+      for (const n of columns.keys())
+        expect(await database.query(`FOR c IN child${n} RETURN c._key`).all()).toEqual(['b']);
+    }));
+
   test('a column is retyped exactly or not at all', () =>
     withDatabase({ shards }, async ({ database }) => {
       const t = await table(database, [{ name: 'v', type: 'float', default: 1 }], [2.5, 10]);
@@ -194,7 +217,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
         failure('SCHEMA_VIOLATION', 'generated as price * 3'),
       );
       await expect(t.alter({ dropColumns: ['price'] })).rejects.toMatchObject(
-        failure('UNKNOWN_COLUMN'),
+        failure('INVALID_FIELD', 'total is generated from it'),
       );
 
       const { database, open } = await restoreBackup(source.env, await takeBackup(source), {

@@ -5,6 +5,7 @@ import {
   type Catalog,
   type CollectionInfo,
   type CollectionRules,
+  type ColumnSpec,
   type ForeignKeySpec,
   type IndexInfo,
   type StoredRecord,
@@ -112,7 +113,20 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
   const pairs = [{ from: spec.column, to: referencedColumn(spec) }];
   if (spec.includesShardKey === true) pairs.unshift({ from: from.shardKey!, to: to.shardKey! });
   const other = end === 'from' ? 'to' : 'from';
-  return new Map(pairs.map((pair) => [pair[other], attribute(record.document(), pair[end])]));
+  const tables = { from, to };
+  return new Map(
+    pairs.map((pair) => {
+      const value = attribute(record.document(), pair[end]);
+      const target = decimalColumn(tables[other], pair[other]);
+      // The stored form of a decimal depends on its column's precision and scale.
+      const isConverted = target !== undefined && decimalColumn(tables[end], pair[end]) !== undefined;
+      return [pair[other], isConverted ? (tryStored(value, target) ?? value) : value];
+    }),
+  );
+}
+
+function decimalColumn({ columns }: CollectionInfo, name: string): ColumnSpec | undefined {
+  return columns?.find((column) => column.name === name && column.type === 'decimal');
 }
 
 function matches(record: StoredRecord, match: Match): boolean {

@@ -191,7 +191,9 @@ class Search<State, Input, Output> {
     return 'placed';
   }
 
-  /** Whether the operation reaches the same state without the pending operation placed just before it. */
+  /**
+   * Whether the pending operation that was linearized last is redundant: `operation` gives the same state without it.
+   */
   #makesPendingRedundant(operation: Operation<Input, Output>, key: string): boolean {
     if (this.#beforePending === undefined) return false;
     const without = this.#model.step(this.#beforePending.state, operation);

@@ -376,8 +376,8 @@ export class CommitPipeline implements Proposer {
   }
 
   /**
-   * A read that a follower served is validated by the leader, which has no pin for it. So the leader of
-   * one of several shards keeps its recent writes for at least a second.
+   * Discards the write sets that validation no longer needs. With several shards they are kept for at least a second,
+   * because the leader also validates reads that followers served, and does not know which of those are still open.
    */
   #forgetOldWrites(index: number): void {
     const { views, recent, env } = this.#context;

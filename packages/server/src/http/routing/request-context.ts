@@ -241,8 +241,7 @@ export class RequestContext implements Caller {
   }
 
   /**
-   * Like `checkDeadline`, for work that spans many commits and has no overall time limit. Each commit
-   * must finish
+   * Like `checkDeadline`, for work that spans many commits and has no overall time limit. Each commit must finish
    * within the request timeout.
    *
    * @param describe Adds the progress made so far to the error.
@@ -253,7 +252,9 @@ export class RequestContext implements Caller {
     if (this.remainingMs() <= 0) throw commitTimedOut();
   }
 
-  /** Like `checkProgress`, but waits for the commits even if there is no time left. */
+  /**
+   * Restarts the timeout for the next commits. Unlike `checkProgress`, it does not throw if the deadline has passed.
+   */
   awaitCommits(describe: Describe): void {
     const { requestTimeoutMs } = this.services.config.limits;
     const remainingMs = Math.min(this.remainingMs(), requestTimeoutMs);

@@ -30,8 +30,8 @@ export class LongMessages {
   }
 
   /**
-   * Whether a frame of this call and direction has to queue here to keep its order. Call id 0 means
-   * no call.
+   * Whether a frame must wait because an earlier message of the same call and direction is still queued. Frames that
+   * belong to no call have the call id 0.
    */
   blocks(type: number, callId: number): boolean {
     return callId !== 0 && this.#queue.length > 0 && this.#waiting.has(keyOf(type, callId));

@@ -386,7 +386,7 @@ export interface RowEncoder {
 }
 
 export interface RowEncoderOptions {
-  /** The limits of the JSON parser that this encoder bypasses. */
+  /** The JSON parser's limits. The encoder enforces them itself, because it does not use the parser. */
   readonly depthMax?: number | undefined;
   readonly attributesMax?: number | undefined;
 }

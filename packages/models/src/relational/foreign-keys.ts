@@ -119,7 +119,8 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
       const value = attribute(record.document(), pair[end]);
       const target = decimalColumn(tables[other], pair[other]);
       // The stored form of a decimal depends on its column's precision and scale.
-      const isConverted = target !== undefined && decimalColumn(tables[end], pair[end]) !== undefined;
+      const isConverted =
+        target !== undefined && decimalColumn(tables[end], pair[end]) !== undefined;
       return [pair[other], isConverted ? (tryStored(value, target) ?? value) : value];
     }),
   );

@@ -111,7 +111,9 @@ export class BindContext {
       type: entityType(
         catalog
           .collections(namespace)
-          .filter(({ type, model, columns }) => columns ?? (type !== 'edge' && model !== 'timeseries')),
+          .filter(
+            ({ type, model, columns }) => columns ?? (type !== 'edge' && model !== 'timeseries'),
+          ),
       ),
     };
     return this.#anyEntity.type;

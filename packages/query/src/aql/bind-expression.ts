@@ -29,7 +29,15 @@ import { reference } from '../plan/build.ts';
 import { checkedColumn } from './bind-columns.ts';
 import type { BindContext } from './bind-context.ts';
 import { Scope } from './scope.ts';
-import { arrayOf, attributesOf, elementOf, expansionItem, oneOrMany, rowType, type StaticType } from './static-types.ts';
+import {
+  arrayOf,
+  attributesOf,
+  elementOf,
+  expansionItem,
+  oneOrMany,
+  rowType,
+  type StaticType,
+} from './static-types.ts';
 
 /**
  * Resolves names and parameters. Asynchronous parts (subqueries, DOCUMENT(), collection counts) are hoisted into plan

@@ -103,7 +103,7 @@ const givesDecimal = /^(TO_DECIMAL|DECIMAL_ROUND|decimal_(?!key|number|sorted).*
 const givesElement = /^(FIRST|LAST|NTH|MIN|MAX)$/;
 const keepsType =
   /^(UNIQUE|SORTED|SORTED_UNIQUE|decimal_sorted|REVERSE|SLICE|POP|SHIFT|MINUS|REMOVE_(NTH|VALUES?)|(KEEP|UNSET)(_RECURSIVE)?|NOOPT|NOEVAL)$/;
-const joinsTypes = 
+const joinsTypes =
   /^(NOT_NULL|FIRST_(LIST|DOCUMENT)|UNION|UNION_DISTINCT|(INTER|OUTER)SECTION|INTERLEAVE)$/;
 /** The aggregates and functions whose result depends on whether their argument holds decimals. */
 const dependsOnType = /^(SUM|AVG|AVERAGE|MIN|MAX|SORTED(_UNIQUE)?|ABS|ROUND|FLOOR|CEIL)$/;
@@ -218,7 +218,8 @@ export class StaticTypes {
       return { ...node, arguments: [...converted, ...operands.slice(compared)] };
     }
     const type = operands[0] && this.of(operands[0]);
-    if (type !== undefined && dependsOnType.test(name)) this.#reportIf('maybe-decimal', operands[0]!);
+    if (type !== undefined && dependsOnType.test(name))
+      this.#reportIf('maybe-decimal', operands[0]!);
     if (ofDecimal.test(name) && isDecimal(type))
       return { ...node, name: `decimal_${name.toLowerCase()}` };
     if (elementOf(type) === 'decimal' && /^SORTED(_UNIQUE)?$/.test(name))

@@ -162,7 +162,7 @@ function readInputs(
 ): void {
   for (let i = 0; i < aggregates.length; i++) {
     const value = aggregates[i]!.value(row, context);
-    // The state of a partial group holds all values of its shard, which were weighed there.
+    // The size limit does not apply to partial states from shards, because each shard has checked its own inputs.
     inputs[i] = stage === 'whole' ? value : weighed(value, context);
   }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);

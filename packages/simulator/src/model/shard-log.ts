@@ -61,7 +61,11 @@ export function viewOf(
     Object.assign(values, command.part.writes);
     owned = command.part.transfer?.after ?? owned;
   }
-  return { since: commands.filter(({ timestamp }) => timestamp <= readTimestamp).length, owned, values };
+  return {
+    since: commands.filter(({ timestamp }) => timestamp <= readTimestamp).length,
+    owned,
+    values,
+  };
 }
 
 export function firstValue({ unborn = '' }: Scene, key: string): number | null {

@@ -12,12 +12,12 @@ import type { ShardStore } from '../store.ts';
 /** The calls that need a leadership check, because their response must be current. */
 const provenCalls: readonly (keyof Shard)[] = ['latest', 'validate', 'outcome', 'commitPrepared'];
 
-/** Carries a call to a replica, or does not. */
+/** Delivers a call to a replica, or drops it. */
 export type ReplicaTransport = (name: keyof Shard, run: () => Promise<unknown>) => Promise<unknown>;
 
 /**
- * A shard with a replica on each of several nodes. Its log is a list in memory that keeps the promises of a replicated
- * one: `elect` changes the leader, keeps some of what was not yet committed, and the old leader hears of it later.
+ * A shard with a replica on each of several nodes. Its log is an in-memory list that behaves like a replicated log:
+ * `elect` changes the leader and keeps some of the uncommitted entries. The old leader learns of the election later.
  */
 export class ShardGroup {
   readonly id: number;
@@ -56,7 +56,7 @@ export class ShardGroup {
     return this.#leader === replica && this.#term === term;
   }
 
-  /** `keeps`: how much of what is not committed the next leader has. Default: by chance. */
+  /** @param keeps How many of the uncommitted entries the new leader has. Default: a random number. */
   async elect(node: number, keeps?: 'all' | 'none'): Promise<void> {
     const { prng, timers } = this.env;
     const old = this.#leader;
@@ -78,7 +78,7 @@ export class ShardGroup {
     while (next.machine.applied.index < this.#committed) await timers.sleep(1);
     this.#leader = next;
     next.lead(term, this.#committed + 1);
-    // An old leader hears of the next one before it could lead again.
+    // A deposed leader learns of its successor before it can lead again.
     await hears;
   }
 
@@ -99,7 +99,7 @@ export class ShardGroup {
     return this.#entries.slice(index, this.#committed);
   }
 
-  /** The shard as another node reaches it: at a replica that takes itself for the leader. */
+  /** Returns the shard as another node sees it. Calls go to a replica that believes that it is the leader. */
   reach(carry: ReplicaTransport): Shard {
     const call = async (name: keyof Shard, given: readonly unknown[]): Promise<unknown> => {
       for (;;) {
@@ -133,7 +133,7 @@ export class ShardReplica implements CommandLog {
   readonly #group: ShardGroup;
   readonly #env: Env;
   #isApplying = false;
-  /** In which it leads, as far as it knows. */
+  /** The term in which this replica believes that it is the leader. */
   term: number | undefined;
   nextIndex = 1;
 
@@ -181,7 +181,7 @@ export class ShardReplica implements CommandLog {
     if (!this.#group.isLedBy(this, term)) throw otherwise;
   }
 
-  /** Applies what is committed. A leader that does not know of the next one hears nothing from it. */
+  /** Applies the committed entries. A deposed leader receives none until it learns of its successor. */
   async catchUp(): Promise<void> {
     if (this.#isApplying) return;
     this.#isApplying = true;

@@ -8,8 +8,8 @@ export interface MergedBatch<Out> {
 }
 
 /**
- * Merges engine entries with own writes, both in key order (descending when `reverse`): an own write
- * replaces the entry of its key, or hides it when `fromOwn` gives undefined.
+ * Merges engine entries with the transaction's own writes. Both are in key order, descending if `reverse` is set. A
+ * write replaces the entry with the same key, or hides it if `fromOwn` returns undefined.
  */
 export async function* mergeScan<Own extends { readonly text: KeyText }, Out>(
   batches: AsyncIterable<KvEntry[]>,

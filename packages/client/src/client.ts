@@ -540,7 +540,7 @@ export class Transaction extends Scope {
 
 export interface BeginOptions extends Omit<TransactionBeginRequest, 'shard_key'> {
   /** Runs the transaction on the leader of this shard key value. It never filters rows. */
-  readonly shardKey?: string | undefined;
+  readonly shardKey?: string | number | undefined;
 }
 
 export interface TransactionOptions extends BeginOptions {

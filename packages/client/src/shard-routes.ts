@@ -110,8 +110,8 @@ export class ShardRoutes {
   }
 
   /** Returns the ring token of a shard key value, or undefined if there is only one shard. */
-  async placementOfValue(shardKey: string): Promise<string | undefined> {
-    const isKnown = this.isSharded && typeof shardKey === 'string' && (await canHash());
+  async placementOfValue(shardKey: string | number): Promise<string | undefined> {
+    const isKnown = this.isSharded && prefixOfValue(shardKey) !== undefined && (await canHash());
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
   }
 

@@ -130,7 +130,7 @@ export interface QueryOptionsBody {
   /** strong, bounded, bounded=<ms>, eventual, at-least=<token>; in place of X-Themis-Consistency. */
   readonly consistency?: string;
   /** Runs the query on the leader of this shard key value. It never filters rows. */
-  readonly shardKey?: string;
+  readonly shardKey?: string | number;
   readonly optimizer?: { readonly rules?: readonly string[] };
 }
 
@@ -560,7 +560,7 @@ export interface TransactionBeginRequest {
   /** Id of an attempt that failed with WRITE_CONFLICT. The new attempt gets retry priority. */
   readonly retry_of?: string;
   /** Runs the transaction on the leader of this shard key value. It never filters rows. */
-  readonly shard_key?: string;
+  readonly shard_key?: string | number;
 }
 
 export interface TransactionResponse {

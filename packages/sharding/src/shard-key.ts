@@ -66,8 +66,8 @@ export function ringRangesOfPrefixes(prefixes: Iterable<string>): TokenRange[] {
 }
 
 /** Returns the ring token to which a request's `shardKey` option routes it. Any text is accepted. */
-export function tokenOfShardKey(value: string): bigint {
-  return ringRangeOfPrefix(escaped(value)).start;
+export function tokenOfShardKey(value: string | number): bigint {
+  return ringRangeOfPrefix(escaped(String(value))).start;
 }
 
 /** Returns the uuid of a `_key`. */

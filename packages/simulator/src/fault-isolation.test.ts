@@ -110,23 +110,37 @@ test('without shard 1, a node restarts and serves all other data, and schema cha
     await expect(direct.createCollection({ name: 'more' })).rejects.toMatchObject({
       code: 'NO_LEADER',
     });
+    // Planning needs no more than running does. A strong read of the catalog names what it lacks.
+    const startMs = cluster.nowMs;
+    await direct.explain('FOR d IN notes RETURN d');
+    await direct.request('GET', '/v1/shard-for-key?key=acme');
+    expect(cluster.nowMs - startMs).toBeLessThan(10);
+    await expect(direct.collections()).rejects.toMatchObject({ details: { shard: 1 } });
+    expect(await direct.collection('notes').indexes({ consistency: 'eventual' })).toEqual([]);
 
     for (const id of stopped) cluster.servers[id - 1]!.start();
     await cluster.sleep(5000);
     expect(await direct.query(count).all()).toEqual([keys.length]);
   }));
 
-test('a schema change while a shard is down is refused, and leaves no trace', () =>
+test('a schema change while a shard is down is refused, blocks nobody, and leaves no trace', () =>
   onCluster({ nodes: 7, shards: 7 }, async (cluster, client) => {
     const located = await locate(client);
     const stopped = [6, 7];
     for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
     await cluster.sleep(3000);
     const notes = cluster.client({ urls: [urlOf(1)] }).collection('notes');
-    await expect(notes.createIndex({ fields: ['n'] })).rejects.toMatchObject({ code: 'NO_LEADER' });
-    await expect(notes.drop()).rejects.toMatchObject({ code: 'NO_LEADER' });
     const { key } = located.find(({ nodes }) => nodes.every((id) => !stopped.includes(id)))!;
-    await client.put(key, { n: 1 });
+    const direct = cluster.client({ urls: [urlOf(2)] });
+    for (const change of [() => notes.createIndex({ fields: ['n'] }), () => notes.drop()]) {
+      const refused = change().catch((error: unknown) => error);
+      await cluster.sleep(500);
+      const startMs = cluster.nowMs;
+      await direct.put(key, { n: 1 });
+      await direct.get(key);
+      expect(cluster.nowMs - startMs).toBeLessThan(10);
+      expect(await refused).toMatchObject({ code: 'NO_LEADER' });
+    }
 
     for (const id of stopped) cluster.servers[id - 1]!.start();
     await cluster.sleep(5000);
@@ -187,4 +201,38 @@ test('a commit token from the future, as another cluster might issue, is refused
       refused,
     );
     expect((await client.put(keys[0]!, { n: 3 }))._rev < token).toBe(true);
+  }));
+
+test('a tenant whose shard key is an integer is served while other shards are down', () =>
+  onCluster({ nodes: 7, shards: 7 }, async (cluster, client) => {
+    await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+    const stopped = [6, 7];
+    const { shard } = (await locate(client)).find(({ nodes }) =>
+      nodes.every((id) => !stopped.includes(id)),
+    )!;
+    const shardOf = async (key: number): Promise<string> =>
+      (await client.request<{ shard_id: string }>('GET', `/v1/shard-for-key?key=${key}`)).shard_id;
+    let tenant = 0;
+    while ((await shardOf(tenant)) !== shard) tenant++;
+    for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
+    const options = { shardKey: tenant };
+    for (let n = 0; n < 10; n++) {
+      await client.query('INSERT { tenant: @tenant } INTO orders', { tenant }, options).all();
+      await client.transaction((inner) => inner.put(`orders/${tenant}:${n}`, { tenant }), options);
+    }
+    const own = 'FOR o IN orders FILTER o.tenant == @tenant RETURN 1';
+    expect(await client.query(own, { tenant }, options).all()).toHaveLength(20);
+  }));
+
+test('a node can be removed right after its death, while its shards still elect', () =>
+  onCluster({ nodes: 4, shards: 4 }, async (cluster, client) => {
+    const { leader: manager } = await client.request<{ leader: number }>(
+      'GET',
+      '/api/admin/cluster',
+    );
+    const { leader: id } = (await locate(client)).find(({ leader }) => leader !== manager)!;
+    cluster.servers[id - 1]!.stop('kill');
+    const admin = cluster.client({ urls: [urlOf(manager)] });
+    await admin.request('POST', '/api/admin/members', { json: { type: 'remove', id } });
+    expect((await locate(admin)).flatMap(({ nodes }) => nodes)).not.toContain(id);
   }));

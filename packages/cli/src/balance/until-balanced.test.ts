@@ -7,12 +7,22 @@ const terminal = { stderr: { write: () => true }, env: {} } as never;
 
 test("keeps waiting through a node failure, and stops when the job's signature is rejected", async () => {
   const problems = ['node 2 does not answer', 'the signature is refused: 0A was revoked'];
-  const client = { request: async () => ({ state: 'stuck', problem: problems.shift() }) };
+  const client = {
+    request: async () => ({ state: 'stuck', replicas: [], problem: problems.shift() }),
+  };
   await expect(untilBalanced(client as never, terminal)).rejects.toThrow(/was revoked/);
 });
 
 const balanced = { state: 'balanced', ranges: [], replicas: [] };
 const job = (state: string): object => ({ job: { id: 1, type: 'split', state } });
+
+test('while only replicas move, their number is shown instead of a count of entities', async () => {
+  const responses = [{ ...balanced, state: 'moving', replicas: [{}, {}] }, balanced];
+  const lines: string[] = [];
+  const recording = { stderr: { write: (text: string) => lines.push(text) }, env: {} } as never;
+  await untilBalanced({ request: async () => responses.shift() } as never, recording);
+  expect(lines).toEqual(['replicas still to place: 2\n']);
+});
 
 test.each([
   ['paused', { ...balanced, state: 'paused' }, /paused/],

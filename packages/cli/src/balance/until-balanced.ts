@@ -21,6 +21,7 @@ export async function untilBalanced(
 ): Promise<Balance> {
   const progress = new Progress(progressSink(terminal), 'entities');
   let problem: string | undefined;
+  let replicasLeft: number | undefined;
   let awaited = runningJobOf(started);
   try {
     for (; ; await new Promise((resolve) => setTimeout(resolve, pollMs))) {
@@ -31,8 +32,12 @@ export async function untilBalanced(
       if (balance.problem !== undefined && balance.problem !== problem)
         terminal.stderr.write(`\n${balance.problem}\n`);
       problem = balance.problem;
-      const { entities = 0, done } = balance.progress ?? {};
-      progress.update(entities, done);
+      if (balance.progress !== undefined)
+        progress.update(balance.progress.entities, balance.progress.done);
+      else if (balance.replicas.length > 0 && balance.replicas.length !== replicasLeft)
+        terminal.stderr.write(
+          `replicas still to place: ${(replicasLeft = balance.replicas.length)}\n`,
+        );
     }
   } finally {
     progress.end();

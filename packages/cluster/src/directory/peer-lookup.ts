@@ -67,7 +67,10 @@ export class PeerLookup {
   async #round(): Promise<void> {
     const { nodes, leadership } = this.#deps;
     if (this.#hasLeader) return leadership.hasCaughtUp ? nodes.dropHints() : undefined;
+    const { isMember } = leadership;
     const responses = await Promise.all(this.#sources().map((id) => this.#ask(id)));
+    // A node that was only introduced has no say once this one is a member.
+    if (leadership.isMember !== isMember) return;
     if (this.#hasLeader || this.#isClosed || responses.length === 0) return;
     const { index } = this.peers;
     const [newest] = responses

@@ -187,6 +187,22 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
   return undefined;
 }
 
+/** Gives the shards of a node that has just died the time to elect new leaders. */
+export async function awaitElections(
+  context: ManagerContext,
+  id: number,
+  wait: WaitOptions,
+): Promise<void> {
+  const timeout = { ...wait, timeoutMs: Math.min(startupWaitMs, wait.timeoutMs / 2) };
+  await until(context, timeout, async () => {
+    const seen = await context.survey();
+    const isElecting = [...context.shards.keys()]
+      .map((shard) => seen.lastPlacementOf(shard))
+      .some(({ isLeaderless, voters }) => isLeaderless === true && voters.includes(id));
+    return isElecting ? undefined : true;
+  });
+}
+
 /** Polls `find` until it returns a value. Returns undefined on timeout. */
 async function until<Found>(
   { env }: ManagerContext,

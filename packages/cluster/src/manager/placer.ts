@@ -11,7 +11,7 @@ import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { memberRefused } from '../state/errors.ts';
-import { greet, mustBeFit } from './growth.ts';
+import { awaitElections, greet, mustBeFit } from './growth.ts';
 import { membersOf } from '../state/shard-directory.ts';
 import { Survey } from '../placement/survey.ts';
 
@@ -101,7 +101,7 @@ export class Placer {
         `node ${goes} is not a member; the members are ${this.members.join(', ')}`,
       );
     if (comes !== undefined) await this.#mayJoin(comes, wait, proof);
-    if (goes !== undefined && this.members.includes(goes)) await this.#mayLeave(goes, comes);
+    if (goes !== undefined && this.members.includes(goes)) await this.#mayLeave(goes, comes, wait);
     await keeper.change((before) => {
       const state = { ...before, shards: Math.max(before.shards, ranges.shardCount) };
       const grown = comes === undefined ? state : withJoining(state, comes, proof);
@@ -157,8 +157,9 @@ export class Placer {
     await ranges.recordOwners();
   }
 
-  async #mayLeave(id: number, successor: number | undefined): Promise<void> {
+  async #mayLeave(id: number, successor: number | undefined, wait: WaitOptions): Promise<void> {
     const { nodes, copy, survey } = this.#context;
+    await awaitElections(this.#context, id, wait);
     const leaving = [...copy.state!.leaving.filter((each) => each !== successor), id];
     const now = this.#placementOf(await survey(), leaving);
     const added = successor === undefined || this.surveyed.includes(successor) ? [] : [successor];

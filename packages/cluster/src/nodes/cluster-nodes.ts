@@ -86,6 +86,14 @@ export interface NodeService {
 
 const loginsMsMax = 10_000;
 const hintMsMax = 1000;
+/** The operations that reveal data or act for a user. A node that is not a member cannot tell who may call them. */
+const forMembersOnly: ReadonlySet<string> = new Set([
+  'request',
+  'logins',
+  'snapshot',
+  shardCall,
+  shardStream,
+]);
 
 /**
  * The channels between this node and the others, and the addresses of all nodes. Raft messages are
@@ -93,7 +101,8 @@ const hintMsMax = 1000;
  *
  * A certificate alone entitles a node to nothing. Only admitted nodes are served: the members of shard 1
  * according to the local replica, and, while that replica is out of date, those that a member has named
- * (see `PeerLookup`). Until this node is a member itself, it serves the nodes whose addresses it was given.
+ * (see `PeerLookup`). Any certificate can introduce itself to a node that waits to join or was removed. Such a
+ * node therefore only lets itself be surveyed and replicated to, and forgets the introduction when it joins.
  */
 export class ClusterNodes {
   readonly nodeId: number;
@@ -115,6 +124,8 @@ export class ClusterNodes {
   #vouchedFor: ReadonlySet<number> = new Set();
   /** Undefined while this node is not known to be a member. */
   #members: ReadonlySet<number> | undefined;
+  /** Whether the local replica of shard 1 says that this node is not a member. */
+  #isOutside = false;
   #lastRefused: number | undefined;
   readonly #onTrial = new Set<NodeAddress>();
   #ownUrl: string | undefined;
@@ -171,7 +182,10 @@ export class ClusterNodes {
 
   /** Sets the members of the cluster, or undefined if this node is not one of them. */
   setMembers(ids: readonly number[] | undefined): void {
+    const wasOutside = this.#isOutside;
     this.#members = ids && new Set(ids);
+    this.#isOutside = ids === undefined;
+    if (wasOutside && !this.#isOutside) this.dropHints();
   }
 
   /** Connects to the nodes that a member has named, and serves them until `dropHints`. Nothing is stored. */
@@ -365,6 +379,7 @@ export class ClusterNodes {
       const isProven = limitsOf === undefined || capabilities !== undefined;
       if (isProven && (operation === 'routes' || operation === 'request')) return true;
     } else if (role === 'node') {
+      if (this.#isOutside && forMembersOnly.has(operation)) return false;
       if (this.isAdmitted(nodeId) || operation === 'introduce') return true;
       // A node that was evicted must find the present manager, which lets it rejoin.
       if (operation === 'peers' && this.#addresses.has(nodeId)) return true;

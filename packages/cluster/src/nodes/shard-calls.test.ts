@@ -27,7 +27,7 @@ async function withPair(
         }),
       ),
     );
-    second!.service = { status: () => null, shard } as unknown as NodeService;
+    second!.service = { status: () => null, peerDown() {}, shard } as unknown as NodeService;
     await body(first!, second!, env);
     await Promise.all([first!.close(), second!.close()]);
   });
@@ -72,4 +72,22 @@ test('a node that cannot serve a call rejects it', () =>
     await expect(first.callShard(2, 1, hello)).rejects.toMatchObject({ code: 'NOT_LEADER' });
     const unknown = first.callShard(3, 1, hello);
     await expect(unknown).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
+  }));
+
+test('a certificate that introduces itself to a joining or removed node gets no data, then or later', () =>
+  withPair(echo, async (intruder, joining) => {
+    const refused = { details: { isNotAdmitted: true } };
+    const peer = intruder.peerOf(2)!;
+    joining.setMembers(undefined);
+    await expect(intruder.callShard(2, 1, hello)).rejects.toMatchObject(refused);
+    await intruder.introduce(2, [{ id: 1, address: 'a:1', url: '' }]);
+    await peer.call('status', new Uint8Array(0));
+    const noBody = (async function* () {})();
+    await expect(peer.duplex('request', hello, noBody)).rejects.toMatchObject(refused);
+    await expect(peer.call('logins', hello)).rejects.toMatchObject(refused);
+    const snapshot = peer.stream('snapshot', hello)[Symbol.asyncIterator]();
+    await expect(snapshot.next()).rejects.toMatchObject(refused);
+
+    joining.setMembers([2, 3]);
+    await expect(intruder.callShard(2, 1, hello)).rejects.toMatchObject(refused);
   }));

@@ -1,3 +1,5 @@
+import { hasCode } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
 import type { Replica } from '@themisdb/replication';
 import type { Timestamp } from '@themisdb/storage';
 
@@ -11,9 +13,18 @@ export function firstReplicaOf(
       return replica.isAlone;
     },
     catchUp: (timestamp) =>
-      replica.awaitReadable(
-        timestamp === undefined ? { type: 'strong' } : { type: 'atLeast', timestamp },
-        { timeoutMs },
-      ),
+      replica
+        .awaitReadable(
+          timestamp === undefined ? { type: 'strong' } : { type: 'atLeast', timestamp },
+          { timeoutMs },
+        )
+        .catch((error: unknown) => {
+          if (!hasCode(error, 'NO_LEADER')) throw error;
+          throw themisError('NO_LEADER', {
+            message: `the catalog is on shard 1, where ${error.message}; see themisdb topology, or read this node's copy with the consistency eventual`,
+            details: { shard: 1 },
+            cause: error,
+          });
+        }),
   };
 }

@@ -47,6 +47,8 @@ export class SchemaCommitter {
     const reachable = new Map<number, Shard>([...shards, [1, first.participant]]);
     const twoPhaseCommit = new TwoPhaseCommit({ env, shards: reachable });
     for (let attempt = 1; ; attempt++) {
+      const writeSets = this.#writeSets(step, base);
+      await this.#mustBeAvailable([...writeSets.keys()].filter((shard) => shard !== 1));
       first.context.pipeline.mustLead();
       if (first.catalog().version !== base.version)
         throw themisError('NOT_LEADER', {
@@ -54,7 +56,7 @@ export class SchemaCommitter {
           details: { leader: null },
         });
       try {
-        await twoPhaseCommit.commit(this.#writeSets(step, base), 1);
+        await twoPhaseCommit.commit(writeSets, 1);
         return;
       } catch (error) {
         if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMax) throw error;
@@ -63,8 +65,15 @@ export class SchemaCommitter {
     }
   }
 
+  /** A prepared change locks its collections, so none is prepared while it would have to wait for a shard. */
+  async #mustBeAvailable(ids: readonly number[]): Promise<void> {
+    const shards = ids.map((id) => this.#deps.shards.get(id)!);
+    for (const { outage } of shards) if (outage !== undefined) throw outage;
+    await Promise.all(shards.map((shard) => shard.latest()));
+  }
+
   #writeSets(step: SchemaStep, base: CatalogView): ReadonlyMap<number, ShardWriteSet> {
-    const { shards, snapshots, first } = this.#deps;
+    const { snapshots, first } = this.#deps;
     const changed = entriesOfStep(step).flatMap(({ info }) => base.entry(info.id)?.info ?? []);
     const schema = new Map(changed.map(({ id, schemaVersion }) => [id, schemaVersion]));
     const writeSet = {
@@ -75,10 +84,6 @@ export class SchemaCommitter {
     };
     if (step.type === 'collection' && changed.length === 0) return new Map([[1, writeSet]]);
     const { map } = snapshots;
-    for (const shard of map.shards) {
-      const { outage } = shards.get(shard)!;
-      if (outage !== undefined) throw outage;
-    }
     return new Map(
       [...new Set([1, ...map.shards])].map((shard) => [
         shard,

@@ -11,6 +11,7 @@ type PathParams = Readonly<Record<string, string>>;
  *
  * - `here`: the node that received it, without any consistency guarantee.
  * - `catalog`: the node that received it, once its catalog is as fresh as X-Themis-Consistency requires.
+ *   With `isPlanning`, the local copy suffices while shard 1 has no leader, as it does for running a query.
  * - `read`: the node that received it. Its transaction contacts the shards that it reads. `consistency`
  *   overrides the header. With `ringToken`, a strong read runs on the leader of that token.
  * - `write`: the leader of the shard that the request writes first, which saves RPCs. That shard owns
@@ -21,7 +22,7 @@ type PathParams = Readonly<Record<string, string>>;
  */
 export type Placement =
   | { readonly type: 'here' }
-  | { readonly type: 'catalog' }
+  | { readonly type: 'catalog'; readonly isPlanning?: boolean }
   | {
       readonly type: 'read';
       readonly consistency?: string | undefined;
@@ -46,6 +47,7 @@ export type Placement =
 
 export const here: Placement = { type: 'here' };
 export const currentCatalog: Placement = { type: 'catalog' };
+export const planningCatalog: Placement = { type: 'catalog', isPlanning: true };
 export const dataRead: Placement = { type: 'read' };
 export const dataWrite: Placement = { type: 'write' };
 export const leader: Placement = { type: 'leader' };

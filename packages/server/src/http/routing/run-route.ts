@@ -66,8 +66,11 @@ export async function runRoute(
     case 'here':
       return execute();
     case 'catalog':
-      if (ctx.consistency!.maxLagMs !== Infinity || ctx.consistency!.after !== undefined)
-        await ctx.services.database.store.syncCatalog();
+      if (placement.isPlanning === true) {
+        if (needsSync(ctx)) await trySyncCatalog(ctx);
+        return await withReadToken(ctx, execute, isUnknownName);
+      }
+      if (needsSync(ctx)) await ctx.services.database.store.syncCatalog();
       return await withReadToken(ctx, execute);
     case 'read': {
       const read = (): Promise<HttpResponse> => withReadToken(ctx, execute, isCatalogError);
@@ -223,14 +226,24 @@ async function hasNewerCatalog(
   version: number,
   error: unknown,
 ): Promise<boolean> {
-  const { database, cluster } = ctx.services;
+  const { database } = ctx.services;
   if (!ctx.isRepeatable) return false;
   // Wait for shard 1 to have a leader only if the error is an unknown name.
   const mustKnow = isUnknownName(error) && ctx.consistency?.maxLagMs !== Infinity;
   if (mustKnow) await database.store.syncCatalog();
-  else if (cluster.leadership.leader !== undefined)
-    await database.store.syncCatalog()?.catch(() => undefined);
+  else await trySyncCatalog(ctx);
   return database.store.catalog().version !== version;
+}
+
+/** Whether the caller asks for more than whatever this node has applied. */
+function needsSync({ consistency }: RequestContext): boolean {
+  return consistency!.maxLagMs !== Infinity || consistency!.after !== undefined;
+}
+
+/** Lets this node's catalog catch up, unless shard 1 is unavailable. */
+async function trySyncCatalog({ services: { cluster, database } }: RequestContext): Promise<void> {
+  if (cluster.leadership.leader !== undefined)
+    await database.store.syncCatalog()?.catch(() => undefined);
 }
 
 /** A request with an open transaction runs on the node that holds it. */

@@ -263,7 +263,9 @@ export const collectionResponse: z.ZodObject = z
   })
   .meta({ id: 'Collection' });
 
-export const shardKeyValue: z.ZodString = z.string().min(1).max(2000).meta({
-  description:
-    'The value of a shard key. The request runs on the leader of its shard, and its idempotency record is stored there. It never filters rows.',
-});
+export const shardKeyValue: z.ZodType<string | number> = z
+  .union([z.string().min(1).max(2000), z.int()])
+  .meta({
+    description:
+      'The value of a shard key. The request runs on the leader of its shard, and its idempotency record is stored there. It never filters rows.',
+  });

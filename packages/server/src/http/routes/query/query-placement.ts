@@ -12,7 +12,10 @@ interface QueryInput {
     readonly consistency?: string | undefined;
     readonly shard_key?: string | undefined;
     readonly options?:
-      | { readonly consistency?: string | undefined; readonly shardKey?: string | undefined }
+      | {
+          readonly consistency?: string | undefined;
+          readonly shardKey?: string | number | undefined;
+        }
       | undefined;
   };
 }

@@ -3,7 +3,7 @@ import { hideLiterals } from '@themisdb/aql';
 import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { hasServerKeys } from '@themisdb/storage';
-import { currentCatalog, here, type Placement } from '../../routing/placement.ts';
+import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
@@ -70,7 +70,7 @@ export const queryRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/query/aql/explain',
-    runs: currentCatalog,
+    runs: planningCatalog,
     summary: 'Plan a query without running it.',
     body: { schema: queryRequest, heapBytes: planBytes },
     responses: { 200: { description: 'The plan, as data and as text.', schema: anyJson } },

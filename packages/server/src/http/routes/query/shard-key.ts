@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { runQuery } from '@themisdb/database';
 import { clientMap } from '../../routing/client-map.ts';
 import { consistencyLevels } from '../../routing/consistency.ts';
-import { currentCatalog, here } from '../../routing/placement.ts';
+import { planningCatalog, here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson, jsonObject } from '../../routing/schemas.ts';
 import { json } from '../../transport/response.ts';
@@ -114,7 +114,7 @@ export const shardKeyRoutes: readonly Route[] = [
     ...place,
     method: 'GET',
     path: '/v1/shard-for-key',
-    runs: currentCatalog,
+    runs: planningCatalog,
     summary: 'Look up the shard that owns a key.',
     query: z.strictObject({ key: shardKey }),
     responses: {

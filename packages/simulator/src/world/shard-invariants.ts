@@ -11,7 +11,7 @@ import type { Violations } from './violation.ts';
 
 /** The highest timestamps that a shard has returned to any node. */
 interface ReturnedTimestamps {
-  stamp: Timestamp;
+  timestamp: Timestamp;
   readTimestamp: Timestamp;
   /** The most recent snapshots: each read timestamp, and the timestamp of the last command that it includes. */
   readonly snapshots: { readonly at: Timestamp; readonly last: Timestamp }[];
@@ -38,47 +38,47 @@ export class ShardInvariants {
   }
 
   watch(shard: Shard): Shard {
-    const answered = this.#returned.get(shard.id) ?? {
-      stamp: 0n,
+    const returned = this.#returned.get(shard.id) ?? {
+      timestamp: 0n,
       readTimestamp: 0n,
       snapshots: [],
     };
-    this.#returned.set(shard.id, answered);
+    this.#returned.set(shard.id, returned);
     return overriding(shard, {
       open: async (readTimestamp, absent) => {
         const state = await shard.open(readTimestamp, absent);
-        noteRead(answered, readTimestamp);
-        answered.snapshots.push({ at: readTimestamp, last: state.timestamp });
-        answered.snapshots.splice(0, answered.snapshots.length - snapshotsKept);
+        noteRead(returned, readTimestamp);
+        returned.snapshots.push({ at: readTimestamp, last: state.timestamp });
+        returned.snapshots.splice(0, returned.snapshots.length - snapshotsKept);
         return state;
       },
       validate: async (reads) => {
         await shard.validate(reads);
-        noteRead(answered, reads.after);
+        noteRead(returned, reads.after);
       },
       latest: async () => {
-        const { stamp } = answered;
+        const { timestamp } = returned;
         const latest = await shard.latest();
-        this.#mustBeAbove(latest + 1n, stamp, 'no read is stale');
+        this.#mustBeAbove(latest + 1n, timestamp, 'no read is stale');
         return latest;
       },
       read: async (request) => {
-        const { stamp } = answered;
+        const { timestamp } = returned;
         const result = await shard.read(request);
         if (request.freshness?.maxLagMs === 0)
-          this.#mustBeAbove(result.state.timestamp + 1n, stamp, 'no read is stale');
+          this.#mustBeAbove(result.state.timestamp + 1n, timestamp, 'no read is stale');
         return result;
       },
       commit: (part) =>
-        this.#unlocked(part, () => this.#stamped(answered, () => shard.commit(part))),
+        this.#unlocked(part, () => this.#checkedWrite(returned, () => shard.commit(part))),
       prepare: async (id, primary, part) => {
         const lock = { keys: [] as readonly string[] };
         this.#locked.set(`${shard.id} ${id}`, lock);
-        const stamp = await this.#unlocked(part, () =>
-          this.#stamped(answered, () => shard.prepare(id, primary, part)),
+        const timestamp = await this.#unlocked(part, () =>
+          this.#checkedWrite(returned, () => shard.prepare(id, primary, part)),
         );
         lock.keys = part.reads?.keys ?? [];
-        return stamp;
+        return timestamp;
       },
       decide: async (id, decision) => {
         this.#locked.delete(`${shard.id} ${id}`);
@@ -88,7 +88,7 @@ export class ShardInvariants {
         // If the primary shard has prepared too, the version is not one of its timestamps.
         const version = await (typeof own === 'bigint'
           ? decide()
-          : this.#stamped(answered, decide));
+          : this.#checkedWrite(returned, decide));
         this.#mustBeAbove(
           version + 1n,
           typeof own === 'bigint' ? own : own.after,
@@ -130,27 +130,27 @@ export class ShardInvariants {
     const holders = [...this.#locked].filter(([, { keys }]) =>
       keys.some((key) => written.includes(key)),
     );
-    const stamp = await write();
+    const timestamp = await write();
     const [name] = holders.find(([each]) => this.#locked.has(each)) ?? [];
     this.#violations.check(name === undefined, 'prepared reads stay locked', () => `by ${name}`);
-    return stamp;
+    return timestamp;
   }
 
-  async #stamped(
-    answered: ReturnedTimestamps,
+  async #checkedWrite(
+    returned: ReturnedTimestamps,
     write: () => Promise<Timestamp>,
   ): Promise<Timestamp> {
-    const before = { ...answered };
-    const stamp = await write();
-    this.#mustBeAbove(stamp, before.stamp, 'stamps rise');
-    this.#mustBeAbove(stamp, before.readTimestamp, 'what was read never changes');
+    const before = { ...returned };
+    const timestamp = await write();
+    this.#mustBeAbove(timestamp, before.timestamp, 'timestamps rise');
+    this.#mustBeAbove(timestamp, before.readTimestamp, 'what was read never changes');
     this.#violations.check(
-      answered.snapshots.every(({ at, last }) => stamp <= last || stamp > at),
+      returned.snapshots.every(({ at, last }) => timestamp <= last || timestamp > at),
       'a snapshot has every commit up to its read timestamp',
-      () => `a snapshot lacks the commit at ${stamp}`,
+      () => `a snapshot lacks the commit at ${timestamp}`,
     );
-    if (stamp > answered.stamp) answered.stamp = stamp;
-    return stamp;
+    if (timestamp > returned.timestamp) returned.timestamp = timestamp;
+    return timestamp;
   }
 
   #mustBeAbove(later: Timestamp, earlier: Timestamp, invariant: string): void {
@@ -177,6 +177,6 @@ export class ShardInvariants {
   }
 }
 
-function noteRead(answered: ReturnedTimestamps, readTimestamp: Timestamp): void {
-  if (readTimestamp > answered.readTimestamp) answered.readTimestamp = readTimestamp;
+function noteRead(returned: ReturnedTimestamps, readTimestamp: Timestamp): void {
+  if (readTimestamp > returned.readTimestamp) returned.readTimestamp = readTimestamp;
 }

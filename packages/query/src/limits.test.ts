@@ -1,3 +1,4 @@
+import { objectFrom, type Value } from '@themisdb/base';
 import { describe, expect, test, vi } from 'vitest';
 import { makeQueryEngine } from './engine.ts';
 import type { QueryEngine } from './contract/query-engine.ts';
@@ -105,6 +106,50 @@ test('a long computed array is built and indexed once, even across time slices',
     const run = await engine.execute({ text, namespace: 'default' });
     expect(await run.all()).toHaveLength(2000);
     expect(turns).toBeLessThan(200);
+  });
+});
+
+describe('many comparisons of parameters run in time slices', () => {
+  const object = (size: number): Value =>
+    objectFrom(Object.fromEntries(Array.from({ length: size }, (_, i) => [`k${i}`, i])));
+  const text = 'x'.repeat(100_000);
+  test.each<[string, Value, Value]>([
+    ['@a == @b', object(400), object(400)],
+    ['@a < @b', objectFrom({}), object(1000)],
+    ['@a IN [@b]', `${text}a`, `${text}b`],
+    ['[@a] ANY == @b', `${text}a`, `${text}b`],
+    ['@a IN @b', object(400), Array.from({ length: 200 }, (_, i) => i)],
+  ])('%s', async (comparison, a, b) => {
+    await TestDatabase.with(async ({ env, store }) => {
+      const slicesWith = async (params: Record<string, Value>): Promise<number> => {
+        let slices = 0;
+        let ms = 0;
+        const clock = { nowMs: () => 0, monotonicMs: () => (ms += 10) };
+        const engine = makeQueryEngine({
+          store,
+          env: { clock, timers: env.timers, random: env.random },
+          onTimeSlice: () => slices++,
+        });
+        const query = `RETURN [${Array.from({ length: 500 }, () => comparison).join()}]`;
+        await (await engine.execute({ text: query, namespace: 'default', params })).all();
+        return slices;
+      };
+      expect(await slicesWith({ a, b })).toBeGreaterThan((await slicesWith({ a: 1, b: 2 })) + 4);
+    });
+  });
+});
+
+test('a plan holds few copies of parameters, and none of a large one', async () => {
+  await TestDatabase.with(async ({ env, store }) => {
+    const engine = makeQueryEngine({ store, env });
+    const copiesOf = (list: Value, count: number): number => {
+      const text = `FOR i IN 1..2 RETURN [${Array.from({ length: count }, () => 'i IN @list').join()}]`;
+      const plan = engine.explain({ text, namespace: 'default', params: { list } });
+      return JSON.stringify(plan).match(/IN \[/g)?.length ?? 0;
+    };
+    expect(copiesOf([1], 1)).toBeGreaterThan(0);
+    expect(copiesOf([Array.from({ length: 1000 }, () => 1)], 1)).toBe(0);
+    expect(copiesOf([1], 300)).toBe(copiesOf([1], 100));
   });
 });
 

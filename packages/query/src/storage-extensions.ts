@@ -8,6 +8,7 @@ import {
   indexKinds,
   type CompileRowExpression,
   type PlannedIndexKind,
+  type RowExpenses,
 } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { isPersistent, persistentIndexWith, type RulesFactory } from '@themisdb/storage';
@@ -18,7 +19,7 @@ import { QueryLocalCache } from './runtime/query-local-cache.ts';
 type Sources = Pick<Env, 'clock' | 'random'>;
 
 const rowVariable = '#row';
-// A write cannot yield to other requests, so one evaluation gets about 20 ms.
+// A write cannot yield to other requests, so all computed columns together, and each indexed expression, get about 20 ms.
 const workUnitsMax = 1_000_000;
 const bytesMax = 16 * 1024 * 1024;
 
@@ -43,7 +44,11 @@ export function rowExpressionCompiler(env: Sources): CompileRowExpression {
     evaluator(text, bindRowExpression(text, rowVariable, columns).value, env);
 }
 
-function evaluator(text: string, node: Expression, env?: Sources): (row: Value) => Value {
+function evaluator(
+  text: string,
+  node: Expression,
+  env?: Sources,
+): (row: Value, spent?: RowExpenses) => Value {
   let registers = 1;
   const run = compileExpression(node, {
     register: (name) => (name === rowVariable ? 0 : undefined),
@@ -52,7 +57,7 @@ function evaluator(text: string, node: Expression, env?: Sources): (row: Value) 
     allocate: () => registers++,
     bind: () => undefined,
   });
-  return (row) => run([row], new RowContext(text, env));
+  return (row, spent = { units: 0, bytes: 0 }) => run([row], new RowContext(text, env, spent));
 }
 
 /** The context of one evaluation. An operation that would warn in a query gives null. */
@@ -63,10 +68,10 @@ class RowContext implements EvaluationContext {
   readonly #text: string;
   /** Absent for indexes, whose expressions are deterministic. */
   readonly #env: Sources | undefined;
-  #units = 0;
-  #bytes = 0;
+  readonly #spent: RowExpenses;
 
-  constructor(text: string, env: Sources | undefined) {
+  constructor(text: string, env: Sources | undefined, spent: RowExpenses) {
+    this.#spent = spent;
     this.#text = text;
     this.#env = env;
   }
@@ -89,10 +94,10 @@ class RowContext implements EvaluationContext {
   release(): void {}
   nextTimeSlice(): void {}
   charge(bytes: number): void {
-    if ((this.#bytes += bytes) > bytesMax) throw this.#tooExpensive();
+    if ((this.#spent.bytes += bytes) > bytesMax) throw this.#tooExpensive();
   }
   work(units: number): boolean {
-    if ((this.#units += units) > workUnitsMax) throw this.#tooExpensive();
+    if ((this.#spent.units += units) > workUnitsMax) throw this.#tooExpensive();
     return false;
   }
 

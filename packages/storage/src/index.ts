@@ -73,3 +73,4 @@ export { columnIndexes } from './catalog/definition.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
+export { mustEnd } from './transaction/document.ts';

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { objectFrom, type Value } from '@themisdb/base';
 import { restoreBackup, takeBackup, type Part } from '../testing/backups.ts';
 import { withDatabase, type TestDatabase } from '../testing/test-database.ts';
+import type { BackupHead } from './format.ts';
 
 const dayMs = 86_400_000;
 
@@ -119,4 +120,18 @@ test('an incremental backup that lacks documents is refused before its first lin
     await notes.put('a', {});
     await notes.truncate();
     expect(await takeBackup(source, full)).toHaveLength(1);
+  }));
+
+test('a recovery leaves out a later index that is too expensive for the documents of its time', () =>
+  withDatabase({}, async (source) => {
+    const texts = await source.database.createCollection({ name: 'texts' });
+    await texts.put('a', { n: 9_000_000 });
+    const full = await takeBackup(source);
+    await source.database.query('REMOVE "a" IN texts').all();
+    await texts.createIndex({ type: 'persistent', fields: ['MD5(REPEAT("x", n))'] });
+    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const copy = await restoreBackup(source.env, await takeBackup(source, full), { upTo });
+    expect(copy.database.collections()[0]!.indexes).toEqual([]);
+    expect(await rowsOf('RETURN LENGTH(texts)')(copy)).toEqual([1]);
+    await copy.open.close();
   }));

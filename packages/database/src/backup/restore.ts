@@ -212,7 +212,13 @@ export class Restore implements NdjsonSink {
     } catch (error) {
       // Between two parts, an index that rejects the restored documents cannot have existed yet at the
       // target time.
-      const isRefusal = hasCode(error, 'UNIQUE_VIOLATION', 'INVALID_VECTOR', 'INVALID_FIELD');
+      const isRefusal = hasCode(
+        error,
+        'UNIQUE_VIOLATION',
+        'INVALID_VECTOR',
+        'INVALID_FIELD',
+        'LIMIT_EXCEEDED',
+      );
       if (!isRefusal || this.#earlier === this.#head) throw error;
     }
   }

@@ -249,7 +249,13 @@ test('a migration that a restart interrupts is undone', () =>
     const table = await people(database, 2);
     const info = table.info();
     await new Promise<void>((prepare) => {
-      const migration = { spec: info, indexes: [], keptColumns: new Map(), rewrites: true };
+      const migration = {
+        spec: info,
+        indexes: [],
+        keptColumns: new Map(),
+        changedColumns: new Set<string>(),
+        rewrites: true,
+      };
       void open.store.migrateCollection(info, {
         ...migration,
         prepare: () => new Promise(() => prepare()),

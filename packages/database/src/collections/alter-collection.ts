@@ -37,7 +37,7 @@ export class Alteration {
   /** Returns the new definition. After an error, nothing has changed. */
   async run(): Promise<CollectionInfo> {
     const { database, namespace } = this.#session;
-    const { spec: declared, indexes, kept, rewrites } = this.#plan;
+    const { spec: declared, indexes, kept, changed, rewrites } = this.#plan;
     database.checkSpec(namespace, declared);
     // Keys are bound to the name of their collection, so a copy gets its own.
     const keyring =
@@ -58,6 +58,7 @@ export class Alteration {
       spec,
       indexes,
       keptColumns: kept,
+      changedColumns: changed,
       rewrites,
       prepare: rewrites || needsCheck ? prepare : undefined,
     });
@@ -69,7 +70,7 @@ export class Alteration {
    */
   #needsCheck(): boolean {
     const old = this.#old;
-    const { spec, rewrites, kept } = this.#plan;
+    const { spec, rewrites, kept, changed } = this.#plan;
     const { schema, columns = [], foreignKeys = [] } = spec;
     const isSameSchema =
       stringifyJson((schema ?? null) as never) === stringifyJson((old.schema ?? null) as never);
@@ -79,7 +80,7 @@ export class Alteration {
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
       foreignKeys.some(
         (key) =>
-          !isKnownToHold(key, old, { spec, keptColumns: kept }) ||
+          !isKnownToHold(key, old, { keptColumns: kept, changedColumns: changed }) ||
           (rewrites && key.references.collection === spec.name),
       ) ||
       (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))

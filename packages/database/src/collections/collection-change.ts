@@ -49,6 +49,8 @@ export interface ChangePlan {
   readonly indexes: readonly IndexSpec[];
   /** The new name of each column that is kept, by its old name. */
   readonly kept: ReadonlyMap<string, string>;
+  /** The old names of the columns whose values may be different or gone afterwards. */
+  readonly changed: ReadonlySet<string>;
   /** Whether any stored row would be different. */
   readonly rewrites: boolean;
 }
@@ -105,7 +107,8 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
         storedValues: index.storedValues.map(inNewNames),
       };
     });
-  return { spec, indexes: [...indexes, ...columnIndexes(spec)], kept, rewrites };
+  const changed = changedColumns(old, spec, kept);
+  return { spec, indexes: [...indexes, ...columnIndexes(spec)], kept, changed, rewrites };
 }
 
 function columnsAfter(
@@ -175,6 +178,34 @@ function alterColumn(before: ColumnSpec, change: ColumnChange): ColumnSpec {
 function mustBeColumn(collection: Pick<CollectionInfo, 'name' | 'columns'>, name: string): void {
   mustHaveColumn(collection, name);
   if (name.startsWith('_')) throw invalid(`${name} is a system attribute and cannot be changed`);
+}
+
+/** A generated column also changes with its expression, and with the columns that it reads. */
+function changedColumns(
+  old: CollectionInfo,
+  { columns = [] }: CollectionSpec,
+  kept: ChangePlan['kept'],
+): Set<string> {
+  // The first columns normalize the values that were written without them.
+  if (old.columns === undefined) return new Set(columns.map(({ name }) => name));
+  const byName = new Map(columns.map((column) => [column.name, column]));
+  const after = ({ name }: ColumnSpec): ColumnSpec | undefined => byName.get(kept.get(name) ?? '');
+  const changed = new Set<string>();
+  for (const before of old.columns) {
+    const column = after(before);
+    if (column === undefined || columnTypeText(column) !== columnTypeText(before))
+      changed.add(before.name);
+  }
+  for (const before of old.columns) {
+    const generated = after(before)?.generated;
+    if (generated === undefined) continue;
+    const isSame =
+      before.generated !== undefined &&
+      generated === renameAttributes(before.generated, (name) => kept.get(name) ?? name) &&
+      !checkRowExpression(before.generated, 'generated column').some((name) => changed.has(name));
+    if (!isSame) changed.add(before.name);
+  }
+  return changed;
 }
 
 /** A new column without a default changes no row, because an absent attribute reads as null. */

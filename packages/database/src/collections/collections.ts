@@ -1,7 +1,8 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
-import { parseUrn, themisError } from '@themisdb/protocol';
+import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
+  mustEnd,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
@@ -15,6 +16,7 @@ import type { Session } from '../session/session.ts';
 import { checkIndexFields } from '../lookup/check-expressions.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { mustIndex } from '../lookup/must-index.ts';
+import { checkKeyOf } from '../lookup/reference.ts';
 import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
 import { impliedCollection } from './implied-collection.ts';
@@ -98,6 +100,10 @@ export class Collections {
     if (suggest(urn.collection, names) !== undefined) return;
     const spec = impliedCollection(urn, document);
     if (spec === undefined) return;
+    // A document that is certain to be refused must not leave a collection behind.
+    const uuidNamespace = collectionUuidNamespace(namespace, spec.name);
+    checkKeyOf({ collection: { name: spec.name, uuidNamespace }, uuid: urn.uuid }, document);
+    if (spec.type === 'edge') for (const end of ['_from', '_to'] as const) mustEnd(document, end);
     try {
       const { database } = this.#beginChange();
       database.checkSpec(namespace, spec);

@@ -99,7 +99,13 @@ export function withKeyOf(target: Target, document: ValueObject): ValueObject {
 }
 
 /** @throws IMMUTABLE_ATTRIBUTE if the document's `_key` differs from the target's. */
-export function checkKeyOf(target: Target, document: ValueObject): void {
+export function checkKeyOf(
+  target: {
+    readonly collection: Pick<CollectionInfo, 'name' | 'uuidNamespace' | 'shardKey'>;
+    readonly uuid: Uuid;
+  },
+  document: ValueObject,
+): void {
   const given = document['_key'];
   if (given === undefined) return;
   checkKey(given);

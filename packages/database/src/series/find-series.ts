@@ -1,4 +1,4 @@
-import { equalValues, type Value, type ValueObject } from '@themisdb/base';
+import type { Value, ValueObject } from '@themisdb/base';
 import type { SeriesPlaceBody, TagValue, Uuid } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
 import { prefixOfValue, ringRangesOfPrefixes } from '@themisdb/sharding';
@@ -18,18 +18,16 @@ export async function findSeries(
 ): Promise<readonly FoundSeries[]> {
   const tests = Object.entries(wanted).map(([name, value]) => ({
     path: { steps: [name] },
-    values: (Array.isArray(value) ? value : [value]) as readonly Value[],
+    values: new Set<Value>(Array.isArray(value) ? value : [value]),
   }));
   const found: (FoundSeries & { readonly key: string })[] = [];
   const routed = tests.find(({ path }) => path.steps[0] === collection.shardKey);
   const ringRanges =
-    routed && ringRangesOfPrefixes(routed.values.flatMap((value) => prefixOfValue(value) ?? []));
+    routed &&
+    ringRangesOfPrefixes([...routed.values].flatMap((value) => prefixOfValue(value) ?? []));
   for await (const records of transaction.scan(collection, { ringRanges })) {
     for (const record of records) {
-      const isWanted = tests.every(({ path, values }) => {
-        const tag = record.read(path);
-        return values.some((value) => equalValues(value, tag));
-      });
+      const isWanted = tests.every(({ path, values }) => values.has(record.read(path)));
       if (isWanted) found.push(seriesOf(record));
     }
     await slicer.step();

@@ -11,6 +11,7 @@ import {
 } from '@themisdb/models';
 import {
   isLocalDate,
+  stringifyJson,
   themisError,
   type SeriesAggregateRequest,
   type SeriesPlaceBody,
@@ -65,7 +66,7 @@ async function writesOfPoints(
   const groups = new Map<string, { write: SeriesWrite; positions: number[] }>();
   for (const [position, point] of points.entries()) {
     const { tags, time, value } = mustBePoint(point as unknown as Value, position);
-    const name = JSON.stringify(tags);
+    const name = stringifyJson(tags);
     let group = groups.get(name);
     if (group === undefined) {
       group = { write: { tags, times: [], values: [] }, positions: [] };

@@ -4,7 +4,7 @@ import { embeddedCaller } from '../access/caller.ts';
 import { unrestricted } from '../access/principal.ts';
 import { backUp } from '../backup/backup.ts';
 import type { BackupHead } from '../backup/format.ts';
-import { Restore } from '../backup/restore.ts';
+import { Restore, type RestoreOptions } from '../backup/restore.ts';
 import { Session } from '../session/session.ts';
 import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from './test-database.ts';
 
@@ -34,11 +34,11 @@ export async function takeBackup(
 export async function restoreBackup(
   env: TestDatabase['env'],
   parts: readonly Part[],
-  options: TestDatabaseOptions = {},
+  { upTo, ...options }: TestDatabaseOptions & Pick<RestoreOptions, 'upTo'> = {},
 ): Promise<TestDatabase> {
   const { open, files } = await openTestDatabase(env, { ...options, rules: restoreRules });
   try {
-    const restore = new Restore(open);
+    const restore = new Restore(open, { upTo });
     for (const part of parts) await restore.read(bytesOf(part));
     await restore.finish();
   } finally {

@@ -8,7 +8,7 @@ import {
 } from '@themisdb/base';
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
 import type { CollectionInfo, CollectionRules, ColumnSpec } from '@themisdb/storage';
-import type { CompileRowExpression } from '../contract/row-expressions.ts';
+import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
 
@@ -25,11 +25,12 @@ export function columnRules(
   compile: CompileRowExpression,
 ): CollectionRules {
   const known = new Set([...systemAttributes, ...columns.map((column) => column.name)]);
-  const computed = new Map<ColumnSpec, (row: Value) => Value>();
+  const computed = new Map<ColumnSpec, ReturnType<CompileRowExpression>>();
   for (const column of columns) {
     const text = column.generated ?? column.defaultExpression;
     const evaluate = text === undefined ? undefined : compile(text, columns);
-    if (evaluate !== undefined) computed.set(column, (row) => convertValue(evaluate(row), column));
+    if (evaluate !== undefined)
+      computed.set(column, (row, spent) => convertValue(evaluate(row, spent), column));
   }
   const generated = columns.filter((column) => column.generated !== undefined);
   return {
@@ -38,6 +39,7 @@ export function columnRules(
       if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
       // The row has all declared columns, in declared order after the system attributes.
       const row = makeObject();
+      const spent: RowExpenses = { units: 0, bytes: 0 };
       for (const name of systemAttributes) {
         if (Object.hasOwn(document, name)) row[name] = document[name]!;
       }
@@ -52,11 +54,11 @@ export function columnRules(
           row[name] = stored(
             collection,
             column,
-            column.default ?? computed.get(column)?.(null) ?? null,
+            column.default ?? computed.get(column)?.(null, spent) ?? null,
           );
       }
       for (const column of generated) {
-        row[column.name] = stored(collection, column, computed.get(column)!(row));
+        row[column.name] = stored(collection, column, computed.get(column)!(row, spent));
         mustNotOverride(collection, column, document, [row, before]);
       }
       return row;
@@ -92,6 +94,9 @@ function columnError(collection: CollectionInfo, column: ColumnSpec, requirement
   });
 }
 
+/** A batch repeats an error for each item, so its message must stay short. */
+const shownMax = 30;
+
 function unknownColumn(
   collection: Pick<CollectionInfo, 'name'>,
   columns: readonly ColumnSpec[],
@@ -100,8 +105,9 @@ function unknownColumn(
 ): Error {
   const names = columns.map((column) => column.name);
   const hint = suggest(name, names);
+  const shown = names.length > shownMax ? [...names.slice(0, shownMax), '…'] : names;
   return themisError(code, {
-    message: `${collection.name} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : '.'} Columns: ${names.join(', ')}`,
+    message: `${collection.name} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : '.'} Columns: ${shown.join(', ')}`,
     details: { collection: collection.name, pointer: `/${name}`, keyword: 'column' },
   });
 }

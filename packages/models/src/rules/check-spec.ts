@@ -234,10 +234,11 @@ function checkForeignKey(
       `onDelete ${JSON.stringify(key.onDelete)} is unknown; allowed: ${actions.join(', ')}`,
     );
   }
-  if (key.onDelete === 'set null' && spec.columns?.find((c) => c.name === key.column)?.notNull) {
+  const { notNull, generated } = spec.columns!.find(({ name }) => name === key.column)!;
+  if (key.onDelete === 'set null' && (notNull === true || generated !== undefined)) {
     throw invalid(
       'foreignKeys',
-      `column ${key.column} is not null, so it cannot be set to null on delete`,
+      `column ${key.column} is ${notNull ? 'not null' : 'generated'}, so it cannot be set to null on delete`,
     );
   }
   const target = key.references.collection;
@@ -268,6 +269,13 @@ function checkForeignKey(
       `the foreign key on ${key.column} names a shard key already; leave out includesShardKey`,
     );
   if (column === '_key') return;
+  if (/[.[(]|^_(id|rev|urn)$/.test(column))
+    throw invalid(
+      'foreignKeys',
+      `${JSON.stringify(column.slice(0, 80))} cannot be referenced; name _key or a stored top-level attribute of ${target}, such as a generated column`,
+    );
+  if (encryptionOf(isSelf ? spec : other!, column) !== undefined)
+    throw invalid('foreignKeys', `${target}.${column} is encrypted, so it cannot be referenced`);
   const isUnique =
     (isSelf && spec.columns?.some((c) => c.name === column && c.unique)) ||
     other?.indexes.some(

@@ -6,6 +6,7 @@ import type { PlanWarning } from '../plan/node.ts';
 import { Names } from './scope.ts';
 import { entityType, StaticTypes, type StaticType } from './static-types.ts';
 import type { Loop } from '../plan/search/search-term.ts';
+import { isSmall } from '../runtime/large-value.ts';
 
 export interface BindInput {
   readonly text: string;
@@ -15,6 +16,7 @@ export interface BindInput {
 }
 
 const subqueriesMax = 1_000;
+const embeddingsMax = 100;
 const ambiguousWarningsMax = 5;
 
 /** The state shared while binding one query. */
@@ -40,6 +42,7 @@ export class BindContext {
   #subqueries = 0;
   #anyEntity: { readonly type: StaticType } | undefined;
   readonly #ambiguous = new Set<string>();
+  #embeddings = 0;
 
   constructor(input: BindInput) {
     this.input = input;
@@ -145,6 +148,11 @@ export class BindContext {
       `The query has more than the ${subqueriesMax} subqueries allowed.`,
       { subqueriesMax },
     );
+  }
+
+  /** Whether the plan may hold another copy of a parameter's value. */
+  mayEmbed(value: Value): boolean {
+    return ++this.#embeddings <= embeddingsMax && isSmall(value);
   }
 
   /** Registers a long literal and returns its parameter name in the plan. */

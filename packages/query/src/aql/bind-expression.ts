@@ -217,11 +217,12 @@ function hasFixedOperand(operator: string): boolean {
 // Longer arrays are not embedded: the plan would be as large as the array, and valid for only one value.
 const foldedLengthMax = 100;
 
-/** Like `bindExpression`, but replaces a parameter with its value unless it is a long array. */
+/** Like `bindExpression`, but replaces a parameter with its value unless that would make the plan large. */
 function bindFixed(node: Expression, site: BindSite): Expression {
   if (node.type !== 'BindParameter') return bindExpression(node, site);
   const value = site.context.param(node.name, node.span, 'runtime');
-  if (isArray(value) && value.length > foldedLengthMax) return bindExpression(node, site);
+  const isLongArray = isArray(value) && value.length > foldedLengthMax;
+  if (isLongArray || !site.context.mayEmbed(value)) return bindExpression(node, site);
   return valueToExpression(site.context.param(node.name, node.span, 'structural'), node.span);
 }
 

@@ -47,6 +47,7 @@ const unpausedMax = 16;
 const operations: ReadonlySet<Node['type']> = new Set([
   'FunctionCall',
   'Binary',
+  'ArrayComparison',
   'Unary',
   'Object',
 ]);

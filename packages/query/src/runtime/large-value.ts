@@ -13,6 +13,13 @@ export function isSmall(value: Value): boolean {
   return roomLeft(value, smallMax) >= 0;
 }
 
+/** Like `isSmall`, and counts the work on a small value, which adds up in a long expression. */
+export function countIfSmall(value: Value, context: EvaluationContext): boolean {
+  const left = roomLeft(value, smallMax);
+  context.work(smallMax - Math.max(left, 0));
+  return left >= 0;
+}
+
 /** Subtracts the number of nested values from `room`. Stops once the result is negative. */
 function roomLeft(value: Value, room: number): number {
   if (typeof value !== 'object' || value === null) return room - 1 - textUnits(value);
@@ -56,7 +63,8 @@ export function weighed(value: Value, context: EvaluationContext): Value {
 /** A time-sliced `compareValues`. */
 export function compare(a: Value, b: Value, context: EvaluationContext): number {
   countLongTexts(a, b, context);
-  if (!isContainer(a) || !isContainer(b) || (isSmall(a) && isSmall(b))) return compareValues(a, b);
+  if (!isContainer(a) || !isContainer(b) || (countIfSmall(a, context) && countIfSmall(b, context)))
+    return compareValues(a, b);
   return settle(compareInSteps(a, b, context), context);
 }
 
@@ -88,6 +96,7 @@ export function* compareInSteps(a: Value, b: Value, context: EvaluationContext):
   }
   if (isObject(a) && isObject(b)) {
     const names = [...new Set([...Object.keys(a), ...Object.keys(b)])].sort(compareStrings);
+    if (context.work(8 * names.length)) yield;
     for (const name of names) {
       if (context.work(2 + 16 * textUnits(a[name] ?? null))) yield;
       const order = yield* compareInSteps(a[name] ?? null, b[name] ?? null, context);

@@ -1,7 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
 import { KeyTable } from './key-table.ts';
-import { isContainer } from './large-value.ts';
+import { isContainer, textUnits } from './large-value.ts';
 import { settle, type Steps } from './steps.ts';
 import { keyOf, keysOf } from './value-key.ts';
 
@@ -36,7 +36,10 @@ export function indexOfValue(
   context: EvaluationContext,
 ): number {
   if (list.length < indexedLengthMin) {
-    if (!isContainer(value)) return list.indexOf(value);
+    if (!isContainer(value)) {
+      if (typeof value === 'string') context.work(list.length * textUnits(value));
+      return list.indexOf(value);
+    }
     if (list.every((item) => !isContainer(item))) return -1;
   }
   // A replay must consume its log in the same order, so only first evaluations take the fast path.
@@ -52,7 +55,7 @@ function* search(list: readonly Value[], value: Value, context: EvaluationContex
   const [key] = yield* keysOf([value], context);
   if (!searchedBefore.has(list) && !isContainer(value)) {
     searchedBefore.add(list);
-    if (context.work(list.length >> 4)) yield;
+    if (context.work((list.length >> 4) * (1 + textUnits(value)))) yield;
     return list.indexOf(value);
   }
   const positions = context.listIndexes.get(list) ?? (yield* positionsIn(list, context));

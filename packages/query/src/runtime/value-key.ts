@@ -8,7 +8,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
-import { isContainer, isSmall, textUnits } from './large-value.ts';
+import { countIfSmall, isContainer, isSmall, textUnits } from './large-value.ts';
 import { settle, type Steps } from './steps.ts';
 
 /** A primitive that is equal for two values exactly when AQL's `==` holds: a key for Map and Set. */
@@ -52,16 +52,15 @@ function* shortenedInSteps(key: string, context: EvaluationContext): Steps<strin
   return digestKey(hash.digest());
 }
 
-/** Whether `valueKey` returns at once. */
+/** Whether `valueKey` returns at once for a scalar. */
 function isQuick(value: Value): boolean {
-  return typeof value === 'string'
-    ? value.length < hashedLengthMax
-    : !isContainer(value) || isSmall(value);
+  return typeof value !== 'string' || value.length < hashedLengthMax;
 }
 
 /** A time-sliced `valueKey` for values of any size. */
 export function keyOf(value: Value, context: EvaluationContext): ValueKey {
-  return isQuick(value) ? valueKey(value) : settle(keyInSteps(value, context), context);
+  const isAtOnce = isContainer(value) ? countIfSmall(value, context) : isQuick(value);
+  return isAtOnce ? valueKey(value) : settle(keyInSteps(value, context), context);
 }
 
 /** A composite key for several values. */

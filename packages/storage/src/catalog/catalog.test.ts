@@ -89,6 +89,7 @@ describe('relational declarations', () => {
         spec: next,
         indexes: columnIndexes(next),
         keptColumns: new Map(),
+        changedColumns: new Set(),
         rewrites: false,
         prepare: undefined,
       });

@@ -14,6 +14,7 @@ import type {
   VectorSpec,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
+import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 
@@ -142,6 +143,26 @@ export function defineIndex(
   mustName(name, 'index');
   const identity = { id, claimsId: id, collectionId, name, type: spec.type };
   return indexInfo({ ...identity, state: 'building' }, definition, collection);
+}
+
+const indexesMax = 128;
+const indexedExpressionsMax = 16;
+
+/** A write updates all indexes of its collection without a pause. @throws LIMIT_EXCEEDED */
+export function checkIndexCount(collection: string, indexes: readonly IndexInfo[]): void {
+  const expressions = indexes
+    .flatMap(({ fields, storedValues }) => [...fields, ...storedValues])
+    .filter((field) => parseAttributePath(field).expression !== undefined);
+  for (const [limit, count, max] of [
+    ['indexes', indexes.length, indexesMax],
+    ['indexed expressions', expressions.length, indexedExpressionsMax],
+  ] as const) {
+    if (count > max)
+      throw themisError('LIMIT_EXCEEDED', {
+        message: `collection "${collection}" may have ${max} ${limit}, not ${count}; drop an index first`,
+        details: { limit, max },
+      });
+  }
 }
 
 /** Whether `index` matches `spec`, ignoring the name. @throws INVALID_INDEX */

@@ -18,7 +18,7 @@
 //     after another leader has released its locks.
 
 import { assert } from '@themisdb/base';
-import { columnTypeText, themisError } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import type {
   CollectionInfo,
   ForeignKeySpec,
@@ -28,7 +28,7 @@ import type {
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
-import { defineCollection, defineIndex, isSameIndex } from './definition.ts';
+import { checkIndexCount, defineCollection, defineIndex, isSameIndex } from './definition.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
@@ -193,6 +193,7 @@ export class Migrations {
         });
       indexes.push(index);
     }
+    checkIndexCount(collection.name, indexes);
     return indexes.sort((a, b) => a.id - b.id);
   }
 
@@ -200,7 +201,7 @@ export class Migrations {
   #publication(
     old: CollectionInfo,
     target: CollectionInfo,
-    { rewrites, keptColumns }: Migration,
+    { rewrites, keptColumns, changedColumns }: Migration,
     held: Held,
   ): Step {
     const catalog = this.#deps.catalog();
@@ -215,8 +216,8 @@ export class Migrations {
     for (const reference of rewrites ? referencesTo(catalog, old) : []) {
       const { from, key } = reference;
       const { column = '_key' } = key.references;
-      if (typeOf(old, column) !== typeOf(target, keptColumns.get(column)))
-        throw dependency(reference, `depends on the column ${old.name}.${column} and its type`);
+      if (changedColumns.has(column))
+        throw dependency(reference, `depends on the values of the column ${old.name}.${column}`);
       const foreignKeys = from.foreignKeys!.map((each) =>
         withRenamedTarget(each, old.name, target.name, keptColumns),
       );
@@ -284,13 +285,13 @@ export class Migrations {
 export function isKnownToHold(
   key: ForeignKeySpec,
   old: CollectionInfo,
-  { spec, keptColumns }: Pick<Migration, 'spec' | 'keptColumns'>,
+  { keptColumns, changedColumns }: Pick<Migration, 'keptColumns' | 'changedColumns'>,
 ): boolean {
   const isKnown = old.foreignKeys?.some((each) => JSON.stringify(each) === JSON.stringify(key));
   return (
     isKnown === true &&
     keptColumns.get(key.column) === key.column &&
-    typeOf(old, key.column) === typeOf(spec, key.column)
+    !changedColumns.has(key.column)
   );
 }
 
@@ -310,14 +311,6 @@ export function withRenamedTarget(
       ...(column !== undefined && { column: keptColumns.get(column) ?? column }),
     },
   };
-}
-
-function typeOf(
-  { columns }: Pick<CollectionInfo, 'columns'>,
-  column: string | undefined,
-): string | undefined {
-  const found = columns?.find(({ name }) => name === column);
-  return found && columnTypeText(found);
 }
 
 function asReady(index: IndexInfo): IndexInfo {

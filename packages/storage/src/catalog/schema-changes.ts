@@ -15,6 +15,7 @@ import type { IdSource } from '../contract/id-source.ts';
 import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
 import {
+  checkIndexCount,
   belongsToCollection,
   checkColumns,
   columnIndexes,
@@ -221,6 +222,7 @@ export class SchemaChanges {
       let name = spec.name ?? `idx_${id}`;
       while (indexes.some((other) => other.name === name)) name += '_';
       const index = defineIndex(this.#deps.indexKinds, { ...spec, name }, identity, entry.info);
+      checkIndexCount(collection.name, [...indexes, index]);
       await this.#put(withIndexes(entry, [...indexes, index]));
       return index;
     });

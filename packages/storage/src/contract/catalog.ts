@@ -61,6 +61,8 @@ export interface Migration {
   readonly indexes: readonly IndexSpec[];
   /** The name afterwards of each column that keeps its values, by its name before. */
   readonly keptColumns: ReadonlyMap<string, string>;
+  /** The old names of the columns whose values may be different or gone afterwards. */
+  readonly changedColumns: ReadonlySet<string>;
   /** Whether the rows move into a new collection, which `prepare` fills. */
   readonly rewrites: boolean;
   /** Copies or checks the rows while writers wait. Throws to refuse the change. */

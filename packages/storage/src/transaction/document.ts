@@ -155,7 +155,7 @@ function mustBeOwnUrn(urn: Value): void {
 }
 
 /** Returns the `collection/key` at one end of an edge. @throws INVALID_EDGE */
-function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
+export function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
   const value = Object.hasOwn(document, name) ? document[name]! : null;
   if (typeof value === 'string') {
     const id = splitEntityId(value);

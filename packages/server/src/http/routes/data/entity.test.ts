@@ -335,3 +335,13 @@ describe('batches', () => {
     });
   });
 });
+
+test('a PUT with a wrong _key or half an edge does not create its collection', async () => {
+  for (const json of [{ _key: 5 }, { _key: 'other' }, { _from: 'users/a' }]) {
+    const put = await server.send('PUT', `/entity/urn:themis:graph:default:roads:${uuid}`, {
+      json,
+    });
+    expect(put.status).toBe(400);
+    expect((await server.send('GET', '/collections/roads')).status).toBe(404);
+  }
+});

@@ -372,3 +372,9 @@ test('a time zone must exist, and applies to dates without an offset', async () 
       (await post('/ts/aggregate', { ...request, every, timezone: 'Europe/Berlin' })).status,
     ).toBe(400);
 });
+
+test('a tag of more than 53 bits is refused', async () => {
+  const points = [{ tags: { id: 2 ** 60 }, time: start, value: 1 }];
+  const { body } = await post('/ts/put', { collection: 'cpu', points });
+  expect(body.error.code).toBe('INVALID_POINT');
+});

@@ -130,7 +130,12 @@ impl Caller {
     }
 
     /// The body of the response.
-    pub async fn call(&self, call: &Call, namespace: &str, transaction: Option<&str>) -> Result<Bytes> {
+    pub async fn call(
+        self: &Arc<Self>,
+        call: &Call,
+        namespace: &str,
+        transaction: Option<&str>,
+    ) -> Result<Bytes> {
         if self.process != std::process::id() {
             let message =
                 "the client belongs to the parent of this process; create a new client after a fork";
@@ -147,7 +152,7 @@ impl Caller {
         self.with_deadline(call, &scope).await
     }
 
-    async fn with_deadline(&self, call: &Call, scope: &Scope) -> Result<Bytes> {
+    async fn with_deadline(self: &Arc<Self>, call: &Call, scope: &Scope) -> Result<Bytes> {
         let timeout = call.timeout.unwrap_or(self.options.timeout).min(TIMEOUT_MAX);
         let end = Instant::now() + timeout;
         if call.placement.is_some() && self.endpoints.are_several() {
@@ -175,7 +180,8 @@ impl Caller {
         loop {
             let token = lock(&self.renewed).clone();
             let transaction = scope.iter().find(|(name, _)| *name == "x-themis-transaction");
-            let owner = transaction.and_then(|(_, id)| self.endpoints.owner_of(id));
+            let held = transaction.map(|(_, id)| id.as_str()).or_else(|| call.path.strip_prefix("/cursor/"));
+            let owner = held.and_then(|id| self.endpoints.owner_of(id));
             let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
             let index = self.endpoints.pick(call.is_write, leader.as_deref(), self.routes.is_sharded());
             *last_node = Some(index);
@@ -219,9 +225,19 @@ impl Caller {
         Ok(())
     }
 
-    /// Refreshes the shard map. Keeps the cached map if the request fails or times out.
-    async fn refresh_routes(&self, scope: &Scope, end: Instant) {
+    /// Refreshes the shard map. An outdated map only costs a hop, so a call waits only for the first one.
+    async fn refresh_routes(self: &Arc<Self>, scope: &Scope, end: Instant) {
         let Some(index) = self.routes.begin_refresh() else { return };
+        let scope: Vec<_> = scope.iter().filter(|(name, _)| *name != TRANSACTION).cloned().collect();
+        if !self.routes.has_map() {
+            return self.fetch_map(index, &scope, end).await;
+        }
+        let caller = Arc::clone(self);
+        tokio::spawn(async move { caller.fetch_map(index, &scope, Instant::now() + MAP_TIMEOUT).await });
+    }
+
+    /// Keeps the cached map if the request fails or times out.
+    async fn fetch_map(&self, index: usize, scope: &Scope, end: Instant) {
         let call = Call::read(Method::GET, "/v1/shard-map");
         let Ok(Ok(body)) = timeout_at(end, self.once(index, &call, scope, end)).await else { return };
         if let Ok(map) = serde_json::from_slice(&body) {
@@ -264,11 +280,9 @@ impl Caller {
             self.transport.send(request).await.inspect_err(|_| self.endpoints.failed(index))?;
         self.endpoints.succeeded(index);
         let header = |name| headers.get(name).and_then(|value| value.to_str().ok());
-        if let Some(version) = header("x-themis-shard-map") {
-            self.routes.record_version(index, version);
-        }
+        self.routes.record_version(index, header("x-themis-shard-map"));
         if let Some(rule) = header("x-themis-placement") {
-            self.routes.record_rule(rule);
+            self.routes.record_rule(rule, header("x-themis-shard-key").unwrap_or_default());
         }
         if let Some(prefix) = header("x-themis-owner") {
             self.endpoints.record_owner(prefix, index);

@@ -92,9 +92,9 @@ impl ClientBuilder {
         self
     }
 
-    /// Distributes reads across all nodes round-robin. Off by default.
-    pub fn spread_reads(mut self) -> Self {
-        self.spreads_reads = true;
+    /// With one shard, whether reads rotate over all nodes. On by default.
+    pub fn spread_reads(mut self, is_on: bool) -> Self {
+        self.spreads_reads = is_on;
         self
     }
 
@@ -197,7 +197,7 @@ impl ThemisClient {
             timeout: Duration::from_secs(30),
             attempts_max: 5,
             reads_own_writes: false,
-            spreads_reads: false,
+            spreads_reads: true,
             consistency: None,
             token: None,
             renew_token: None,

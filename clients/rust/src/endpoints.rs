@@ -10,8 +10,8 @@ use crate::{Error, ErrorCode, Result};
 /// How long a failed node is avoided, even if it leads a shard.
 const AVOID: Duration = Duration::from_secs(5);
 
-/// Chooses the node for each call. Uses one node until it fails, then fails over to the next. Writes go
-/// directly to the leader if it is a configured endpoint, which saves a forwarding hop.
+/// Chooses the node for each call. Writes go directly to the leader if it is a configured endpoint, which
+/// saves a forwarding hop. Reads rotate over all nodes. Other calls use one node until it fails.
 pub(crate) struct Endpoints {
     origins: Vec<String>,
     spreads_reads: bool,
@@ -110,8 +110,8 @@ impl Endpoints {
         lock(&self.state).owners.insert(prefix.to_owned(), index);
     }
 
-    pub fn owner_of(&self, transaction: &str) -> Option<String> {
-        let index = *lock(&self.state).owners.get(transaction.split('-').next()?)?;
+    pub fn owner_of(&self, id: &str) -> Option<String> {
+        let index = *lock(&self.state).owners.get(id.split('-').next()?)?;
         Some(self.origins[index].clone())
     }
 

@@ -1,8 +1,9 @@
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::fmt;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -21,13 +22,14 @@ pub(crate) struct ShardRoutes(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    is_sharded: bool,
+    /// `None` until the first response.
+    is_sharded: Option<bool>,
     map: ShardMap,
     /// The node that reported a different shard map version.
     source: Option<usize>,
     refreshed: Option<Instant>,
-    /// The collections that are known to have a shard key, as `namespace/collection`.
-    with_shard_key: HashSet<String>,
+    /// The shard key of each collection that is known to have one, by `namespace/collection`.
+    shard_keys: HashMap<String, String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -45,14 +47,18 @@ struct Range {
 
 impl ShardRoutes {
     pub fn is_sharded(&self) -> bool {
-        lock(&self.0).is_sharded
+        lock(&self.0).is_sharded == Some(true)
+    }
+
+    pub fn has_map(&self) -> bool {
+        !lock(&self.0).map.ranges.is_empty()
     }
 
     /// Records the shard map version from a response's `X-Themis-Shard-Map` header.
-    pub fn record_version(&self, node: usize, version: &str) {
+    pub fn record_version(&self, node: usize, version: Option<&str>) {
         let mut state = lock(&self.0);
-        state.is_sharded = true;
-        if state.map.version != version {
+        state.is_sharded = state.is_sharded.max(Some(version.is_some()));
+        if version.is_some_and(|version| state.map.version != version) {
             state.source = Some(node);
         }
     }
@@ -73,28 +79,44 @@ impl ShardRoutes {
         state.source = None;
     }
 
-    /// Records whether a collection has a shard key, from a response's `X-Themis-Placement` header.
-    pub fn record_rule(&self, header: &str) {
+    /// Records a collection's shard key, from the headers `X-Themis-Placement` and `X-Themis-Shard-Key`.
+    pub fn record_rule(&self, header: &str, attribute: &str) {
         let Some((name, rule)) = header.split_once('=') else { return };
-        let known = &mut lock(&self.0).with_shard_key;
+        let known = &mut lock(&self.0).shard_keys;
         if rule != "shard-key" {
             known.remove(name);
-        } else if !known.contains(name) {
+        } else if !known.contains_key(name) {
             if known.len() >= COLLECTIONS_MAX {
                 known.clear();
             }
-            known.insert(name.to_owned());
+            known.insert(name.to_owned(), percent_decode_str(attribute).decode_utf8_lossy().into_owned());
         }
     }
 
-    /// Returns the placement of the referenced entity, or `None` if there is only one shard or the reference is
-    /// malformed.
+    /// Returns a reference that is placed like a batch item, or `None` if any shard will do.
+    pub fn reference_of(&self, namespace: &str, item: &Value) -> Option<String> {
+        if let Some(reference) = item.as_str().or_else(|| item["ref"].as_str()) {
+            return Some(reference.to_owned());
+        }
+        let (collection, entity) = (item["collection"].as_str()?, &item["entity"]);
+        if let Some(key) = entity["_key"].as_str() {
+            return Some(format!("{collection}/{key}"));
+        }
+        match &entity[lock(&self.0).shard_keys.get(&format!("{namespace}/{collection}"))?] {
+            Value::String(text) => Some(format!("{collection}/{}", prefix_of(text))),
+            Value::Number(number) if !number.is_f64() => Some(format!("{collection}/{number}")),
+            _ => None,
+        }
+    }
+
+    /// Returns the placement of the referenced entity, or `None` if a response has shown that there is only one
+    /// shard, or the reference is malformed.
     pub fn placement_of(&self, namespace: &str, reference: &str) -> Option<Placement> {
-        if !lock(&self.0).is_sharded {
+        if lock(&self.0).is_sharded == Some(false) {
             return None;
         }
         let is_keyed =
-            |collection: &str| lock(&self.0).with_shard_key.contains(&format!("{namespace}/{collection}"));
+            |collection: &str| lock(&self.0).shard_keys.contains_key(&format!("{namespace}/{collection}"));
         let (collection, key) = reference.split_once(['/', ':'])?;
         if collection.eq_ignore_ascii_case("urn") {
             let Urn { collection, uuid, .. } = reference.parse().ok()?;
@@ -112,8 +134,8 @@ impl ShardRoutes {
 
     /// Returns the placement of a shard key value, or `None` if there is only one shard.
     pub fn placement_of_value(&self, shard_key: Option<&Value>) -> Option<Placement> {
-        let value = shard_key?.as_str().filter(|_| lock(&self.0).is_sharded)?;
-        Some(Placement::of_prefix(&value.replace('%', "%25").replace(':', "%3A")))
+        let value = shard_key?.as_str().filter(|_| self.is_sharded())?;
+        Some(Placement::of_prefix(&prefix_of(value)))
     }
 
     pub fn leader_of(&self, placement: Placement) -> Option<String> {
@@ -124,6 +146,10 @@ impl ShardRoutes {
         let ranges = &lock(&self.0).map.ranges;
         ranges[..ranges.partition_point(|range| range.first <= token)].last()?.leader_url.clone()
     }
+}
+
+fn prefix_of(value: &str) -> String {
+    value.replace('%', "%25").replace(':', "%3A")
 }
 
 /// Determines the shard of a call. It is displayed as the suffix of an idempotency key.

@@ -309,6 +309,8 @@ impl Session {
         idempotency_key: Option<String>,
     ) -> Result<BatchResult> {
         let call = Call::write(Method::POST, path).json(&json!({ "items": items }));
+        let first = self.caller.routes.reference_of(&self.namespace, &items[0]);
+        let call = call.about(first.and_then(|first| self.placement_of(&first)));
         let response: WrittenResponse = self.write(call, idempotency_key).await?;
         Ok(response.into())
     }

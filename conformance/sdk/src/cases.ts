@@ -34,6 +34,8 @@ interface CaseSource {
   readonly leader_dies_at?: number;
   /** The responses that the scripted server sends, in order. */
   readonly responses?: readonly ScriptedResponse[];
+  /** The responses to `/v1/shard-map`, for a client that fetches it in the background. They are not `seen`. */
+  readonly maps?: readonly ScriptedResponse[];
   /** The scripted server speaks HTTP only, as a proxy may. */
   readonly refuses_frames?: boolean;
   /** The client of a scripted server has the key of an operator. */

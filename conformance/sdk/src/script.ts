@@ -21,6 +21,8 @@ export interface ScriptedResponse {
   readonly shard_map?: string;
   /** The header `X-Themis-Placement`, without the namespace: `things=shard-key`. */
   readonly placement?: string;
+  /** The header `X-Themis-Shard-Key`. */
+  readonly shard_key?: string;
   /** The node that the header `X-Themis-Leader` names, from 1. */
   readonly leader?: number;
 }
@@ -46,21 +48,32 @@ export class Script {
   readonly seen: ValueObject[] = [];
   readonly refusesFrames: boolean;
   readonly #responses: readonly ScriptedResponse[];
+  readonly #maps: readonly ScriptedResponse[];
+  /** The nodes that were asked for one of `#maps`. */
+  readonly #mapSources: number[] = [];
   readonly #urls: readonly string[];
   #lastMs: number | undefined;
 
   constructor(
-    source: { readonly responses?: readonly ScriptedResponse[]; readonly refuses_frames?: boolean },
+    source: {
+      readonly responses?: readonly ScriptedResponse[];
+      readonly maps?: readonly ScriptedResponse[];
+      readonly refuses_frames?: boolean;
+    },
     urls: readonly string[],
   ) {
     this.#responses = source.responses ?? [];
+    this.#maps = source.maps ?? [];
     this.refusesFrames = source.refuses_frames === true;
     this.#urls = urls;
   }
 
   async reply(request: ScriptedRequest): Promise<Reply> {
-    const response = this.#responses[Math.min(this.seen.length, this.#responses.length - 1)]!;
-    this.#remember(request);
+    const map = request.path === '/v1/shard-map' ? this.#maps[this.#mapSources.length] : undefined;
+    const response =
+      map ?? this.#responses[Math.min(this.seen.length, this.#responses.length - 1)]!;
+    if (map === undefined) this.#remember(request);
+    else this.#mapSources.push(request.node);
     if (response.delay_ms !== undefined) await sleep(response.delay_ms);
     const text = response.text ?? (response.body === undefined ? '' : stringifyJson(response.body));
     return {
@@ -74,6 +87,7 @@ export class Script {
           : {
               'x-themis-placement': `${String(request.headers['x-themis-namespace'])}/${response.placement}`,
             }),
+        ...(response.shard_key === undefined ? {} : { 'x-themis-shard-key': response.shard_key }),
         ...(response.leader === undefined
           ? {}
           : { 'x-themis-leader': this.#urls[response.leader - 1]! }),
@@ -99,6 +113,7 @@ export class Script {
       commit_token: headers['x-themis-commit-token'] ?? null,
       transaction: headers['x-themis-transaction'] ?? null,
       authorization: headers['authorization'] ?? null,
+      map_sources: [...this.#mapSources],
       waited_ms: Math.ceil(nowMs - (this.#lastMs ?? nowMs)),
     });
     this.#lastMs = nowMs;

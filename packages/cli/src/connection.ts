@@ -30,7 +30,16 @@ export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClien
   const auth = token === undefined ? undefined : { token };
   const tls = tlsOf(terminal);
   const operator = operatorOf(terminal, tls);
-  return new ThemisClient({ url: urls, namespace, consistency, auth, tls, operator });
+  // The calls of one command may be about the node that responds, so they stay on it.
+  return new ThemisClient({
+    url: urls,
+    namespace,
+    consistency,
+    auth,
+    tls,
+    operator,
+    spreadReads: false,
+  });
 }
 
 /** Runs `work` with a client, which is closed afterwards. */

@@ -156,7 +156,7 @@ export class Caller {
         const origin = endpoints.pick({
           isWrite: call.isWrite === true,
           shardLeader,
-          transaction: call.transaction,
+          heldId: call.transaction ?? call.path.split('/cursor/')[1],
           isSharded: this.routes.isSharded,
         });
         const received = await this.#once(call, deadline, { origin, read });

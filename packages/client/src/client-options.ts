@@ -20,7 +20,7 @@ export interface ClientOptions {
   readonly urls?: readonly string[] | undefined;
   /** Another name for `urls`. */
   readonly endpoints?: readonly string[] | undefined;
-  /** Distributes reads across all nodes round-robin even with one shard. Off by default. */
+  /** With one shard, whether reads rotate over all nodes, or stay on one until it fails. On by default. */
   readonly spreadReads?: boolean | undefined;
   /** The default read consistency level. Defaults to `strong`. */
   readonly consistency?: Consistency | undefined;
@@ -125,7 +125,7 @@ const checkOptions = members<ClientOptions>({
 /** Creates a session. Throws INVALID_FIELD for an unknown or invalid option. */
 export function sessionFrom(options: ClientOptions): Session {
   checkOptions(options, '');
-  const { spreadReads = false, consistency, session: readsOwnWrites = false } = options;
+  const { spreadReads = true, consistency, session: readsOwnWrites = false } = options;
   const { auth, certs, tls, protocol, connectionsMax = 16, maxRetries } = options;
   const attempts = maxRetries === undefined ? {} : { attemptsMax: maxRetries + 1 };
   const caller = new Caller({

@@ -75,8 +75,8 @@ function origins({ sent }: Recorder): string[] {
   return sent.splice(0).map(({ origin }) => origin);
 }
 
-test('writes go to the leader once a response named it, reads stay', () =>
-  withClient({ urls }, async (client, recorder) => {
+test('writes go to the leader once a response named it, and reads can stay on one node', () =>
+  withClient({ urls, spreadReads: false }, async (client, recorder) => {
     const c = client.collection('c');
     await c.get('nothing');
     origins(recorder);
@@ -92,7 +92,7 @@ test('writes go to the leader once a response named it, reads stay', () =>
   }));
 
 test('a session reads what it wrote, at any node', () =>
-  withClient({ urls, session: true, spreadReads: true }, async (client, recorder) => {
+  withClient({ urls, session: true }, async (client, recorder) => {
     const c = client.collection('c');
     for (let n = 0; n < 6; n++) {
       const { _rev } = await c.put('mine', { n });

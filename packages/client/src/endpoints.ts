@@ -4,9 +4,9 @@ import { themisError } from '@themisdb/protocol';
 const avoidMs = 5000;
 
 /**
- * Chooses the node for each call. Uses one node until it fails, then fails over to the next.
- * Writes go directly to the leader if it is a configured endpoint, which saves a forwarding hop. With
- * several shards, calls that have no preferred node rotate over all nodes.
+ * Chooses the node for each call. Writes go directly to the leader if it is a configured endpoint, which
+ * saves a forwarding hop. Reads that have no preferred node rotate over all nodes, and with several shards
+ * so do writes. Other calls use one node until it fails.
  */
 export class Endpoints {
   readonly #origins: readonly string[];
@@ -14,7 +14,7 @@ export class Endpoints {
   #current = 0;
   #roundRobin = 0;
   #leader: string | undefined;
-  /** The node that holds the transactions with each id prefix. */
+  /** The node that holds the transactions and cursors with each id prefix. */
   readonly #owners = new Map<string, string>();
   readonly #avoidedUntilMs = new Map<string, number>();
 
@@ -34,15 +34,16 @@ export class Endpoints {
   pick({
     isWrite,
     shardLeader,
-    transaction,
+    heldId,
     isSharded = false,
   }: {
-    readonly transaction?: string | undefined;
+    /** The id of the call's transaction or cursor. */
+    readonly heldId?: string | undefined;
     readonly isSharded?: boolean;
     readonly isWrite: boolean;
     readonly shardLeader?: string | undefined;
   }): string {
-    const preferred = (transaction && this.#owners.get(transaction.split('-')[0]!)) ?? shardLeader;
+    const preferred = (heldId && this.#owners.get(heldId.split('-')[0]!)) ?? shardLeader;
     if (preferred !== undefined && this.#isEligible(preferred)) return preferred;
     if (isWrite && !isSharded && this.#leader !== undefined && this.#isEligible(this.#leader))
       return this.#leader;

@@ -11,12 +11,12 @@ _AVOID = 5
 
 
 class Endpoints:
-    """Chooses the node for each call. Uses one node until it fails, then fails over to the
-    next. Writes go directly to the leader if it is a configured endpoint, which saves a
-    forwarding hop. With several shards, calls without a preferred node rotate over all nodes.
+    """Chooses the node for each call. Writes go directly to the leader if it is a configured
+    endpoint, which saves a forwarding hop. Reads without a preferred node rotate over all
+    nodes, and with several shards so do writes. Other calls use one node until it fails.
     """
 
-    def __init__(self, addresses: str | Sequence[str], *, spread_reads: bool = False) -> None:
+    def __init__(self, addresses: str | Sequence[str], *, spread_reads: bool = True) -> None:
         given = [addresses] if isinstance(addresses, str) else addresses
         self.origins = list(dict.fromkeys(origin_of(address) for address in given))
         if not self.origins:
@@ -70,8 +70,9 @@ class Endpoints:
         if prefix is not None:
             self._owners[prefix] = origin
 
-    def owner_of(self, transaction: str | None) -> str | None:
-        return None if transaction is None else self._owners.get(transaction.split("-")[0])
+    def owner_of(self, id: str) -> str | None:
+        """Returns the node that holds a transaction or cursor, if it is known."""
+        return self._owners.get(id.split("-")[0])
 
     def record_leader(self, leader: str | None) -> None:
         """Records the leader's address from a response header."""

@@ -3,7 +3,9 @@ from __future__ import annotations
 import re
 import time
 from bisect import bisect_right
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, cast
+from urllib.parse import unquote
 
 from .keys import token_of_uuid, uuid_of_key
 
@@ -26,18 +28,24 @@ class ShardRoutes:
 
     def __init__(self) -> None:
         self.is_sharded = False
+        self._has_response = False
         self._version: str | None = None
         self._ranges: list[tuple[int, str | None]] = []
         self._source: str | None = None
         self._next_refresh = 0.0
-        #: The collections that are known to have a shard key, as `namespace/collection`.
-        self._with_shard_key: set[str] = set()
+        #: The shard key of each collection that is known to have one, by `namespace/collection`.
+        self._shard_keys: dict[str, str] = {}
+
+    @property
+    def has_map(self) -> bool:
+        return self._version is not None
 
     def record_version(self, origin: str, version: str | None) -> None:
         """Records the shard map version from a response's `X-Themis-Shard-Map` header."""
         if version is not None and version != self._version:
             self.is_sharded = True
             self._source = origin
+        self._has_response = True
 
     def begin_refresh(self) -> str | None:
         """Returns the node to fetch the shard map from, or None if no refresh is due."""
@@ -53,27 +61,43 @@ class ShardRoutes:
         ]
         self._version, self._source = response["version"], None
 
-    def record_rule(self, header: str | None) -> None:
-        """Records whether a collection has a shard key, from `X-Themis-Placement`."""
+    def record_rule(self, header: str | None, attribute: str) -> None:
+        """Records a collection's shard key, from `X-Themis-Placement` and `X-Themis-Shard-Key`."""
         name, _, rule = (header or "").partition("=")
         if rule != "shard-key":
-            self._with_shard_key.discard(name)
+            self._shard_keys.pop(name, None)
             return
-        if len(self._with_shard_key) >= _COLLECTIONS_MAX:
-            self._with_shard_key.clear()
-        self._with_shard_key.add(name)
+        if len(self._shard_keys) >= _COLLECTIONS_MAX:
+            self._shard_keys.clear()
+        self._shard_keys[name] = unquote(attribute)
+
+    def reference_of(self, namespace: str, item: object) -> str | None:
+        """Returns a reference that is placed like a batch item, or None if any shard will do."""
+        if isinstance(item, str):
+            return item
+        fields = _fields_of(item)
+        if isinstance(reference := fields.get("ref"), str):
+            return reference
+        collection, entity = fields.get("collection"), _fields_of(fields.get("entity"))
+        if isinstance(key := entity.get("_key"), str):
+            return f"{collection}/{key}"
+        attribute = self._shard_keys.get(f"{namespace}/{collection}")
+        value = entity.get(attribute) if attribute else None
+        if isinstance(value, str):
+            return f"{collection}/{_prefix_of(value)}"
+        return f"{collection}/{value}" if type(value) is int else None
 
     def placement_of(self, namespace: str, reference: str) -> str | None:
         """Returns the UUID of the referenced entity, or the ring token of its shard key value.
-        None if there is only one shard or the reference is malformed.
+        None if a response has shown that there is only one shard, or the reference is malformed.
         """
-        if not self.is_sharded:
+        if self._has_response and not self.is_sharded:
             return None
         urn = _urn.fullmatch(reference)
         parts = urn or _id.fullmatch(reference)
         if parts is None:
             return None
-        is_keyed = f"{namespace}/{parts[1]}" in self._with_shard_key
+        is_keyed = f"{namespace}/{parts[1]}" in self._shard_keys
         if urn:
             return urn[2].lower()[:8] + "0" * 8 if is_keyed else urn[2].lower()
         if is_keyed:
@@ -87,7 +111,7 @@ class ShardRoutes:
         """Returns the ring token of a shard key value, or None if there is only one shard."""
         if not isinstance(shard_key, str) or not self.is_sharded:
             return None
-        return _token_of_prefix(shard_key.replace("%", "%25").replace(":", "%3A"))
+        return _token_of_prefix(_prefix_of(shard_key))
 
     def leader_of(self, placement: str | None) -> str | None:
         ranges = self._ranges
@@ -95,6 +119,14 @@ class ShardRoutes:
             return None
         token = int(placement, 16) if len(placement) == 16 else token_of_uuid(placement)
         return ranges[bisect_right(ranges, token, key=lambda each: each[0]) - 1][1]
+
+
+def _fields_of(value: object) -> Mapping[str, object]:
+    return cast("Mapping[str, object]", value) if isinstance(value, Mapping) else {}
+
+
+def _prefix_of(value: str) -> str:
+    return value.replace("%", "%25").replace(":", "%3A")
 
 
 def _token_of_prefix(prefix: str) -> str | None:

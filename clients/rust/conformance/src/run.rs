@@ -35,8 +35,8 @@ impl Run {
         if options["session"] == true {
             builder = builder.session();
         }
-        if options["spread_reads"] == true {
-            builder = builder.spread_reads();
+        if let Some(is_on) = options["spread_reads"].as_bool() {
+            builder = builder.spread_reads(is_on);
         }
         if let Some(consistency) = options["consistency"].as_str() {
             builder = builder.consistency(consistency);

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import suppress
@@ -40,6 +41,22 @@ async def finish(
         if undo is not None:
             _in_background(_then(task, undo))
         raise
+
+
+def detach(work: Callable[[], Awaitable[None]]) -> None:
+    """Runs work in the background, and ignores its errors."""
+
+    async def quietly() -> None:
+        # An error in a system task would end Trio's event loop.
+        with suppress(Exception):
+            await work()
+
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        sys.modules["trio"].lowlevel.spawn_system_task(quietly)
+    else:
+        _in_background(quietly())
 
 
 async def _then(task: Awaitable[T], undo: Callable[[T], Awaitable[object]]) -> None:

@@ -698,8 +698,17 @@ class AsyncScope:
         return await self._session.write(call, idempotency_key)
 
     async def _batch(self, path: str, items: list[Any], key: str | None) -> BatchResult:
-        call = Call(method="POST", path=path, json={"items": items}, repeatable=True, write=True)
-        return await self._session.write(call, key)
+        session = self._session
+        first = session.caller.routes.reference_of(session.namespace, items[0] if items else None)
+        call = Call(
+            method="POST",
+            path=path,
+            json={"items": items},
+            placement=None if first is None else session.placement_of(first),
+            repeatable=True,
+            write=True,
+        )
+        return await session.write(call, key)
 
 
 def _path(reference: str) -> str:

@@ -16,7 +16,7 @@ from .._retry import RetryPolicy
 from .._routes import ShardRoutes
 from .._signing import RequestSigner
 from ..errors import BadRequest, InvalidField
-from .runtime import Lock, sleep
+from .runtime import Lock, detach, sleep
 from .transport import Transport
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class Caller:
         attempt = signatures = 1
         while True:
             token = self._token
-            owner = self._endpoints.owner_of(call.transaction)
+            owner = self._endpoints.owner_of(call.transaction or call.path.partition("/cursor/")[2])
             origin = self._endpoints.pick(
                 write=call.write,
                 shard_leader=owner or self.routes.leader_of(call.placement),
@@ -127,9 +127,16 @@ class Caller:
         call = Call(
             method="GET", path="/v1/shard-map", namespace=waiting.namespace, repeatable=True
         )
-        soon = Deadline(min(_MAP_TIMEOUT, deadline.remaining / 4))
-        with suppress(ThemisError):
-            self.routes.keep(self._once(origin, call, None, soon))
+
+        def fetch(timeout: float = _MAP_TIMEOUT) -> None:
+            with suppress(ThemisError):
+                self.routes.keep(self._once(origin, call, None, Deadline(timeout)))
+
+        # An outdated map only costs a hop, so no call waits for a new one.
+        if self.routes.has_map:
+            detach(fetch)
+        else:
+            fetch(min(_MAP_TIMEOUT, deadline.remaining / 4))
 
     def _delay(self, call: Call, attempt: int, error: ThemisError) -> float | None:
         # After these errors, the application must restart the whole transaction or query.
@@ -158,7 +165,9 @@ class Caller:
         self._endpoints.record_owner(headers.get("x-themis-owner"), origin)
         self._endpoints.record_leader(headers.get("x-themis-leader"))
         self.routes.record_version(origin, headers.get("x-themis-shard-map"))
-        self.routes.record_rule(headers.get("x-themis-placement"))
+        self.routes.record_rule(
+            headers.get("x-themis-placement"), headers.get("x-themis-shard-key", "")
+        )
         self._seen = max(self._seen, headers.get("x-themis-commit-token", ""))
         if 200 <= status < 300:
             return decode_response(status, body)

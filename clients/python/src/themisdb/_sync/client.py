@@ -165,7 +165,7 @@ class ThemisClient(Scope):
         operator: str | os.PathLike[str] | None = None,
         consistency: str | None = None,
         session: bool = False,
-        spread_reads: bool = False,
+        spread_reads: bool = True,
         attempts_max: int = 5,
         connections_max: int = 100,
         headers: Mapping[str, str] | None = None,
@@ -193,7 +193,7 @@ class ThemisClient(Scope):
                 `bounded=<milliseconds>` or `eventual`.
             session: Enables session consistency: reads on any node see this client's earlier
                 writes and reads.
-            spread_reads: Distributes reads across all nodes round-robin.
+            spread_reads: With one shard, whether reads rotate over all nodes.
             attempts_max: The maximum number of attempts for a call, including the first.
             connections_max: The maximum number of connections for each of the two protocols.
             headers: Custom headers to send with every request.

@@ -5,6 +5,7 @@ import threading
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, TypeVar
 
 from typing_extensions import Self
@@ -22,6 +23,12 @@ T = TypeVar("T")
 def finish(work: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
     """Runs work, which nothing can cancel in a blocking client."""
     return work()
+
+
+def detach(work: Callable[[], None]) -> None:
+    """Runs work in the background, unless no thread can be started."""
+    with suppress(RuntimeError):
+        threading.Thread(target=work, name="themisdb", daemon=True).start()
 
 
 class Startable(ABC):

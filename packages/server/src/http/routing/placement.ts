@@ -96,3 +96,17 @@ export function withPlacementRule(
     headers: { ...response.headers, 'x-themis-placement': rule, ...attribute },
   };
 }
+
+/**
+ * Adds `X-Themis-Owner`, which tells the client that transactions and cursors with the prefix of `id` live at
+ * the address that it has just used.
+ */
+export function withOwner(
+  { transport, services }: RequestContext,
+  id: string | undefined,
+  response: HttpResponse,
+): HttpResponse {
+  if (id === undefined || transport.forwardedBy !== undefined || !services.cluster.nodes.hasOthers)
+    return response;
+  return { ...response, headers: { ...response.headers, 'x-themis-owner': id.split('-')[0]! } };
+}

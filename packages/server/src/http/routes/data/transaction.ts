@@ -9,7 +9,13 @@ import {
 import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import { tokenOfShardKey } from '@themisdb/sharding';
-import { dataRead, dataWrite, type Placement, nearToken } from '../../routing/placement.ts';
+import {
+  dataRead,
+  dataWrite,
+  type Placement,
+  withOwner,
+  nearToken,
+} from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { isolation, shardKeyValue } from '../../routing/schemas.ts';
@@ -77,11 +83,7 @@ export const transactionRoutes: readonly Route[] = [
         idleMs: body.timeout_ms,
         retryOf: body.retry_of,
       });
-      const begun = transactionResponse(ctx, open, 201);
-      if (ctx.transport.forwardedBy !== undefined || !ctx.services.cluster.nodes.hasOthers)
-        return begun;
-      // Tells the client that transactions with this prefix live at the address that it has just used.
-      return { ...begun, headers: { ...begun.headers, 'x-themis-owner': open.id.split('-')[0]! } };
+      return withOwner(ctx, open.id, transactionResponse(ctx, open, 201));
     },
   }),
   defineRoute({

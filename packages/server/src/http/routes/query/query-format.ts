@@ -1,5 +1,6 @@
 import type { ResultFormat } from '@themisdb/database';
 import type { QueryRun } from '@themisdb/query';
+import { withOwner } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import type { HttpResponse } from '../../transport/response.ts';
 import { jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
@@ -16,7 +17,10 @@ export function pagesOrStream(ctx: RequestContext): ResultFormat<HttpResponse> {
 function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
   const { cursors } = ctx.services.database;
   return {
-    begin: async (run) => pageResponse(await cursors.start(run, ctx, ctx.memory.used)),
+    async begin(run) {
+      const page = await cursors.start(run, ctx, ctx.memory.used);
+      return withOwner(ctx, page.cursor, pageResponse(page));
+    },
     whole: async (run) => pageText({ run, rows: await run.all(), cursor: undefined }),
     read: textResponse,
   };

@@ -15,6 +15,7 @@ import java.util.function.Supplier;
 /** Executes calls: picks a node, enforces the deadline, and retries when that is safe. */
 final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
+  private static final String CURSORS = "/cursor/";
 
   /**
    * The maximum number of signatures for one call. A leader that steps down forwards the request to
@@ -62,13 +63,17 @@ final class Caller {
     Deadline deadline = Deadline.after(call.timeout == null ? options.timeout : call.timeout);
     String placement = session.home() == null ? call.placement : session.home();
     if (placement != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
+    String heldId =
+        call.path.startsWith(CURSORS)
+            ? call.path.substring(CURSORS.length())
+            : session.transaction();
     boolean mayRenew = options.renewToken != null;
     int signatures = 1;
     int attempt = 1;
     while (true) {
       Supplier<String> used = token;
       try {
-        String owner = endpoints.ownerOf(session.transaction());
+        String owner = endpoints.ownerOf(heldId);
         String preferred = owner == null ? routes.leaderOf(placement) : owner;
         String origin = endpoints.pick(call.isWrite, preferred, routes.isSharded());
         JsonNode response = once(origin, call, session, deadline);
@@ -106,9 +111,19 @@ final class Caller {
   private void refreshRoutes(Session session, Deadline deadline) {
     String origin = routes.beginRefresh();
     if (origin == null) return;
+    String namespace = session.namespace();
+    // An outdated map only costs a hop, so no call waits for a new one.
+    if (routes.hasMap()) {
+      Threads.start(() -> fetchMap(origin, namespace, Deadline.after(MAP_TIMEOUT)));
+    } else {
+      fetchMap(origin, namespace, deadline.share(MAP_TIMEOUT));
+    }
+  }
+
+  private void fetchMap(String origin, String namespace, Deadline deadline) {
     try {
       Call call = Call.read("GET", "/v1/shard-map");
-      routes.keep(once(origin, call, session, deadline.share(MAP_TIMEOUT)));
+      routes.keep(once(origin, call, new Session(this, namespace, null), deadline));
     } catch (ThemisException error) {
       // A stale shard map is safe, because any node can forward a request.
     }
@@ -142,7 +157,9 @@ final class Caller {
     endpoints.recordOwner(response.headers().get("x-themis-owner"), origin);
     endpoints.recordLeader(response.headers().getOrDefault("x-themis-leader", ""));
     routes.recordVersion(origin, response.headers().get("x-themis-shard-map"));
-    routes.recordRule(response.headers().get("x-themis-placement"));
+    routes.recordRule(
+        response.headers().get("x-themis-placement"),
+        response.headers().getOrDefault("x-themis-shard-key", ""));
     saw(response.headers().getOrDefault("x-themis-commit-token", ""));
     JsonNode body = parse(response);
     if (response.status() < 300) return body;

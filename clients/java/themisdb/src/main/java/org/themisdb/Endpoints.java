@@ -56,8 +56,9 @@ final class Endpoints {
     if (prefix != null) owners.put(prefix, origin);
   }
 
-  synchronized String ownerOf(String transaction) {
-    return transaction == null ? null : owners.get(transaction.split("-", 2)[0]);
+  /** Returns the node that holds a transaction or cursor, or null if it is unknown. */
+  synchronized String ownerOf(String id) {
+    return id == null ? null : owners.get(id.split("-", 2)[0]);
   }
 
   /** Marks a node as unreachable or unavailable, so that other nodes are preferred. */

@@ -1,11 +1,12 @@
 package org.themisdb;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
@@ -28,10 +29,11 @@ final class ShardRoutes {
   /** Leader URLs, keyed by the first ring token of each range. */
   private volatile NavigableMap<Long, String> leaders = new TreeMap<>();
 
-  /** The collections that are known to have a shard key, as {@code namespace/collection}. */
-  private final Set<String> withShardKey = ConcurrentHashMap.newKeySet();
+  /** The known shard keys, by {@code namespace/collection}. */
+  private final Map<String, String> shardKeys = new ConcurrentHashMap<>();
 
   private volatile boolean isSharded;
+  private volatile boolean hasResponse;
   private String version;
   private String source;
   private Deadline pause = Deadline.after(Duration.ZERO);
@@ -40,11 +42,17 @@ final class ShardRoutes {
     return isSharded;
   }
 
+  synchronized boolean hasMap() {
+    return version != null;
+  }
+
   /** Records the shard map version from a response's {@code X-Themis-Shard-Map} header. */
   synchronized void recordVersion(String origin, String named) {
-    if (named == null || named.equals(version)) return;
-    isSharded = true;
-    source = origin;
+    if (named != null && !named.equals(version)) {
+      isSharded = true;
+      source = origin;
+    }
+    hasResponse = true;
   }
 
   /** Returns the node to fetch the shard map from, or null if no refresh is due. */
@@ -67,29 +75,43 @@ final class ShardRoutes {
     source = null;
   }
 
-  /** Records whether a collection has a shard key, from {@code X-Themis-Placement}. */
-  void recordRule(String header) {
+  /** Records the headers {@code X-Themis-Placement} and {@code X-Themis-Shard-Key}. */
+  void recordRule(String header, String attribute) {
     if (header == null) return;
     String[] parts = header.split("=", 2);
     if (!header.endsWith("=shard-key")) {
-      withShardKey.remove(parts[0]);
+      shardKeys.remove(parts[0]);
       return;
     }
-    if (withShardKey.size() >= COLLECTIONS_MAX) withShardKey.clear();
-    withShardKey.add(parts[0]);
+    if (shardKeys.size() >= COLLECTIONS_MAX) shardKeys.clear();
+    shardKeys.put(parts[0], URLDecoder.decode(attribute, StandardCharsets.UTF_8));
+  }
+
+  /** Returns a reference that is placed like a batch item, or null if any shard will do. */
+  String referenceOf(String namespace, JsonNode item) {
+    if (!item.isObject()) return item.textValue();
+    if (item.path("ref").isTextual()) return item.path("ref").textValue();
+    String collection = item.path("collection").asText();
+    JsonNode entity = item.path("entity");
+    if (entity.path("_key").isTextual()) return collection + "/" + entity.path("_key").asText();
+    String attribute = shardKeys.get(namespace + "/" + collection);
+    if (attribute == null) return null;
+    JsonNode value = entity.path(attribute);
+    boolean isValid = value.isTextual() || value.isIntegralNumber();
+    return isValid ? collection + "/" + prefixOf(value) : null;
   }
 
   /**
-   * Returns the UUID of the referenced entity, or the ring token of its shard key value. Null if
-   * there is only one shard or the reference is malformed.
+   * Returns the UUID of the referenced entity, or the ring token of its shard key value. Null if a
+   * response has shown that there is only one shard, or the reference is malformed.
    */
   String placementOf(String namespace, String reference) {
-    if (!isSharded) return null;
+    if (hasResponse && !isSharded) return null;
     Matcher parts = urn.matcher(reference);
     boolean isUrn = parts.matches();
     if (!isUrn) parts = id.matcher(reference);
     if (!parts.matches()) return null;
-    boolean isKeyed = withShardKey.contains(namespace + "/" + parts.group(1));
+    boolean isKeyed = shardKeys.containsKey(namespace + "/" + parts.group(1));
     if (isUrn) {
       String uuid = parts.group(2).toLowerCase(Locale.ROOT);
       return isKeyed ? uuid.substring(0, 8) + "00000000" : uuid;
@@ -101,7 +123,7 @@ final class ShardRoutes {
   /** Returns the ring token of a shard key value, or null if there is only one shard. */
   String placementOfValue(JsonNode shardKey) {
     if (!isSharded || !shardKey.isTextual()) return null;
-    return tokenOfPrefix(shardKey.asText().replace("%", "%25").replace(":", "%3A"));
+    return tokenOfPrefix(prefixOf(shardKey));
   }
 
   /** Returns the URL of the leader of the placement's shard, or null if it is unknown. */
@@ -113,6 +135,10 @@ final class ShardRoutes {
             : RingToken.ofUuid(placement);
     Map.Entry<Long, String> range = leaders.floorEntry(token);
     return range == null ? null : range.getValue();
+  }
+
+  private static String prefixOf(JsonNode value) {
+    return value.asText().replace("%", "%25").replace(":", "%3A");
   }
 
   private static String tokenOfPrefix(String prefix) {

@@ -36,7 +36,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     Duration timeout = Duration.ofSeconds(30);
     int attemptsMax = 5;
     boolean readsOwnWrites;
-    boolean spreadsReads;
+    boolean spreadsReads = true;
     String consistency;
     Supplier<String> token;
     Supplier<String> renewToken;
@@ -83,9 +83,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
-    /** Distributes reads across all nodes round-robin. Off by default. */
-    public Builder spreadReads() {
-      spreadsReads = true;
+    /** With one shard, whether reads rotate over all nodes. On by default. */
+    public Builder spreadReads(boolean isOn) {
+      spreadsReads = isOn;
       return this;
     }
 

@@ -64,7 +64,7 @@ final class Run implements AutoCloseable {
     ifGiven(options, "renewed_token", value -> builder.renewToken(value::asText));
     builder.protocol(Protocol.valueOf(options.path("protocol").asText().toUpperCase(Locale.ROOT)));
     ifGiven(options, "session", value -> builder.session());
-    ifGiven(options, "spread_reads", value -> builder.spreadReads());
+    ifGiven(options, "spread_reads", value -> builder.spreadReads(value.asBoolean()));
     ifGiven(options, "operator", value -> builder.operator(Path.of(value.path("folder").asText())));
     ifGiven(options, "certs", value -> builder.certs(Path.of(value.asText())));
     ifGiven(

@@ -122,6 +122,9 @@ class Run:
             **args["spec"], if_not_exists=args.get("if_not_exists", False)
         )
 
+    def do_colocate(self, _: Any, args: Step) -> None:
+        self.client.colocate()
+
     def do_collections(self, _: Any, args: Step) -> Any:
         return sorted(each["name"] for each in self.client.collections())
 

@@ -13,7 +13,7 @@ use crate::caller::{Call, Caller};
 use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
 use crate::retry::is_in_doubt;
-use crate::session::Session;
+use crate::session::{Session, encode};
 use crate::types::Changes;
 use crate::{Error, ErrorCode, Protocol, Result, lock};
 
@@ -255,6 +255,14 @@ impl ThemisClient {
         let call = if if_not_exists { call.repeatable() } else { call };
         let _: Value = self.call(&call).await?;
         Ok(self.collection(body["name"].as_str().unwrap_or_default()))
+    }
+
+    /// Keeps all data of the namespace on one shard. Call it before you create the first collection.
+    ///
+    /// Fails with `CollectionExists` if the namespace has collections and is not co-located yet.
+    pub async fn colocate(&self) -> Result<()> {
+        let call = Call::write(Method::PUT, format!("/namespaces/{}", encode(&self.namespace)));
+        self.call::<Value>(&call.json(&json!({ "colocated": true })).repeatable()).await.map(drop)
     }
 
     /// Returns the sorted names of the collections in the namespace.

@@ -1,4 +1,4 @@
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::sync::Mutex;
 use std::time::Duration;
@@ -30,6 +30,8 @@ struct State {
     refreshed: Option<Instant>,
     /// The shard key of each collection that is known to have one, by `namespace/collection`.
     shard_keys: HashMap<String, String>,
+    /// The namespaces that are known to be co-located.
+    colocated: HashSet<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -79,10 +81,18 @@ impl ShardRoutes {
         state.source = None;
     }
 
-    /// Records a collection's shard key, from the headers `X-Themis-Placement` and `X-Themis-Shard-Key`.
+    /// Records the headers `X-Themis-Placement` and `X-Themis-Shard-Key`.
     pub fn record_rule(&self, header: &str, attribute: &str) {
         let Some((name, rule)) = header.split_once('=') else { return };
-        let known = &mut lock(&self.0).shard_keys;
+        let State { shard_keys: known, colocated, .. } = &mut *lock(&self.0);
+        if rule == "colocated" {
+            if colocated.len() >= COLLECTIONS_MAX {
+                colocated.clear();
+            }
+            colocated.insert(name.to_owned());
+            return;
+        }
+        colocated.remove(name.split('/').next().unwrap_or_default());
         if rule != "shard-key" {
             known.remove(name);
         } else if !known.contains_key(name) {
@@ -91,6 +101,11 @@ impl ShardRoutes {
             }
             known.insert(name.to_owned(), percent_decode_str(attribute).decode_utf8_lossy().into_owned());
         }
+    }
+
+    /// Returns the placement that routes every call in a co-located namespace, or `None` in any other.
+    pub fn placement_of_namespace(&self, namespace: &str) -> Option<Placement> {
+        lock(&self.0).colocated.contains(namespace).then(|| Placement::of_prefix(namespace))
     }
 
     /// Returns a reference that is placed like a batch item, or `None` if any shard will do.

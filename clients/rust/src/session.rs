@@ -316,7 +316,8 @@ impl Session {
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
-        let at_home = self.home.map(|home| call.clone().about(Some(home)));
+        let home = self.caller.routes.placement_of_namespace(&self.namespace).or(self.home);
+        let at_home = home.map(|home| call.clone().about(Some(home)));
         let call = at_home.as_ref().unwrap_or(call);
         let body = self.caller.call(call, &self.namespace, self.transaction.as_deref()).await?;
         let content: &[u8] = if body.is_empty() { b"null" } else { &body };

@@ -19,7 +19,7 @@ export interface ScriptedResponse {
   readonly owner?: string;
   /** The header `X-Themis-Shard-Map`. */
   readonly shard_map?: string;
-  /** The header `X-Themis-Placement`, without the namespace: `things=shard-key`. */
+  /** The header `X-Themis-Placement`, without the namespace: `/things=shard-key` or `=colocated`. */
   readonly placement?: string;
   /** The header `X-Themis-Shard-Key`. */
   readonly shard_key?: string;
@@ -85,7 +85,7 @@ export class Script {
         ...(response.placement === undefined
           ? {}
           : {
-              'x-themis-placement': `${String(request.headers['x-themis-namespace'])}/${response.placement}`,
+              'x-themis-placement': `${String(request.headers['x-themis-namespace'])}${response.placement}`,
             }),
         ...(response.shard_key === undefined ? {} : { 'x-themis-shard-key': response.shard_key }),
         ...(response.leader === undefined

@@ -196,6 +196,9 @@ class Run {
       case 'create_collection':
         await client.createCollection(step.spec, { ifNotExists: step.if_not_exists === true });
         return null;
+      case 'colocate':
+        await client.colocate();
+        return null;
       case 'collections':
         return (await client.collections()).map(({ name }) => name).sort();
       case 'get':

@@ -141,7 +141,8 @@ export class Caller {
 
   async #attempts(call: Call, deadline: Deadline, read: Read): Promise<Received> {
     const { retry, endpoints, authorization } = this.#options;
-    if (call.placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
+    const placement = this.routes.placementOfNamespace(call.namespace) ?? call.placement;
+    if (placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
       // An outdated map only costs a hop, so no call waits for a node that may be slow to send a new one.
       const isFirst = !this.routes.hasMap;
       const refreshing = this.routes.refresh((origin) =>
@@ -152,7 +153,7 @@ export class Caller {
     let renewals = authorization?.renewals;
     for (let attempt = 1; ; attempt++) {
       try {
-        const shardLeader = this.routes.routeOf(call.placement)?.leaderUrl;
+        const shardLeader = this.routes.routeOf(placement)?.leaderUrl;
         const origin = endpoints.pick({
           isWrite: call.isWrite === true,
           shardLeader,

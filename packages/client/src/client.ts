@@ -627,6 +627,17 @@ export class ThemisClient extends Scope {
     await this.namespace(name).request('DELETE', `/namespaces/${encodeURIComponent(name)}`);
   }
 
+  /**
+   * Keeps all data of the namespace on one shard. Call it before you create the first collection.
+   *
+   * @throws COLLECTION_EXISTS if the namespace has collections and is not co-located yet.
+   */
+  async colocate(): Promise<void> {
+    const path = `/namespaces/${encodeURIComponent(this.session.namespace)}`;
+    const json = { colocated: true };
+    await this.session.call({ method: 'PUT', path, json, isWrite: true, isRepeatable: true });
+  }
+
   /** Lists the collections in the namespace. */
   async collections(): Promise<readonly CollectionBody[]> {
     const response = await this.session.call({

@@ -42,6 +42,8 @@ export class ShardRoutes {
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
   /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
   readonly #withShardKey = new Map<string, string>();
+  /** The ring token of each namespace that is known to be co-located. */
+  readonly #colocated = new Map<string, string>();
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
   recordVersion(origin: string, version: string | undefined): void {
@@ -84,6 +86,7 @@ export class ShardRoutes {
    */
   placementOf(namespace: string, reference: string): string | undefined {
     if (this.#isSharded === false) return undefined;
+    if (this.#colocated.has(namespace)) return this.#colocated.get(namespace);
     if (looksLikeUrn(reference)) {
       const uuid = tryUuid(reference.slice(-36));
       const isKeyed = this.#withShardKey.has(`${namespace}/${reference.split(':')[4]}`);
@@ -115,9 +118,17 @@ export class ShardRoutes {
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
   }
 
-  /** Records whether a collection has a shard key, from `X-Themis-Placement` and `X-Themis-Shard-Key`. */
+  /** Returns the ring token that routes every call in a co-located namespace, or undefined in any other. */
+  placementOfNamespace(namespace: string | undefined): string | undefined {
+    return namespace === undefined ? undefined : this.#colocated.get(namespace);
+  }
+
+  /** Records how a collection or a namespace is placed, from `X-Themis-Placement` and `X-Themis-Shard-Key`. */
   recordRule(header: string | undefined, attribute = ''): Promise<void> | undefined {
-    const [name = '', rule] = header?.split('=') ?? [];
+    if (header === undefined) return undefined;
+    const [name = '', rule] = header.split('=');
+    if (rule === 'colocated') return this.#colocated.has(name) ? undefined : this.#colocate(name);
+    this.#colocated.delete(name.split('/')[0]!);
     if (rule !== 'shard-key') return void this.#withShardKey.delete(name);
     if (this.#withShardKey.has(name)) return undefined;
     if (this.#withShardKey.size >= collectionsMax) this.#withShardKey.clear();
@@ -129,6 +140,12 @@ export class ShardRoutes {
     const token =
       placement.length === tokenLength ? BigInt(`0x${placement}`) : this.#map.hash(placement);
     return this.#map.routes.findLast(({ first }) => first <= token);
+  }
+
+  async #colocate(namespace: string): Promise<void> {
+    const placement = await this.placementOfValue(namespace);
+    if (this.#colocated.size >= collectionsMax) this.#colocated.clear();
+    if (placement !== undefined) this.#colocated.set(namespace, placement);
   }
 
   #uuidNamespace(namespace: string, collection: string): Uint8Array {

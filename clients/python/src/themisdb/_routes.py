@@ -35,6 +35,8 @@ class ShardRoutes:
         self._next_refresh = 0.0
         #: The shard key of each collection that is known to have one, by `namespace/collection`.
         self._shard_keys: dict[str, str] = {}
+        #: The ring token of each namespace that is known to be co-located.
+        self.colocated: dict[str | None, str | None] = {}
 
     @property
     def has_map(self) -> bool:
@@ -62,8 +64,14 @@ class ShardRoutes:
         self._version, self._source = response["version"], None
 
     def record_rule(self, header: str | None, attribute: str) -> None:
-        """Records a collection's shard key, from `X-Themis-Placement` and `X-Themis-Shard-Key`."""
+        """Records the headers `X-Themis-Placement` and `X-Themis-Shard-Key`."""
         name, _, rule = (header or "").partition("=")
+        if rule == "colocated":
+            if len(self.colocated) >= _COLLECTIONS_MAX:
+                self.colocated.clear()
+            self.colocated[name] = self.colocated.get(name) or _token_of_prefix(name)
+            return
+        self.colocated.pop(name.partition("/")[0], None)
         if rule != "shard-key":
             self._shard_keys.pop(name, None)
             return

@@ -168,6 +168,7 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
             client.create_collection_with(step.value("spec"), *step.value("if_not_exists") == true).await?;
             Value::Null
         }
+        "colocate" => json!(client.colocate().await?),
         "collections" => json!(client.collections().await?),
         "get" => json!(scope.get::<Value>(reference).await?),
         "put" => written(with(scope.put(reference, &Special(step.value("document"))), step).await?),

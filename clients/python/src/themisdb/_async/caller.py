@@ -74,7 +74,8 @@ class AsyncCaller:
     async def _attempts(self, call: Call) -> Any:
         deadline = Deadline(self.timeout if call.timeout is None else call.timeout)
         content = encode(call.json) if call.json is not None else call.content
-        if call.placement is not None and len(self._endpoints.origins) > 1:
+        placement = self.routes.colocated.get(call.namespace) or call.placement
+        if placement is not None and len(self._endpoints.origins) > 1:
             await self._refresh_routes(call, deadline)
         renew = self._renew_token
         attempt = signatures = 1
@@ -83,7 +84,7 @@ class AsyncCaller:
             owner = self._endpoints.owner_of(call.transaction or call.path.partition("/cursor/")[2])
             origin = self._endpoints.pick(
                 write=call.write,
-                shard_leader=owner or self.routes.leader_of(call.placement),
+                shard_leader=owner or self.routes.leader_of(placement),
                 sharded=self.routes.is_sharded,
             )
             try:

@@ -10,6 +10,7 @@ from dataclasses import replace
 from inspect import iscoroutine
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
+from urllib.parse import quote
 
 from typing_extensions import Self
 
@@ -275,6 +276,17 @@ class AsyncThemisClient(AsyncScope):
         )
         await self._session.call(call)
         return self.collection(name)
+
+    async def colocate(self) -> None:
+        """Keeps all data of the namespace on one shard. Call it before the first collection exists.
+
+        Raises:
+            CollectionExists: If the namespace has collections and is not co-located yet.
+        """
+        path = f"/namespaces/{quote(self._session.namespace, safe='', errors='replace')}"
+        await self._session.call(
+            Call(method="PUT", path=path, json={"colocated": True}, repeatable=True, write=True)
+        )
 
     async def collections(self) -> list[dict[str, Any]]:
         """Lists the collections in the namespace."""

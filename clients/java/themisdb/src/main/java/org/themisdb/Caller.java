@@ -61,7 +61,8 @@ final class Caller {
 
   private JsonNode attempts(Call call, Session session) {
     Deadline deadline = Deadline.after(call.timeout == null ? options.timeout : call.timeout);
-    String placement = session.home() == null ? call.placement : session.home();
+    String own = session.home() == null ? call.placement : session.home();
+    String placement = routes.placementIn(session.namespace(), own);
     if (placement != null && endpoints.areSeveral()) refreshRoutes(session, deadline);
     String heldId =
         call.path.startsWith(CURSORS)

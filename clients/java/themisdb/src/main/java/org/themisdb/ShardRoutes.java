@@ -32,6 +32,9 @@ final class ShardRoutes {
   /** The known shard keys, by {@code namespace/collection}. */
   private final Map<String, String> shardKeys = new ConcurrentHashMap<>();
 
+  /** The ring token of each namespace that is known to be co-located. */
+  private final Map<String, String> colocated = new ConcurrentHashMap<>();
+
   private volatile boolean isSharded;
   private volatile boolean hasResponse;
   private String version;
@@ -79,12 +82,23 @@ final class ShardRoutes {
   void recordRule(String header, String attribute) {
     if (header == null) return;
     String[] parts = header.split("=", 2);
+    if (header.endsWith("=colocated")) {
+      if (colocated.size() >= COLLECTIONS_MAX) colocated.clear();
+      colocated.computeIfAbsent(parts[0], ShardRoutes::tokenOfPrefix);
+      return;
+    }
+    colocated.remove(parts[0].split("/", 2)[0]);
     if (!header.endsWith("=shard-key")) {
       shardKeys.remove(parts[0]);
       return;
     }
     if (shardKeys.size() >= COLLECTIONS_MAX) shardKeys.clear();
     shardKeys.put(parts[0], URLDecoder.decode(attribute, StandardCharsets.UTF_8));
+  }
+
+  /** Returns the ring token of a co-located namespace, which routes all its calls. */
+  String placementIn(String namespace, String otherwise) {
+    return colocated.getOrDefault(namespace, otherwise);
   }
 
   /** Returns a reference that is placed like a batch item, or null if any shard will do. */

@@ -242,6 +242,17 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     return collection(body.path("name").asText());
   }
 
+  /**
+   * Keeps all data of the namespace on one shard. Call it before you create the first collection.
+   *
+   * @throws ThemisException COLLECTION_EXISTS if the namespace has collections and is not
+   *     co-located yet.
+   */
+  public void colocate() {
+    Call call = Call.write("PUT", "/namespaces/" + Paths.encode(session.namespace()));
+    session.call(call.json(Json.object().put("colocated", true)).repeatable());
+  }
+
   /** Returns the sorted names of the collections in the namespace. */
   public List<String> collections() {
     JsonNode response = session.call(Call.read("GET", "/collections")).path("collections");

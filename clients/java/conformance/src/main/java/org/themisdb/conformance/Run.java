@@ -135,6 +135,10 @@ final class Run implements AutoCloseable {
         client.createCollection(step.value("spec"), step.node("if_not_exists").asBoolean());
         yield null;
       }
+      case "colocate" -> {
+        client.colocate();
+        yield null;
+      }
       case "collections" -> client.collections();
       case "get" -> scope.get(step.text("ref"));
       case "put" -> scope.put(step.text("ref"), step.value("document"), conditions(step));

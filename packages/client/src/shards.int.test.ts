@@ -119,3 +119,47 @@ test('a tenant keeps its rows and its unique values when a move divides its ring
       code: 'UNIQUE_VIOLATION',
     });
 });
+
+test('a co-located namespace keeps its rows, unique values and idempotency records through moves', async () => {
+  const acme = client.namespace('acme');
+  await acme.colocate();
+  const people = await acme.createCollection({ name: 'people' });
+  await people.createIndex({ type: 'persistent', fields: ['n'], unique: true });
+  const numbers = keys.map((_, n) => n);
+  const insertAll = (): Promise<unknown[]> =>
+    Promise.all(numbers.map((n) => people.insert({ n }, { idempotencyKey: `insert-${n}` })));
+  const written = (await insertAll()) as { _id: string }[];
+  const locate = (key: string): Promise<{ token: string; shard_id: string }> =>
+    acme.request('GET', `/v1/shard-for-key?key=${key}`);
+  const owners = async (): Promise<string[]> => [
+    ...new Set(await Promise.all(written.map(async ({ _id }) => (await locate(_id)).shard_id))),
+  ];
+  const { token, shard_id: from } = await locate('acme');
+  expect(await owners()).toEqual([from]);
+  const to = from === 'shard-001' ? 'shard-003' : 'shard-001';
+  const high = token.slice(0, 8);
+  const scan = 'FOR p IN people SORT p.n RETURN p.n';
+  await acme.transaction(
+    async (pinned) => {
+      for (const [first, last, count] of [
+        [`${high}8`, high, 2],
+        [high, `${high}7`, 1],
+      ] as const) {
+        const json = { first, last, from, to };
+        await expect
+          .poll(() => client.request('POST', '/api/admin/rebalance', { json }), patiently)
+          .toBeDefined();
+        await expect.poll(owners, patiently).toHaveLength(count);
+        for (const scope of [acme, pinned]) {
+          expect(await scope.query(scan, {}, { batchSize: 5 }).all()).toEqual(numbers);
+          expect(await scope.query('RETURN LENGTH(people)').all()).toEqual([numbers.length]);
+        }
+        expect(await insertAll()).toEqual(written);
+        for (const n of numbers)
+          await expect(people.insert({ n })).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+      }
+    },
+    { read_only: true, attemptsMax: 1 },
+  );
+  expect(await owners()).toEqual([to]);
+});

@@ -1,6 +1,6 @@
 import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
 
-import { sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { ringRangeOfPrefix, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
 import {
   attemptsMaxDefault,
   runTransaction,
@@ -248,7 +248,7 @@ export class Coordinator implements Store, ChangeFeed {
     if (this.#isSelfContained) return this.#first.begin(options);
     const isOnFirst = this.shardCount === 1 && options.asOf === undefined;
     return this.#beginOn(
-      await (isOnFirst ? this.#pinnedView(options) : this.#snapshotView(options)),
+      await (isOnFirst ? this.#pinnedView(options) : this.#namespaceView(options)),
       options,
     );
   }
@@ -280,6 +280,10 @@ export class Coordinator implements Store, ChangeFeed {
 
   dropCollection(collection: CollectionInfo): Promise<void> {
     return this.#change((schema) => schema.dropCollection(collection));
+  }
+
+  setColocated(namespace: string, isColocated: boolean): Promise<void> {
+    return this.#change((schema) => schema.setColocated(namespace, isColocated));
   }
 
   dropNamespace(namespace: string): Promise<void> {
@@ -432,6 +436,26 @@ export class Coordinator implements Store, ChangeFeed {
     } catch (error) {
       view.release();
       throw error;
+    }
+  }
+
+  /** Returns a view of the shard of a co-located namespace, or else of a snapshot of all shards. */
+  async #namespaceView(options: TransactionOptions): Promise<DistributedView> {
+    const { namespace, asOf } = options;
+    const catalog = this.catalog();
+    if (namespace === undefined || asOf !== undefined || !catalog.isColocated(namespace))
+      return this.#snapshotView(options);
+    const view = new DistributedView(this.#viewDeps, options, catalog);
+    // The shard checks all definitions now, so that no later read finds this node's catalog outdated.
+    for (const { id } of catalog.collections(namespace)) view.use(id);
+    try {
+      await view.pin([ringRangeOfPrefix(namespace)]);
+      await view.validate();
+      return view;
+    } catch (error) {
+      view.release();
+      if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
+      return this.#snapshotView(options);
     }
   }
 

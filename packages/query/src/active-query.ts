@@ -7,6 +7,7 @@ import {
   type Quota,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import {
   retryOnConflict,
   validatedError,
@@ -384,14 +385,17 @@ export class ActiveQuery implements QueryRun {
 
   /** Rows that have left cannot be taken back, so the reads that follow them must not conflict. */
   async #stabilize(transaction: Transaction): Promise<void> {
-    const ringRanges =
-      this.#rows === 0 && readsOneValue(this.#prepared.plan.root)
-        ? this.#execution!.ringRanges
-        : undefined;
-    const pinning = this.#rows === 0 ? transaction.pin(ringRanges) : undefined;
+    const pinning = this.#rows === 0 ? transaction.pin(this.#ringRanges(transaction)) : undefined;
     if (pinning !== undefined) await pinning;
     const validating = transaction.validate();
     if (validating !== undefined) await validating;
+  }
+
+  /** Returns the only ring ranges that the query can read, if they are known. */
+  #ringRanges({ catalog }: Transaction): readonly TokenRange[] | undefined {
+    const { namespace } = this.#deps.request;
+    if (catalog.isColocated(namespace)) return [ringRangeOfPrefix(namespace)];
+    return readsOneValue(this.#prepared.plan.root) ? this.#execution!.ringRanges : undefined;
   }
 
   #restartRead(): Execution {

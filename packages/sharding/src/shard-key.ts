@@ -10,6 +10,8 @@ import { tokenOfText } from './token.ts';
  * is the **prefix** of the `_key`, and H, the upper 32 bits of xxh64(prefix), begins both the uuid and the
  * ring token. One value is therefore one range of 2^32 ring tokens, in every collection.
  *
+ * In a co-located namespace, H is that of the namespace's name, and keys and uuids are as anywhere else.
+ *
  * The rule comes from the definition and never from the version of a uuid, because users may bring
  * version 8 UUIDs of their own. `loadTokenHash` must have resolved before anything here is hashed.
  */
@@ -17,6 +19,8 @@ export interface EntityPlacement {
   readonly uuidNamespace: Uint8Array;
   /** The name of the attribute. */
   readonly shardKey?: string | undefined;
+  /** The name of the namespace, if it is co-located. That excludes a shard key. */
+  readonly colocatedIn?: string | undefined;
 }
 
 export const prefixBytesMax = 128;
@@ -79,8 +83,12 @@ export function uuidOfKey({ uuidNamespace, shardKey }: EntityPlacement, key: str
 }
 
 /** Returns the ring token of an entity. */
-export function tokenOf({ shardKey }: Pick<EntityPlacement, 'shardKey'>, uuid: string): bigint {
+export function tokenOf(
+  { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
+  uuid: string,
+): bigint {
   const hash = tokenOfText(uuid);
+  if (colocatedIn !== undefined) return tokenOfShardKey(colocatedIn) | BigInt.asUintN(32, hash);
   if (shardKey === undefined) return hash;
   return (BigInt(`0x${uuid.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash);
 }

@@ -139,6 +139,10 @@ export class ShardStore implements Store {
     return this.schema.dropCollection(collection);
   }
 
+  setColocated(namespace: string, isColocated: boolean): Promise<void> {
+    return this.schema.setColocated(namespace, isColocated);
+  }
+
   dropNamespace(namespace: string): Promise<void> {
     return this.schema.dropNamespace(namespace);
   }

@@ -47,6 +47,11 @@ test('a table is altered, and its namespace dropped, from the command line', asy
     expect(await run(server.url, 'drop-namespace', 'acme')).toContain('--yes');
     expect(await run(server.url, 'drop-namespace', 'acme', '--yes')).toContain('dropped');
     expect(await client.namespaces()).toEqual([]);
+    expect(await run(server.url, 'colocate', 'acme')).toBe('the namespace acme is co-located\n');
+    expect(await client.request('GET', '/namespaces')).toEqual({
+      namespaces: ['acme'],
+      colocated: ['acme'],
+    });
   } finally {
     await client.close();
     await server.stop();

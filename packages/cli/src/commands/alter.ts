@@ -34,6 +34,18 @@ Examples:
     });
 };
 
+export const setupColocate: Setup = (command, terminal) => {
+  withUrl(command).action(async (name: string, flags: ConnectionFlags) => {
+    const client = connect(flags, terminal);
+    try {
+      await client.namespace(name).colocate();
+    } finally {
+      await client.close();
+    }
+    terminal.stdout.write(`the namespace ${name} is co-located\n`);
+  });
+};
+
 export const setupDropNamespace: Setup = (command, terminal) => {
   withUrl(command)
     .option('--yes', 'confirm that all data of the namespace is to be deleted', false)

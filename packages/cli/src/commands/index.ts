@@ -48,6 +48,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Rename a collection, or add, drop, rename and change its columns and constraints.',
     load: async () => (await import('./alter.ts')).setupAlter,
   },
+  colocate: {
+    usage: 'colocate <namespace>',
+    description: 'Keep all data of a new namespace on one shard.',
+    load: async () => (await import('./alter.ts')).setupColocate,
+  },
   'drop-namespace': {
     usage: 'drop-namespace <name>',
     description: 'Drop a namespace with all its collections, graphs and analyzers.',

@@ -312,6 +312,7 @@ async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<Catal
   return new CatalogView(1, entries, {
     graphs: graphs === undefined ? [] : decodeGraphs(graphs),
     analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
+    colocated: new Set(),
   });
 }
 

@@ -1,7 +1,7 @@
 import { assert, hasCode, type Env } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
+import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import {
   emptyWriteSet,
   formatTimestamp,
@@ -176,13 +176,23 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (entry?.isDropped === false) this.schema.set(collectionId, entry.info.schemaVersion);
   }
 
-  /** Notes the collection to which a key belongs. */
-  useKey(key: Uint8Array): void {
+  /** Notes the collection to which a key belongs, and returns its id. */
+  useKey(key: Uint8Array): number | undefined {
     const where = spaceOf(key);
+    let id: number | undefined;
     if (where === space.index || where === space.placed)
-      this.use(indexOfEntry(this.catalog, key)?.collectionId);
+      id = indexOfEntry(this.catalog, key)?.collectionId;
     else if (where === space.record || where === space.history || where === space.series)
-      this.use(ownerOf(key));
+      id = ownerOf(key);
+    this.use(id);
+    return id;
+  }
+
+  /** Returns the ring range that holds all data of a collection: the whole ring, unless it is co-located. */
+  ringOf(collectionId: number | undefined): readonly TokenRange[] {
+    const namespace =
+      collectionId === undefined ? undefined : this.catalog.entry(collectionId)?.info.colocatedIn;
+    return namespace === undefined ? wholeRing : [ringRangeOfPrefix(namespace)];
   }
 
   /** Reads keys that have a ring token. Returns the values in the same order. */
@@ -207,7 +217,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
       try {
         const states = this.#fixed ?? (await this.#coverLazily(ringRanges, read));
         if (read !== undefined && this.#recordsFixedReads)
-          for (const shard of ownersOf(states.map, ringRanges)) this.#recordRange(shard, read);
+          for (const shard of ownersOf(states.map, ringRanges))
+            this.#recordRange(shard, read, ringRanges);
         return states;
       } catch (error) {
         await this.#recoverRead(error, reroutes);
@@ -346,7 +357,12 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
-    const owners = ownersOf(this.#deps.snapshots.map, ringRanges);
+    // A state that was pinned before the ranges moved still holds them.
+    const pinned = [...this.#joined].find(
+      ([, { state }]) => state !== undefined && coversRanges(state.owned, ringRanges),
+    );
+    const owners =
+      pinned === undefined ? ownersOf(this.#deps.snapshots.map, ringRanges) : [pinned[0]];
     if (owners.length !== 1 || this.#needsSnapshot(0)) return this.#upgrade();
     const shard = owners[0]!;
     const joined = this.#joined.get(shard);
@@ -354,7 +370,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (this.#fixed !== undefined) return this.#fixed;
     if (this.#upgrading !== undefined) return this.#upgrading;
     if (!coversRanges(state.owned, ringRanges)) throw await this.#pinIsOutdated();
-    if (read !== undefined) this.#recordRange(shard, read);
+    if (read !== undefined) this.#recordRange(shard, read, ringRanges);
     return ShardStates.of(shard, state);
   }
 
@@ -473,12 +489,14 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#keyCount += texts.length;
   }
 
-  #recordRange(shard: number, { gte, lt }: KeyRange): void {
+  /** Records the part of a key range that lies in `ringRanges` and on the shard. */
+  #recordRange(shard: number, { gte, lt }: KeyRange, ringRanges: readonly TokenRange[]): void {
     const reads = this.#readsOf(shard);
+    const map = this.#fixed?.map ?? { ranges: ringRanges.map((range) => ({ ...range, shard })) };
     const ranges =
-      this.#fixed === undefined || ringRangeOf(gte, lt) === undefined
+      ringRangeOf(gte, lt) === undefined
         ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]
-        : partsOfRange(this.#fixed.map, gte, lt).filter((part) => part.shard === shard);
+        : partsOfRange(map, gte, lt).filter((part) => part.shard === shard);
     for (const range of ranges) reads.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
     // Index entries are not ordered by token, so any range move on the shard may affect the range.
     if (spaceOf(gte) === space.index)

@@ -8,7 +8,7 @@ import type {
   ScanOptions,
 } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
-import { mergeSorted, wholeRing, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
+import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
 import {
   decodeCount,
   encodeCount,
@@ -58,13 +58,14 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     const view = viewOf(snapshot);
     const range = { gte, lt };
     const byToken = ringRangeOf(gte, lt);
-    const wanted = byToken === undefined ? (ringRanges ?? wholeRing) : [byToken];
-    view.useKey(gte);
+    const ring = view.ringOf(view.useKey(gte));
+    const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
+    if (wanted.length === 0) return;
     const states = await view.cover(wanted, range);
     const batches =
       byToken === undefined
         ? merged(states, shardsToMerge(states, gte, wanted), range, options)
-        : concatenated(states, range, options);
+        : concatenated(states, wanted, range, options);
     for await (const batch of recovering(view, batches)) {
       if (batch.length === 0) continue;
       const entries = batch.length > left ? batch.slice(0, left) : batch;
@@ -73,6 +74,12 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
       if (left <= 0) return;
     }
   }
+}
+
+function overlap(a: TokenRange, b: TokenRange): readonly TokenRange[] {
+  const start = a.start > b.start ? a.start : b.start;
+  const end = a.end < b.end ? a.end : b.end;
+  return start < end ? [{ start, end }] : [];
 }
 
 /** Passes the items on, and refreshes a stale catalog or shard map before it reports an error. */
@@ -92,7 +99,7 @@ export async function* recovering<Item>(
 export function coverCollection(
   view: DistributedView,
   id: number,
-  ringRanges: readonly TokenRange[] = wholeRing,
+  ringRanges: readonly TokenRange[] = view.ringOf(id),
 ): Promise<ShardStates> {
   view.use(id);
   return view.cover(ringRanges, rangeOf(virtualKeys.owned(space.record, id)));
@@ -100,13 +107,14 @@ export function coverCollection(
 
 const virtualKeys = new KeySpace(virtualShard);
 
-/** Reads the same key of meta space on every shard that owns data. */
+/** Reads the same key of meta space on every shard that can hold data of its collection. */
 async function getEverywhere(
   view: DistributedView,
   key: Uint8Array,
 ): Promise<(readonly [shard: number, value: Uint8Array | undefined])[]> {
-  const states = await coverCollection(view, idAtEnd(key));
-  const reads = states.map.shards.map(async (shard) => {
+  const id = idAtEnd(key);
+  const states = await coverCollection(view, id);
+  const reads = ownersOf(states.map, view.ringOf(id)).map(async (shard) => {
     const [value] = await states.at(shard).get([onShard(key, shard)]);
     return [shard, value] as const;
   });
@@ -139,7 +147,7 @@ export async function scanCached(
 ): Promise<AsyncIterable<PagedBatch> | undefined> {
   const view = viewOf(snapshot);
   const states = await coverCollection(view, collection.id);
-  const { shards } = states.map;
+  const shards = ownersOf(states.map, view.ringOf(collection.id));
   if (shards.length > 1) return undefined;
   return states
     .at(shards[0]!)
@@ -180,10 +188,12 @@ function merged(
 /** Records, history and points are ordered by ring token, as the shards are. */
 async function* concatenated(
   states: ShardStates,
+  ringRanges: readonly TokenRange[],
   { gte, lt }: KeyRange,
   options: ShardScanOptions,
 ): AsyncGenerator<KvEntry[]> {
-  const parts = partsOfRange(states.map, gte, lt);
+  const owners = new Set(ownersOf(states.map, ringRanges));
+  const parts = partsOfRange(states.map, gte, lt).filter(({ shard }) => owners.has(shard));
   if (options.reverse === true) parts.reverse();
   const sources = parts.map(async function* ({ shard, ...range }) {
     yield* withVirtualKeys(states.at(shard).scan(range, options));

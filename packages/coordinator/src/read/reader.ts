@@ -12,7 +12,6 @@ import {
   type ShardSnapshot,
   type SlotSet,
   determinesPrefix,
-  wholeRing,
 } from '@themisdb/storage';
 import {
   CommittedRecord,
@@ -53,7 +52,7 @@ export class DistributedReader implements IndexReader {
   async *search(
     view: TransactionView,
     index: IndexInfo,
-    { ringRanges = wholeRing, ...request }: SearchRequest,
+    { ringRanges = viewOf(view.snapshot()).ringOf(index.collectionId), ...request }: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
     const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ringRanges);
@@ -77,11 +76,14 @@ export class DistributedReader implements IndexReader {
     query: Value,
     changes: readonly EntityChange[],
   ): AsyncGenerator<void, readonly number[], void> {
-    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId);
+    const ring = viewOf(view.snapshot()).ringOf(index.collectionId);
+    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ring);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
-    let open = snapshot.map.shards.map((shard) => snapshot.at(shard).measure(index.id, query));
+    let open = ownersOf(snapshot.map, ring).map((shard) =>
+      snapshot.at(shard).measure(index.id, query),
+    );
     try {
       while (open.length > 0) {
         const steps = await Promise.all(open.map((each) => each.next()));
@@ -107,7 +109,7 @@ export class DistributedReader implements IndexReader {
   ): Promise<EdgeLists> {
     const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end)
       ? ringRangesOfPrefixes(request.vertices.map(prefixOfId))
-      : wholeRing;
+      : viewOf(view.snapshot()).ringOf(collectionId);
     const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId, ringRanges);
     const responses = await Promise.all(
       ownersOf(snapshot.map, ringRanges).map(async (shard) =>

@@ -28,7 +28,8 @@ const retryMs = 20;
  * deposed leader with an outdated catalog cannot commit one.
  *
  * A new collection is committed on shard 1 alone, and reaches another shard with the first write or range
- * move. Every other change is one transaction whose write sets cover the whole ring.
+ * move. So is the co-location of a namespace, which reaches other shards in those definitions. Every other
+ * change is one transaction whose write sets cover the whole ring.
  *
  * Invariant: a shard that owns ring tokens has the current definition of a collection or none. With none,
  * the collection is at version 1 and empty on that shard.
@@ -82,7 +83,8 @@ export class SchemaCommitter {
       schemaStep: encodeStep(step),
       after: first.lastCommit,
     };
-    if (step.type === 'collection' && changed.length === 0) return new Map([[1, writeSet]]);
+    if (step.type === 'colocated' || (step.type === 'collection' && changed.length === 0))
+      return new Map([[1, writeSet]]);
     const { map } = snapshots;
     return new Map(
       [...new Set([1, ...map.shards])].map((shard) => [

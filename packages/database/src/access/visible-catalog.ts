@@ -35,6 +35,10 @@ class VisibleCatalog implements Catalog {
     return this.#all.namespaces();
   }
 
+  isColocated(namespace: string): boolean {
+    return this.#all.isColocated(namespace);
+  }
+
   collections(namespace: string): readonly CollectionInfo[] {
     return this.#all.collections(namespace).filter((info) => this.#sees(info));
   }

@@ -121,6 +121,7 @@ function headOf(
     collections: parts.collections.map((collection) => declarationOf(store, collection)),
     graphs,
     analyzers: catalog.namespaces().flatMap((namespace) => catalog.analyzers(namespace)),
+    colocated: catalog.namespaces().filter((namespace) => catalog.isColocated(namespace)),
   };
 }
 

@@ -28,6 +28,8 @@ export interface BackupHead {
   readonly graphs: readonly (GraphSpec & { readonly namespace: string })[];
   /** Absent in older backups. */
   readonly analyzers?: readonly AnalyzerInfo[];
+  /** The co-located namespaces. Absent in older backups. */
+  readonly colocated?: readonly string[];
 }
 
 export interface BackedUpCollection {

@@ -134,6 +134,9 @@ export class Restore implements NdjsonSink {
   async finish(onIndex?: (name: string) => void): Promise<number> {
     const { store } = this.#database;
     const { collections, graphs, analyzers = [] } = this.#declarations();
+    const { colocated = [] } = this.#earlier ?? {};
+    for (const namespace of [...store.catalog().namespaces(), ...colocated])
+      await this.#place(namespace, this.#earlier);
     for (const { namespace, name, definition } of analyzers)
       await store.createAnalyzer(namespace, name, definition);
     // The others were created after `upTo`.
@@ -330,6 +333,7 @@ export class Restore implements NdjsonSink {
 
   /** Finds a collection, or creates it with nothing that could refuse or expire a record (R4). */
   async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
+    await this.#place(namespace, this.#head);
     const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
     const bare = {
       ...spec,
@@ -341,6 +345,13 @@ export class Restore implements NdjsonSink {
     return (
       this.#find(namespace, spec.name) ?? this.#database.store.createCollection(namespace, bare)
     );
+  }
+
+  /** Gives a namespace that has no collections the placement that it has in `head`. */
+  async #place(namespace: string, head: BackupHead | undefined): Promise<void> {
+    const { store } = this.#database;
+    if (store.catalog().collections(namespace).length === 0)
+      await store.setColocated(namespace, head?.colocated?.includes(namespace) === true);
   }
 
   #addProgress(count: number): void {

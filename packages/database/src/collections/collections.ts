@@ -129,6 +129,12 @@ export class Collections {
     await database.store.dropNamespace(namespace);
   }
 
+  /** Sets whether the namespace keeps all its data on one shard. @throws COLLECTION_EXISTS unless it is empty. */
+  async setColocated(isColocated: boolean): Promise<void> {
+    const { database, namespace } = this.#beginChange();
+    await database.store.setColocated(namespace, isColocated);
+  }
+
   async drop(name: string): Promise<void> {
     await this.#beginChange().database.store.dropCollection(this.get(name));
   }

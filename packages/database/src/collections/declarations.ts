@@ -11,6 +11,7 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
   const {
     id: _id,
     namespace: _namespace,
+    colocatedIn: _colocatedIn,
     indexes: _indexes,
     uuidNamespace: _uuidNamespace,
     schemaVersion: _schemaVersion,

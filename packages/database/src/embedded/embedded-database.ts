@@ -32,6 +32,7 @@ export function makeDatabase(open: OpenDatabase, namespace: string): Database {
       await new Collections(session).create(spec, options);
       return makeCollection<T>(session, spec.name);
     },
+    colocate: () => new Collections(session).setColocated(true),
     dropNamespace: () => new Collections(session).dropAll(),
     graphs: () => new Graphs(session).list(),
     createGraph: async (spec) => (await new Graphs(session).create(spec)).graph,

@@ -69,6 +69,9 @@ export interface Database {
     options?: CreateOptions,
   ): Promise<Collection<T>>;
 
+  /** Keeps all data of this namespace on one shard. @throws COLLECTION_EXISTS unless it has no collections. */
+  colocate(): Promise<void>;
+
   /** Drops all collections, graphs and analyzers of this namespace. */
   dropNamespace(): Promise<void>;
 

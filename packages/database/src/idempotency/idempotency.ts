@@ -17,12 +17,16 @@
 // only one transaction create the record.
 // I3. A stored response is replayed only to the same principal, and only if it still has the read
 // rights of the original request.
+// I4. The place of a record depends on whether its namespace is co-located. It is taken from the catalog
+// of the transaction that writes, whose definitions the commit validates, and never from an older one.
 
 import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import { tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import {
   formatTimestamp,
   runTransaction,
+  type Catalog,
   type IdempotencyRecord,
   type Store,
   type Timestamp,
@@ -43,6 +47,11 @@ import type { DocumentCipher } from '../encryption/document-cipher.ts';
 export function idempotencyRecordKey({ namespace, principal }: Owner, key: string): string {
   const principalPrefix = principal.type === 'unrestricted' ? '' : `${nameOf(principal)}/`;
   return `${namespace}/${principalPrefix}${key}`;
+}
+
+/** Returns the key under which a record is stored, which is on the shard of its namespace if that is co-located. */
+export function placedRecordKey(key: string, colocatedIn: string | undefined): string {
+  return colocatedIn === undefined ? key : `${key}@${tokenText(tokenOfShardKey(colocatedIn))}`;
 }
 
 /** The stored response to an earlier request. */
@@ -123,6 +132,8 @@ export class IdempotentWrite {
   readonly #authorizer: Authorizer;
   readonly #name: string;
   readonly #fingerprint: string;
+  /** The storage key that `check` has read last. */
+  #checked: string | undefined;
 
   constructor(
     store: Store,
@@ -147,14 +158,17 @@ export class IdempotentWrite {
    * the response.
    */
   async find(): Promise<void> {
-    this.#replayIfRecorded(await this.#store.findIdempotencyRecord(this.#name));
+    await this.#learnNamespace();
+    const key = this.#keyIn(this.#store.catalog());
+    this.#replayIfRecorded(await this.#store.findIdempotencyRecord(key));
   }
 
   /**
    * Like `find`, but reads in the transaction that will write; it may run concurrently with the work.
    */
   async check(transaction: Transaction): Promise<void> {
-    this.#replayIfRecorded(await transaction.findIdempotencyRecord(this.#name));
+    this.#checked = this.#keyIn(transaction.catalog);
+    this.#replayIfRecorded(await transaction.findIdempotencyRecord(this.#checked));
   }
 
   /**
@@ -162,6 +176,11 @@ export class IdempotentWrite {
    * `text` are replaced with the commit timestamp on replay.
    */
   putRecord(transaction: Transaction, text: string): void {
+    const key = this.#keyIn(transaction.catalog);
+    if (key !== (this.#checked ?? key))
+      throw themisError('WRITE_CONFLICT', {
+        message: 'the placement of the namespace was changed during the transaction; run it again',
+      });
     const stored: IdempotencyRecordBody =
       text.length > responseLengthMax
         ? { oversize: text.length }
@@ -175,7 +194,7 @@ export class IdempotentWrite {
       this.#authorizer,
     );
     const body = { ...stored, ...(rights && { rights }) } as ValueObject;
-    transaction.putIdempotencyRecord(this.#name, { fingerprint: this.#fingerprint, body });
+    transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body });
   }
 
   /**
@@ -186,12 +205,24 @@ export class IdempotentWrite {
    * unknown.
    */
   async fence(): Promise<never> {
+    await this.#learnNamespace();
     await runTransaction(this.#store, {}, async (transaction) => {
       await this.check(transaction);
       const fingerprint = fencedPrefix + this.#fingerprint;
-      transaction.putIdempotencyRecord(this.#name, { fingerprint, body: null });
+      transaction.putIdempotencyRecord(this.#checked!, { fingerprint, body: null });
     });
     throw fencedOff();
+  }
+
+  #keyIn(catalog: Catalog): string {
+    const { namespace } = this.#owner;
+    return placedRecordKey(this.#name, catalog.isColocated(namespace) ? namespace : undefined);
+  }
+
+  /** A node that knows no collection of the namespace may not know its placement yet either (I4). */
+  async #learnNamespace(): Promise<void> {
+    if (this.#store.catalog().collections(this.#owner.namespace).length === 0)
+      await this.#store.syncCatalog();
   }
 
   /**

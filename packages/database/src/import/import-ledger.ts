@@ -17,6 +17,7 @@
 import { assert } from '@themisdb/base';
 import { themisError, type ErrorBody } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
+import { placedRecordKey } from '../idempotency/idempotency.ts';
 
 export interface ImportCounts {
   lines: number;
@@ -47,12 +48,14 @@ export class ImportLedger {
   readonly #store: Store;
   readonly #key: string;
   readonly #fingerprint: string;
+  readonly #colocatedIn: string | undefined;
 
   /** `fingerprint` covers every input that affects the import's result, other than the lines themselves. */
-  constructor(store: Store, key: string, fingerprint: string) {
+  constructor(store: Store, key: string, fingerprint: string, colocatedIn?: string) {
     this.#store = store;
     this.#key = key;
     this.#fingerprint = fingerprint;
+    this.#colocatedIn = colocatedIn;
   }
 
   /** Yields the batches that earlier requests committed, in order. @throws IDEMPOTENCY_MISMATCH */
@@ -88,6 +91,6 @@ export class ImportLedger {
   }
 
   #name(firstLine: number): string {
-    return `${this.#key}/line/${firstLine}`;
+    return placedRecordKey(`${this.#key}/line/${firstLine}`, this.#colocatedIn);
   }
 }

@@ -93,7 +93,12 @@ export async function beginImport(
   const ledger =
     idempotency === undefined
       ? undefined
-      : new ImportLedger(store, idempotencyRecordKey(session.caller, idempotency.key), fingerprint);
+      : new ImportLedger(
+          store,
+          idempotencyRecordKey(session.caller, idempotency.key),
+          fingerprint,
+          collection.colocatedIn,
+        );
   const importer = new Importer({
     ...options,
     store,

@@ -134,7 +134,12 @@ export class OpenTransactions {
   ): Promise<OpenTransaction> {
     const { lifeMs, store, makeId, env } = this.#options;
     const slot = takeSlot(this.#slots, principal, 'transactions', 'commit or roll back some');
-    const all = { ...options, priorityLock: turn, signal: () => entry.committer?.signal };
+    const all = {
+      ...options,
+      namespace,
+      priorityLock: turn,
+      signal: () => entry.committer?.signal,
+    };
     // These transactions promise that no read conflicts, so they take their snapshot at once.
     const needsSnapshot = options.readOnly === true || options.isolation === 'snapshot';
     let transaction: Transaction;

@@ -35,7 +35,7 @@ export function explainPlan(
     name: collection.name,
     access: kind,
   });
-  const strategy = statistics.shards === 1 ? undefined : strategyOf(plan.root);
+  const strategy = statistics.shards === 1 ? undefined : strategyOf(plan);
   const warnings = plan.warnings.map((warning): QueryWarning => ({ ...warning }));
   return {
     nodes,
@@ -208,6 +208,7 @@ function scanText(node: ScanNode): string {
   const parts = [`FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access)}`];
   const route = routeOf(node);
   if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
+  if (node.collection.colocatedIn !== undefined) parts.push('routed by namespace');
   if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
   if (node.limit !== undefined) parts.push(`limit ${show(node.limit)}`);
   const { document, projections } = node.output;

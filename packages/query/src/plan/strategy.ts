@@ -1,16 +1,16 @@
 import { determinesPrefix } from '@themisdb/storage';
 import { printExpression } from '@themisdb/aql';
 import type { Strategy } from '../contract/query-engine.ts';
-import type { Pipeline, PlanNode } from './node.ts';
+import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
 import { isFixed, routeOf } from './route.ts';
 
 /** Undefined for a query that reads nothing. */
-export function strategyOf(root: Pipeline): Strategy | undefined {
+export function strategyOf({ root, reads: collections }: Plan): Strategy | undefined {
   const reads = eachNode(root).filter(isReading);
   const [first] = reads;
   if (first === undefined) return undefined;
-  if (readsOneValue(root)) return 'single shard';
+  if (collections[0]?.colocatedIn !== undefined || readsOneValue(root)) return 'single shard';
   if (reads.some(isRouted) && reads.every((node) => isRouted(node) || readsByKey(node)))
     return 'routed';
   if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-search')

@@ -14,8 +14,10 @@ test.each(builtInRoles)('%s can use the routes of its role, in its namespace', (
   expectRoutesOfRole(server, role),
 );
 
-test('an owner cannot drop a namespace other than the one in which it has its role', async () => {
+test('an owner cannot drop or co-locate a namespace other than the one in which it has its role', async () => {
   const authorization = `Basic ${btoa('owner:correct horse')}`;
   const headers = { authorization, 'x-themis-namespace': 'own' };
   expect((await server.send('DELETE', '/namespaces/foreign', { headers })).status).toBe(403);
+  const json = { colocated: true };
+  expect((await server.send('PUT', '/namespaces/foreign', { headers, json })).status).toBe(403);
 });

@@ -305,6 +305,65 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         );
       }));
 
+    test.runIf(isWhole && shards < 100)(
+      'everything in a co-located namespace costs one shard',
+      async () => {
+        const acme = client.namespace('acme');
+        const inAcme = (text: string, options = {}): Promise<unknown[]> =>
+          acme.query(text, {}, options).all();
+        await cluster.run(async () => {
+          await acme.colocate();
+          const people = await acme.createCollection({ name: 'people' });
+          await acme.createCollection({ name: 'knows', type: 'edge' });
+          await people.createIndex({ fields: ['email'], unique: true });
+          await people.createIndex({ type: 'text', fields: ['bio'] });
+          await inAcme(
+            'FOR n IN 1..5 INSERT { _key: CONCAT("p", n), email: n, bio: "likes tea" } INTO people',
+          );
+          await inAcme(
+            'FOR n IN 1..4 INSERT { _from: CONCAT("people/p", n), _to: CONCAT("people/p", n + 1) } INTO knows',
+          );
+          await untilIdle();
+        });
+        const walk = 'FOR p IN 1..3 ANY "people/p1" knows RETURN p.email';
+        for (const [text, rows] of [
+          [
+            'FOR k IN knows FOR p IN people FILTER p._id == k._to SORT p.email RETURN p.email',
+            [2, 3, 4, 5],
+          ],
+          ['FOR p IN people FILTER p.email == 2 RETURN p._key', ['p2']],
+          ['FOR p IN people FILTER p.email > 3 COLLECT WITH COUNT INTO n RETURN n', [2]],
+          ['RETURN LENGTH(people)', [5]],
+          ['RETURN LENGTH(FOR p IN people FILTER FULLTEXT(p.bio, "tea") RETURN 1)', [5]],
+          [walk, [2, 3, 4]],
+        ] as const)
+          await expectCost(oneRead, async () =>
+            expect(await inAcme(text, { batchSize: 2 })).toEqual(rows),
+          );
+        await expectCost({ ...oneRead, checks: 0 }, () =>
+          inAcme(walk, { consistency: 'eventual' }),
+        );
+        await expectCost(oneRead, () =>
+          acme.transaction((each) => each.query(walk).all(), { read_only: true }),
+        );
+        await expectCost(oneWrite, (n) =>
+          acme.collection('people').insert({ email: `a${n}` }, { idempotencyKey: `k${n}` }),
+        );
+        await expectCost(oneWrite, (n) =>
+          inAcme(`FOR p IN people FILTER p.bio != null UPDATE p WITH { n: ${n} } IN people`),
+        );
+        await expectCost({ ...oneWrite, checks: 3 }, (n) =>
+          acme.transaction(async (transaction) => {
+            await transaction.query(`RETURN [LENGTH(people), (${walk})]`).all();
+            await transaction.put(`people/new${n}`, { email: `new${n}` });
+            await transaction
+              .collection('knows')
+              .insert({ _from: `people/new${n}`, _to: 'people/p5' });
+          }),
+        );
+      },
+    );
+
     test('a query without collections, and ten idle seconds, involve no shard', async () => {
       const nothing = { shards: 0, rpcs: 0, entries: 0, checks: 0 };
       await expectCost({ ...nothing, syncs: 0 }, () => aql('RETURN 1'));

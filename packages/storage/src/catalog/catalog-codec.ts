@@ -34,6 +34,7 @@ export function encodeEntry({
   if (info.encryption) stored['encryption'] = plain(info.encryption);
   if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
   if (info.disjoint === true) stored['disjoint'] = true;
+  if (info.colocatedIn !== undefined) stored['colocated'] = true;
   return sealValue(objectFrom(stored));
 }
 
@@ -45,6 +46,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     type: stored['type'] as CollectionInfo['type'],
     shardKey: stored['shardKey'] as string | undefined,
     disjoint: stored['disjoint'] as true | undefined,
+    colocatedIn: stored['colocated'] === true ? namespace : undefined,
   };
   const columns = stored['columns'] as unknown as readonly ColumnSpec[] | undefined;
   const info: CollectionInfo = {
@@ -69,6 +71,14 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
   const published = stored['publishedAt'] as string | undefined;
   const publishedAt = published === undefined ? undefined : BigInt(`0x${published}`);
   return { info, historyStart, isDropped: stored['isDropped'] === true, publishedAt };
+}
+
+export function encodeColocated(namespaces: ReadonlySet<string>): Uint8Array {
+  return sealValue([...namespaces]);
+}
+
+export function decodeColocated(bytes: Uint8Array): ReadonlySet<string> {
+  return new Set(openValue(bytes, 'the co-located namespaces') as readonly string[]);
 }
 
 function indexToValue(index: IndexInfo): Value {

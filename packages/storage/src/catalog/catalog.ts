@@ -20,13 +20,15 @@ export interface CatalogEntry {
   readonly publishedAt?: Timestamp | undefined;
 }
 
-/** The named graphs and analyzers of all namespaces. */
+/** The named graphs and analyzers of all namespaces, and the names of the co-located namespaces. */
 export interface NamedEntries {
   readonly graphs: readonly GraphInfo[];
   readonly analyzers: readonly AnalyzerInfo[];
+  /** Only shard 1 keeps this list current. The others learn the placement from each collection. */
+  readonly colocated: ReadonlySet<string>;
 }
 
-const nothingNamed: NamedEntries = { graphs: [], analyzers: [] };
+const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new Set() };
 
 /** An immutable set of collections and named graphs with look-ups by name and id. */
 export class CatalogView implements Catalog {
@@ -65,11 +67,13 @@ export class CatalogView implements Catalog {
   }
 
   namespaces(): readonly string[] {
-    const { graphs, analyzers } = this.#named;
-    const names = new Set(
-      [...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace),
-    );
-    return [...names.add(defaultNamespace)].sort();
+    const { graphs, analyzers, colocated } = this.#named;
+    const names = [...this.#sorted, ...graphs, ...analyzers].map(({ namespace }) => namespace);
+    return [...new Set([...names, ...colocated, defaultNamespace])].sort();
+  }
+
+  isColocated(namespace: string): boolean {
+    return this.#named.colocated.has(namespace);
   }
 
   collections(namespace: string): readonly CollectionInfo[] {

@@ -20,7 +20,7 @@ import type { IndexKinds } from './index-kinds.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
-  namespace: string,
+  { namespace, colocatedIn }: Pick<CollectionInfo, 'namespace' | 'colocatedIn'>,
   spec: CollectionSpec,
   { ids, kinds }: { readonly ids: IdSource; readonly kinds: IndexKinds },
 ): Promise<CollectionInfo> {
@@ -30,6 +30,10 @@ export async function defineCollection(
   if (!isModel(model)) invalid(`model must be one of ${models.join(', ')}`);
   const type = spec.type ?? 'document';
   if (type !== 'document' && type !== 'edge') invalid('type must be "document" or "edge"');
+  if (colocatedIn !== undefined && spec.shardKey !== undefined)
+    invalid(
+      `namespace "${namespace}" is co-located, so all its data shares a shard already; leave out shardKey`,
+    );
   checkColumns(spec, model);
   const indexes = indexesOfCollection({ ...spec, type });
   const id = await ids.take('collection', 1);
@@ -47,8 +51,14 @@ export async function defineCollection(
     encryption: spec.encryption,
     shardKey: spec.shardKey,
     disjoint: spec.disjoint === true ? true : undefined,
+    colocatedIn,
     indexes: indexes.map((index, i) => ({
-      ...defineIndex(kinds, index, { id: firstIndexId + i, collectionId: id }, spec),
+      ...defineIndex(
+        kinds,
+        index,
+        { id: firstIndexId + i, collectionId: id },
+        { ...spec, colocatedIn },
+      ),
       state: 'ready' as const,
     })),
     uuidNamespace: collectionUuidNamespace(namespace, spec.name),

@@ -1,12 +1,12 @@
 import { isWideDecimal } from '@themisdb/protocol';
-import type { AttributePath, CollectionSpec, IndexInfo } from '../contract/catalog.ts';
+import type { AttributePath, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexDefinition } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { isPersistent } from './persistent-index.ts';
 import { determinesPrefix, type ShardKeySpec } from './shard-key.ts';
 
 /** The properties of a collection that its indexes depend on. */
-export type IndexedCollection = ShardKeySpec & Pick<CollectionSpec, 'columns'>;
+export type IndexedCollection = ShardKeySpec & Pick<CollectionInfo, 'columns' | 'colocatedIn'>;
 
 /** Builds the catalog description of an index from its definition, parsing the attribute paths. */
 export function indexInfo(
@@ -17,7 +17,7 @@ export function indexInfo(
   const routingField = isPersistent(identity)
     ? fields.findIndex((field) => determinesPrefix(collection, field))
     : -1;
-  const { columns } = collection;
+  const { columns, colocatedIn } = collection;
   const paths = fields.map((field): AttributePath => {
     const column = isPersistent(identity) ? columns?.find(({ name }) => name === field) : undefined;
     return column !== undefined && isWideDecimal(column)
@@ -27,6 +27,7 @@ export function indexInfo(
   return {
     ...(paths.some(({ expression }) => expression !== undefined) && { columns }),
     ...(routingField >= 0 && { routingField }),
+    ...(colocatedIn !== undefined && { colocatedIn }),
     ...identity,
     fields,
     unique,

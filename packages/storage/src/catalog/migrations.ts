@@ -144,11 +144,11 @@ export class Migrations {
   }
 
   async #defineCopy(
-    { namespace }: CollectionInfo,
+    collection: CollectionInfo,
     { spec, indexes: wanted }: Migration,
   ): Promise<CollectionInfo> {
     const { ids, indexKinds: kinds } = this.#deps;
-    const copy = await defineCollection(namespace, spec, { ids, kinds });
+    const copy = await defineCollection(collection, spec, { ids, kinds });
     const indexes = await this.#indexesOf(copy, wanted);
     return { ...copy, indexes: indexes.map(asReady), state: 'hidden' };
   }

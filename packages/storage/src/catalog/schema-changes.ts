@@ -1,5 +1,5 @@
 import type { ValueObject } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { mustName, themisError } from '@themisdb/protocol';
 import type {
   AlterableSpec,
   AnalyzerInfo,
@@ -81,8 +81,9 @@ export class SchemaChanges {
         throw themisError('COLLECTION_EXISTS', {
           message: `namespace "${namespace}" has a collection "${spec.name}" already`,
         });
-      const kinds = this.#deps.indexKinds;
-      const info = await defineCollection(namespace, spec, { ids: this.#deps.ids, kinds });
+      const { ids, indexKinds: kinds } = this.#deps;
+      const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
+      const info = await defineCollection({ namespace, colocatedIn }, spec, { ids, kinds });
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
     });
@@ -124,8 +125,31 @@ export class SchemaChanges {
         related: this.#related(namespace, names).map((entry) => ({ ...entry, isDropped: true })),
         graphs: catalog.named.graphs.filter(remains),
         analyzers: catalog.named.analyzers.filter(remains),
+        colocated: this.#colocatedWith(namespace, false),
       });
     });
+  }
+
+  setColocated(namespace: string, isColocated: boolean): Promise<void> {
+    return this.#exclusive(async () => {
+      mustName(namespace, 'namespace');
+      if (this.#catalog.isColocated(namespace) === isColocated) return;
+      if (this.#catalog.all().some((info) => info.namespace === namespace))
+        throw themisError('COLLECTION_EXISTS', {
+          message: `namespace "${namespace}" has collections, so its placement cannot change; set "colocated" on a new namespace, and copy the data into it`,
+          details: { namespace },
+        });
+      await this.#commit({
+        type: 'colocated',
+        colocated: this.#colocatedWith(namespace, isColocated),
+      });
+    });
+  }
+
+  #colocatedWith(namespace: string, isColocated: boolean): ReadonlySet<string> {
+    const names = new Set(this.#catalog.named.colocated).add(namespace);
+    if (!isColocated) names.delete(namespace);
+    return names;
   }
 
   async truncateCollection(collection: CollectionInfo): Promise<void> {

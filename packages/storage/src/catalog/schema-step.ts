@@ -3,7 +3,7 @@ import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
-import { decodeEntry, encodeEntry } from './catalog-codec.ts';
+import { decodeColocated, decodeEntry, encodeColocated, encodeEntry } from './catalog-codec.ts';
 import type { CatalogEntry, CatalogView, NamedEntries } from './catalog.ts';
 import { decodeGraphs, encodeGraphs } from './graphs.ts';
 
@@ -29,7 +29,12 @@ export type SchemaStep =
       readonly analyzers: readonly AnalyzerInfo[];
       readonly related?: readonly CatalogEntry[] | undefined;
     }
-  /** Drops a namespace. `related` are its collections; the graphs and analyzers are those that remain. */
+  | {
+      readonly type: 'colocated';
+      readonly colocated: ReadonlySet<string>;
+      readonly related?: undefined;
+    }
+  /** Drops a namespace. `related` are its collections; the named entries are those that remain. */
   | ({ readonly type: 'namespace'; readonly related: readonly CatalogEntry[] } & NamedEntries);
 
 /** The data of one collection that a schema change deletes. */
@@ -38,7 +43,7 @@ export type Clearing = Pick<
   'entry' | 'clear' | 'change'
 >;
 
-const kind = { collection: 1, graphs: 2, analyzers: 3, namespace: 4 } as const;
+const kind = { collection: 1, graphs: 2, analyzers: 3, namespace: 4, colocated: 5 } as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
 /** Ids of indexes start at 1. */
 const wholeCollection = 0;
@@ -54,6 +59,7 @@ export function encodeStep(step: SchemaStep): Uint8Array {
   }
   if ('graphs' in step) out.sized(encodeGraphs(step.graphs));
   if ('analyzers' in step) out.sized(encodeAnalyzers(step.analyzers));
+  if ('colocated' in step) out.sized(encodeColocated(step.colocated));
   if (step.type !== 'collection') return out.slice();
   const { entry, clear, change } = step;
   out.u32(entry.info.id);
@@ -74,9 +80,18 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
   if (type === kind.graphs) return { type: 'graphs', graphs: decodeGraphs(from.sized()), related };
   if (type === kind.analyzers)
     return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()), related };
+  if (type === kind.colocated)
+    return { type: 'colocated', colocated: decodeColocated(from.sized()) };
   if (type === kind.namespace) {
     const graphs = decodeGraphs(from.sized());
-    return { type: 'namespace', graphs, analyzers: decodeAnalyzers(from.sized()), related };
+    const analyzers = decodeAnalyzers(from.sized());
+    return {
+      type: 'namespace',
+      graphs,
+      analyzers,
+      colocated: decodeColocated(from.sized()),
+      related,
+    };
   }
   const entry = decodeEntry(from.u32(), from.sized());
   const cleared = Array.from({ length: from.varint() }, () => from.u32());
@@ -109,6 +124,7 @@ export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogVie
   return next.withNamed({
     ...('graphs' in step && { graphs: step.graphs }),
     ...('analyzers' in step && { analyzers: step.analyzers }),
+    ...('colocated' in step && { colocated: step.colocated }),
   });
 }
 

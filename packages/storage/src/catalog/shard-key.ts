@@ -37,9 +37,10 @@ export function prefixOfAttribute(name: string, value: Value): string | undefine
  * them, and undefined if they can be anywhere.
  */
 export function ringRangesOfEntries(
-  { fields, routingField }: IndexInfo,
+  { fields, routingField, colocatedIn }: IndexInfo,
   equal: readonly Value[],
 ): readonly TokenRange[] | undefined {
+  if (colocatedIn !== undefined) return [ringRangeOfPrefix(colocatedIn)];
   if (routingField === undefined || routingField >= equal.length) return undefined;
   const prefix = prefixOfAttribute(fields[routingField]!, equal[routingField]!);
   return prefix === undefined ? [] : [ringRangeOfPrefix(prefix)];

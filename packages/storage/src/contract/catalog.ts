@@ -128,6 +128,8 @@ export interface CollectionInfo {
   readonly encryption?: EncryptionSpec | undefined;
   readonly shardKey?: string | undefined;
   readonly disjoint?: boolean | undefined;
+  /** Equals `namespace` if that is co-located; see `EntityPlacement`. It never changes. */
+  readonly colocatedIn?: string | undefined;
   readonly indexes: readonly IndexInfo[];
   /** For `uuidOfKey`. */
   readonly uuidNamespace: Uint8Array;
@@ -180,6 +182,8 @@ export interface IndexInfo extends IndexDefinition {
   readonly claimsId: number;
   /** The position of the first field whose value determines the entity's shard key prefix, if there is one. */
   readonly routingField?: number | undefined;
+  /** As in the index's collection. */
+  readonly colocatedIn?: string | undefined;
   /** Queries use only `ready` indexes. Writes maintain indexes in both states. */
   readonly state: 'building' | 'ready';
 }
@@ -260,6 +264,8 @@ export interface Catalog {
    */
   readonly isPartial?: boolean;
   namespaces(): readonly string[];
+  /** Whether all data of the namespace lies in the ring range of its name. */
+  isColocated(namespace: string): boolean;
   collections(namespace: string): readonly CollectionInfo[];
   find(namespace: string, name: string): CollectionInfo | undefined;
   byId(id: number): CollectionInfo | undefined;

@@ -73,6 +73,11 @@ export interface Store {
    * @throws NAMESPACE_NOT_FOUND, or WRITE_CONFLICT while one of its collections is being migrated.
    */
   dropNamespace(namespace: string): Promise<void>;
+  /**
+   * Sets whether a namespace is co-located. Does nothing if it has this setting.
+   * @throws INVALID_NAME, or COLLECTION_EXISTS if the namespace has collections.
+   */
+  setColocated(namespace: string, isColocated: boolean): Promise<void>;
   /** @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one. */
   truncateCollection(collection: CollectionInfo): Promise<void>;
   /**

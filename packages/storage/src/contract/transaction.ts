@@ -38,6 +38,8 @@ export interface TransactionOptions {
    * timestamp. They fail with NOT_LEADER if leadership is lost while waiting.
    */
   readonly asOf?: Timestamp | undefined;
+  /** The only namespace that the transaction reads. If it is co-located, a snapshot needs only its shard. */
+  readonly namespace?: string | undefined;
   /** The retry priority from `Store.acquirePriority`. */
   readonly priorityLock?: PriorityLock | undefined;
   /**

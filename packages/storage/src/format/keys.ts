@@ -66,6 +66,8 @@ export const metaName = {
   graphs: 'g',
   /** All named analyzers (`catalog/analyzers.ts`). */
   analyzers: 'y',
+  /** The names of the co-located namespaces. */
+  colocated: 'n',
   /** `c` + collection u32: number of entities. */
   count: 'c',
   /** `s` + index u32: index statistics, local to this node. */
@@ -164,7 +166,7 @@ export class KeySpace {
     return key;
   }
 
-  /** The key of the claim for an entry of a unique index. `isLocal`: the index includes the shard key. */
+  /** The key of the claim for an entry of a unique index. `isLocal`: it is placed near the entry's owner. */
   claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
     const end = entryKey.length - ownerBytes;
     return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);

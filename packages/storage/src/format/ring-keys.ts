@@ -1,5 +1,5 @@
 import { compareBytes, prefixEnd } from '@themisdb/base';
-import { tokensEnd, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { tokensEnd, type TokenRange } from '@themisdb/sharding';
 import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
 import { ownerBytes, ownerOf, space, spaceOf, type KeyText } from './keys.ts';
 
@@ -61,7 +61,11 @@ export interface ShardRange {
  * Splits a key range in the record, history or series space by shard, in key order, with each shard's
  * own prefix. `gte` must lie within the collection being scanned.
  */
-export function partsOfRange(map: ShardMap, gte: Uint8Array, lt: Uint8Array): ShardRange[] {
+export function partsOfRange(
+  map: { readonly ranges: readonly (TokenRange & { readonly shard: number })[] },
+  gte: Uint8Array,
+  lt: Uint8Array,
+): ShardRange[] {
   const out: ShardRange[] = [];
   const owner = gte.subarray(0, ownerEnd);
   for (const { start, end, shard } of map.ranges) {

@@ -65,8 +65,9 @@ export class EntryEncoder {
   /** The claim that goes with the entry of this key. */
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
-    const { claimsId, routingField } = this.index;
-    const key = this.#keys.claim(claimsId, entryKey, routingField !== undefined);
+    const { claimsId, routingField, colocatedIn } = this.index;
+    const isLocal = routingField !== undefined || colocatedIn !== undefined;
+    const key = this.#keys.claim(claimsId, entryKey, isLocal);
     return { key, value: ownerOfEntry(entryKey) };
   }
 

@@ -1,6 +1,6 @@
 import type { KvEngine } from '@themisdb/kv';
 import { decodeAnalyzers } from '../catalog/analyzers.ts';
-import { decodeEntry } from '../catalog/catalog-codec.ts';
+import { decodeColocated, decodeEntry } from '../catalog/catalog-codec.ts';
 import { CatalogView, type CatalogEntry } from '../catalog/catalog.ts';
 import { decodeGraphs } from '../catalog/graphs.ts';
 import { decodeNextIds, type NextIds } from '../catalog/stored-ids.ts';
@@ -91,6 +91,7 @@ async function readCatalog(
   const stored = await engine.get(keys.meta(metaName.ids));
   const graphs = await engine.get(keys.meta(metaName.graphs));
   const analyzers = await engine.get(keys.meta(metaName.analyzers));
+  const colocated = await engine.get(keys.meta(metaName.colocated));
   const owned = await engine.get(keys.meta(metaName.ownedRanges));
   return {
     catalog: new CatalogView(
@@ -99,6 +100,7 @@ async function readCatalog(
       {
         graphs: graphs === undefined ? [] : decodeGraphs(graphs),
         analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
+        colocated: colocated === undefined ? new Set() : decodeColocated(colocated),
       },
       owned && decodeOwnership(owned).owned,
     ),

@@ -1,6 +1,6 @@
 import type { KvOperation } from '@themisdb/kv';
 import { decodeAnalyzers } from '../catalog/analyzers.ts';
-import { decodeEntry } from '../catalog/catalog-codec.ts';
+import { decodeColocated, decodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { decodeGraphs } from '../catalog/graphs.ts';
 import { decodeNextIds } from '../catalog/stored-ids.ts';
@@ -142,6 +142,8 @@ export class ReplicatedEffects {
         return catalog.withNamed({ graphs: decodeGraphs(value) });
       case metaName.analyzers:
         return catalog.withNamed({ analyzers: decodeAnalyzers(value) });
+      case metaName.colocated:
+        return catalog.withNamed({ colocated: decodeColocated(value) });
       case metaName.ownedRanges: {
         const { owned, moved, addsOwner } = decodeOwnership(value);
         ranges.push(...writtenBy(keys, catalog, { range: moved, addsOwner }));

@@ -1,5 +1,5 @@
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
-import { encodeEntry } from '../catalog/catalog-codec.ts';
+import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
@@ -99,6 +99,8 @@ export class SchemaWriter {
     if ('graphs' in step) command.put(keys.meta(metaName.graphs), encodeGraphs(step.graphs));
     if ('analyzers' in step)
       command.put(keys.meta(metaName.analyzers), encodeAnalyzers(step.analyzers));
+    if ('colocated' in step)
+      command.put(keys.meta(metaName.colocated), encodeColocated(step.colocated));
     const written = entriesOfStep(step).map((entry) => {
       const { id, indexes } = entry.info;
       const key = keys.meta(metaName.collection, id);

@@ -46,7 +46,8 @@ const drawsMax = 10_000;
 export function generateKey(state: TransactionState, collection: CollectionInfo): string {
   const { view, context, preferredToken } = state;
   let key = context.keyMaker.next();
-  if (preferredToken === undefined || collection.shardKey !== undefined) return key;
+  if (preferredToken === undefined || (collection.shardKey ?? collection.colocatedIn) !== undefined)
+    return key;
   state.preferredToken = undefined;
   const shard = view.shardOf!(preferredToken);
   for (

@@ -97,7 +97,7 @@ function givesOneRow(node: PlanNode): boolean {
 
 function canRunOnShard(scan: ScanNode): boolean {
   // A fragment would run on every shard.
-  if (scan.routes !== undefined) return false;
+  if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
   return ['full', 'index', 'kind', 'points'].includes(scan.access.type) && isEachMovable(scan);

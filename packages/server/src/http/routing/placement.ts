@@ -1,5 +1,5 @@
 import { resolveReference, type EntityReference } from '@themisdb/database';
-import { tokenOf } from '@themisdb/sharding';
+import { tokenOf, tokenOfShardKey } from '@themisdb/sharding';
 import { looksLikeUrn } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
 import { type HttpResponse } from '../transport/response.ts';
@@ -74,6 +74,19 @@ export function nearToken(placement: Placement, ringToken: bigint | undefined): 
     : { type: 'write', ringToken: () => ringToken };
 }
 
+/** Whether the request's namespace is co-located on one of several shards. */
+export function isColocated({ services: { data }, namespace }: RequestContext): boolean {
+  return data.shardMap.shards.length > 1 && data.store.catalog().isColocated(namespace);
+}
+
+/** Sends every read and write of a co-located namespace to its shard. */
+export function nearNamespace(ctx: RequestContext, placement: Placement): Placement {
+  const isAboutData = placement.type === 'read' || placement.type === 'write';
+  return isAboutData && isColocated(ctx)
+    ? nearToken(placement, tokenOfShardKey(ctx.namespace))
+    : placement;
+}
+
 /**
  * Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection, and
  * `X-Themis-Shard-Key`, the percent-encoded attribute by which they route an entity that has no key yet.
@@ -86,7 +99,7 @@ export function withPlacementRule(
   if (reference === undefined || data.shardMap.shards.length === 1) return response;
   const name = looksLikeUrn(reference) ? reference.split(':')[4]! : reference.split(/[/:]/, 1)[0]!;
   const collection = data.store.catalog().find(namespace, name);
-  if (collection === undefined) return response;
+  if (collection === undefined || collection.colocatedIn !== undefined) return response;
   const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
   const { shardKey } = collection;
   const attribute =

@@ -7,7 +7,7 @@ import type { HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { audited } from './audited.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
-import type { Placement } from './placement.ts';
+import { isColocated, nearNamespace, type Placement } from './placement.ts';
 import type { RequestContext } from './request-context.ts';
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
 import type { Route, RouteInput } from './route.ts';
@@ -56,7 +56,7 @@ export async function runRoute(
   const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
     typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;
-  const placement = placing instanceof Promise ? await placing : placing;
+  const placement = nearNamespace(ctx, placing instanceof Promise ? await placing : placing);
   if (placement.type === 'catalog' || placement.type === 'read' || placement.type === 'write') {
     cluster.mustNotBeRemoved();
     const checking = setConsistency(ctx, placement);
@@ -257,7 +257,7 @@ function transactionOf(route: Route, { transactionId }: RequestContext): Placeme
 
 /**
  * Attaches the latest commit that this node has seen, as a commit token, to the response and to errors
- * that depend on the data.
+ * that depend on the data. In a co-located namespace the response also names that rule.
  */
 async function withReadToken(
   ctx: RequestContext,
@@ -274,6 +274,10 @@ async function withReadToken(
       return withReadToken(ctx, run);
     if (revealsState(error)) ctx.readToken = readToken(ctx);
     throw error;
+  }
+  if (isColocated(ctx)) {
+    const headers = { ...response.headers, 'x-themis-placement': `${ctx.namespace}=colocated` };
+    response = { ...response, headers };
   }
   if (response.headers?.['x-themis-commit-token'] !== undefined) return response;
   return { ...response, headers: { ...response.headers, 'x-themis-commit-token': readToken(ctx) } };

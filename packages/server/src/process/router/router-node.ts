@@ -17,7 +17,7 @@ import {
   splitEntityId,
   themisError,
 } from '@themisdb/protocol';
-import { tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
+import { tokenOfShardKey, tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { proxyRequest, respondWithError } from '../../http/forwarding/proxy.ts';
@@ -49,6 +49,8 @@ export class RouterNode {
   readonly #revoked = new Set<string>();
   /** The collections that responses have shown to have a shard key, as `namespace/collection`. */
   readonly #withShardKey = new Set<string>();
+  /** The namespaces that are known to be co-located. */
+  readonly #colocated = new Set<string>();
   #roundRobin = 0;
   #refreshes = 0;
   #timer: TimerHandle | undefined;
@@ -85,6 +87,8 @@ export class RouterNode {
     const at = fields.indexOf('x-themis-placement');
     if (at % 2 !== 0) return;
     const [name, rule] = fields[at + 1]!.split('=') as [string, string];
+    if (rule === 'colocated') return void this.#colocated.add(name);
+    this.#colocated.delete(name.split('/')[0]!);
     if (rule === 'shard-key') this.#withShardKey.add(name);
     else this.#withShardKey.delete(name);
   };
@@ -106,11 +110,10 @@ export class RouterNode {
   ): ReturnType<ShardChannel['duplex']> {
     const { env, nodes, config } = this.#deps;
     const endMs = env.clock.monotonicMs() + config.cluster.leaderWaitMs;
-    const token = tokenOfPath(
-      path,
-      String(transport.headers['x-themis-namespace'] ?? defaultNamespace),
-      this.#withShardKey,
-    );
+    const namespace = String(transport.headers['x-themis-namespace'] ?? defaultNamespace);
+    const token = this.#colocated.has(namespace)
+      ? tokenText(tokenOfShardKey(namespace))
+      : tokenOfPath(path, namespace, this.#withShardKey);
     do {
       const node = this.#choose(token);
       try {

@@ -1,4 +1,4 @@
-import { tokenOfBytes } from '@themisdb/sharding';
+import { tokenOfBytes, tokenOfShardKey } from '@themisdb/sharding';
 import { writeUuidOfKey, writeUuidText } from '@themisdb/protocol';
 import { setU32 } from '../../format/codec/integers.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
@@ -83,7 +83,8 @@ function recordKeysOf(
 ): Uint8Array {
   const prefix = context.keys.owned(space.record, collection.id);
   const out = new Uint8Array(count * recordKeyBytes);
-  const { uuidNamespace } = collection;
+  const { uuidNamespace, colocatedIn } = collection;
+  const high = colocatedIn === undefined ? undefined : Number(tokenOfShardKey(colocatedIn) >> 32n);
   for (let i = 0, at = 0; i < count; i++, at += recordKeyBytes) {
     for (let j = 0; j < prefix.length; j++) out[at + j] = prefix[j]!;
     const start = fields[i * stride + 2]!;
@@ -91,7 +92,7 @@ function recordKeysOf(
     writeUuidOfKey(uuidNamespace, bytes, start, end, out, at + uuidAt);
     writeUuidText(out, at + uuidAt, uuidText, 0);
     tokenValue[0] = tokenOfBytes(uuidText);
-    setU32(out, at + tokenAt, tokenWords[1 - lowWord]!);
+    setU32(out, at + tokenAt, high ?? tokenWords[1 - lowWord]!);
     setU32(out, at + tokenAt + 4, tokenWords[lowWord]!);
   }
   return out;

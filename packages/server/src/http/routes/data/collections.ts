@@ -69,18 +69,51 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:read',
     summary: 'List the namespaces that hold collections the caller may see.',
     responses: {
-      200: { description: 'By name.', schema: z.object({ namespaces: z.array(z.string()) }) },
+      200: {
+        description: 'By name.',
+        schema: z.object({
+          namespaces: z.array(z.string()),
+          colocated: z.array(z.string()).optional().meta({
+            description:
+              'Those that are co-located, if any. They are listed even without collections.',
+          }),
+        }),
+      },
     },
     errors: [],
     handle(ctx) {
       const { database, isAllowed } = ctx.services;
       const catalog = database.store.catalog();
       const seen = catalog.namespaces().filter((namespace) => {
-        if (namespace === systemNamespace || catalog.collections(namespace).length === 0)
-          return false;
+        const isUsed = catalog.isColocated(namespace) || catalog.collections(namespace).length > 0;
+        if (namespace === systemNamespace || !isUsed) return false;
         return isAllowed(ctx.principal, { permission: 'collection:read', namespace });
       });
-      return json(200, { namespaces: seen.toSorted() });
+      const colocated = seen.filter((namespace) => catalog.isColocated(namespace));
+      return json(200, { namespaces: seen, ...(colocated.length > 0 && { colocated }) });
+    },
+  }),
+  defineRoute({
+    tag,
+    method: 'PUT',
+    path: '/namespaces/{name}',
+    runs: leader,
+    permission: 'collection:manage',
+    summary: 'Set whether a namespace keeps all its data on one shard.',
+    description:
+      'The setting can change only while the namespace has no collections, and ends when the namespace is dropped. The caller needs the permission in that namespace, and in that of `X-Themis-Namespace`.',
+    params: { name: 'Name of the namespace.' },
+    body: { schema: z.strictObject({ colocated: z.boolean() }).meta({ id: 'NamespaceSettings' }) },
+    responses: {
+      200: {
+        description: 'The namespace.',
+        schema: z.object({ name: z.string(), colocated: z.boolean() }),
+      },
+    },
+    errors: ['COLLECTION_EXISTS', 'INVALID_NAME'],
+    async handle(ctx, { params, body: { colocated } }) {
+      await collectionsIn(ctx, params['name']!).setColocated(colocated);
+      return json(200, { name: params['name']!, colocated });
     },
   }),
   defineRoute({
@@ -97,21 +130,7 @@ export const collectionRoutes: readonly Route[] = [
     responses: { 204: { description: 'Dropped.' } },
     errors: ['NAMESPACE_NOT_FOUND', 'INVALID_NAME'],
     async handle(ctx, { params }) {
-      const { database, isAllowed } = ctx.services;
-      const namespace = mustName(params['name']!, 'namespace');
-      if (namespace === systemNamespace)
-        throw themisError('PERMISSION_DENIED', {
-          message: `${namespace} belongs to the server and cannot be dropped`,
-        });
-      mustBeAllowed({ principal: ctx.principal, namespace }, 'collection:manage', isAllowed);
-      const { caller } = ctx.session;
-      const { principal, transactionId } = caller;
-      const inNamespace = {
-        ...embeddedCaller(namespace, principal),
-        transactionId,
-        checkDeadline: () => caller.checkDeadline(),
-      };
-      await new Collections(new Session(database, inNamespace)).dropAll();
+      await collectionsIn(ctx, params['name']!).dropAll();
       return done;
     },
   }),
@@ -399,4 +418,23 @@ function specOf(body: CollectionSpecBody): CollectionSpec {
 function schemaOf(schema: SchemaBody | null | undefined): SchemaSpec | null | undefined {
   if (schema === undefined || schema === null) return schema;
   return { ...schema, level: schema.level ?? 'strict' };
+}
+
+/** Returns the collections of the namespace that a path names. @throws INVALID_NAME, PERMISSION_DENIED */
+function collectionsIn(ctx: RequestContext, given: string): Collections {
+  const { database, isAllowed } = ctx.services;
+  const namespace = mustName(given, 'namespace');
+  if (namespace === systemNamespace)
+    throw themisError('PERMISSION_DENIED', {
+      message: `${namespace} belongs to the server and cannot be changed or dropped`,
+    });
+  mustBeAllowed({ principal: ctx.principal, namespace }, 'collection:manage', isAllowed);
+  const { caller } = ctx.session;
+  const { principal, transactionId } = caller;
+  const inNamespace = {
+    ...embeddedCaller(namespace, principal),
+    transactionId,
+    checkDeadline: () => caller.checkDeadline(),
+  };
+  return new Collections(new Session(database, inNamespace));
 }

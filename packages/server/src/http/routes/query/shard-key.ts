@@ -137,7 +137,7 @@ export const shardKeyRoutes: readonly Route[] = [
     runs: here,
     summary: 'Get the shard map: the shard and leader of each token range.',
     description:
-      'Any node can serve any request, but a client that contacts the leader directly saves a hop. With several shards, every response has the header `X-Themis-Shard-Map`. If its value differs from `version`, a range or a leader has moved. Responses about entities also have `X-Themis-Placement`: `<namespace>/<collection>=uuid` if the collection is placed by the hash of each uuid, or `=shard-key` if by the prefix of each key. `X-Themis-Shard-Key` is then the percent-encoded name of the attribute, by which a client routes an entity that has no key yet.',
+      "Any node can serve any request, but a client that contacts the leader directly saves a hop. With several shards, every response has the header `X-Themis-Shard-Map`. If its value differs from `version`, a range or a leader has moved. Responses about entities also have `X-Themis-Placement`: `<namespace>/<collection>=uuid` if the collection is placed by the hash of each uuid, or `=shard-key` if by the prefix of each key. `X-Themis-Shard-Key` is then the percent-encoded name of the attribute, by which a client routes an entity that has no key yet. In a co-located namespace the header is `<namespace>=colocated`, also for queries and transactions: every request belongs to the shard of the namespace's name as a shard key value.",
     responses: {
       200: {
         description:

@@ -149,6 +149,12 @@ test('a plan holds few copies of parameters, and none of a large one', async () 
     };
     expect(copiesOf([1], 1)).toBeGreaterThan(0);
     expect(copiesOf([Array.from({ length: 1000 }, () => 1)], 1)).toBe(0);
+    const example = objectFrom({ a: Array.from({ length: 1000 }, () => 1) });
+    const text = 'UPSERT @example INSERT {} UPDATE {} IN c';
+    await store.createCollection('default', { name: 'c' });
+    expect(() => engine.explain({ text, namespace: 'default', params: { example } })).toThrow(
+      'too large to plan',
+    );
     expect(copiesOf([1], 300)).toBe(copiesOf([1], 100));
   });
 });

@@ -156,7 +156,15 @@ function bindSearch(clause: Upsert, candidate: string, site: BindSite): Expressi
 
 function exampleOf(name: string, span: Span, site: BindSite): Expression {
   const value: Value = site.context.param(name, span, 'structural');
-  if (isObject(value)) return valueToExpression(value, span);
+  if (isObject(value)) {
+    if (site.context.mayEmbed(value)) return valueToExpression(value, span);
+    throw site.context.error(
+      'AQL_TOO_DEEP',
+      span,
+      `The search example @${name} of UPSERT is too large to plan: name its attributes, as in {id: @${name}.id}.`,
+      { parameter: name },
+    );
+  }
   throw site.context.error(
     'AQL_BIND_TYPE',
     span,

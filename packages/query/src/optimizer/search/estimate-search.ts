@@ -3,6 +3,7 @@ import type { Expression } from '../../plan/expression.ts';
 import { constantValue, valueToExpression } from '../../expression/index.ts';
 import { mapOperands } from '../../expression/map-node.ts';
 import type { RuleContext } from '../rule.ts';
+import { isSmall } from '../../runtime/large-value.ts';
 
 /** Estimates the rows of a search, using the actual terms if they are known at planning time. */
 export function estimateSearch(
@@ -19,7 +20,9 @@ function withParameters(node: Expression, context: RuleContext): Expression {
   const change = (part: Expression): Expression => {
     const isParameter = part.type === 'Reference' && part.name.startsWith('@');
     const value = isParameter ? context.param(part.name.slice(1)) : undefined;
-    return value === undefined ? mapOperands(part, change) : valueToExpression(value, part.span);
+    return value === undefined || !isSmall(value)
+      ? mapOperands(part, change)
+      : valueToExpression(value, part.span);
   };
   return change(node);
 }

@@ -13,6 +13,7 @@ test('a node that joined and is damaged asks the nodes of its configuration for 
   const mark = join(folder, 'state.damaged');
   const asked: number[] = [];
   const transport = {
+    listen: () => undefined,
     send: () => undefined,
     // eslint-disable-next-line require-yield, typescript/require-await
     async *fetchSnapshot(from: number): AsyncGenerator<Uint8Array> {

@@ -47,7 +47,7 @@ async function start(
     const response = await first.send('POST', path, signedRequest(admin, path, json));
     return response.code === 'REQUEST_REPLAYED' ? order(path, json) : response;
   };
-  const connect = async (nodeId: number, role: 'node' | 'router') => {
+  const connect = async (nodeId: number, role: 'node' | 'router', to: TestNode = first) => {
     const env = makeNodeEnv({ dataRoot: tmpdir(), log: silentLog });
     const folder = new CertificateFolder(certificates.node(nodeId), env);
     const nodes = await ClusterNodes.open({
@@ -57,11 +57,11 @@ async function start(
       nodeId,
       role,
       listen: undefined,
-      nodes: [{ id: 1, address: cluster.addressOf(first), url: first.url }],
+      nodes: [{ id: to.id, address: cluster.addressOf(to), url: to.url }],
       onBug: () => undefined,
     });
     onTestFinished(() => nodes.close().then(() => folder.close()));
-    return nodes.peerOf(1)!;
+    return nodes.peerOf(to.id)!;
   };
   return { cluster, certificates, first, order, connect };
 }
@@ -219,10 +219,13 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   );
   await expect(intruder.call('status', emptyBytes)).rejects.toMatchObject(refused);
 
-  const member = await connect(2, 'node');
+  // Only the leader of shard 1 runs a forwarded change of users.
+  const leader = await cluster.leader();
+  const follower = 3 - leader.id;
+  const member = await connect(follower, 'node', leader);
   await asAdmin(member, 'POST', '/api/admin/users', eve);
-  await until(first, '/api/admin/audit', ({ lines }) =>
-    lines.some((line: string) => line.includes('"forwarded_by":"node 2"')),
+  await until(leader, '/api/admin/audit', ({ lines }) =>
+    lines.some((line: string) => line.includes(`"forwarded_by":"node ${follower}"`)),
   );
   await expect(member.call('state', emptyBytes)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' });
 

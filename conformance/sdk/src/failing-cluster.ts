@@ -21,6 +21,8 @@ export class FailingCluster {
     const cluster = new FailingCluster(nodes);
     try {
       await Promise.all(nodes.map((node) => node.untilReady()));
+      // A transfer of leadership would end the open transactions of a case.
+      while (shards >= nodes.length && !(await cluster.#leadsEverywhere())) await sleep(100);
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -42,6 +44,14 @@ export class FailingCluster {
   async stop(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#nodes.map((node) => node.kill()));
+  }
+
+  /** Whether every node leads a shard, so that no leadership will be transferred. */
+  async #leadsEverywhere(): Promise<boolean> {
+    const leads = this.urls.map(async (url) =>
+      /^themis_raft_is_leader\S* 1$/m.test(await (await fetch(`${url}/metrics`)).text()),
+    );
+    return (await Promise.all(leads)).every(Boolean);
   }
 
   async #counter(namespace: string): Promise<number> {

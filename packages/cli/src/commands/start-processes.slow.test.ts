@@ -35,8 +35,13 @@ function pidsOf({ dataFolder }: ServerProcess): number[] {
 }
 
 async function themis(...args: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(process.execPath, [commandPath, ...args], { cwd: folder }))
-    .stdout;
+  return themisWithInput('', args);
+}
+
+async function themisWithInput(input: string, args: readonly string[]): Promise<string> {
+  const running = promisify(execFile)(process.execPath, [commandPath, ...args], { cwd: folder });
+  running.child.stdin!.end(input);
+  return (await running).stdout;
 }
 
 function connect(options: ClientOptions): ThemisClient {
@@ -123,23 +128,22 @@ describe.skipIf(!isCommandBuilt() || process.platform !== 'linux')(
       const first = await freePortRange(20);
       const portOf = (node: number): number => first + 5 * (node - 1);
       const urlOf = (node: number): string => `https://127.0.0.1:${portOf(node)}`;
-      await themis(
+      const created = await themis(
         'secure',
         '--cluster',
         'shop',
         ...[1, 2, 3].map((id) => `127.0.0.1:${portOf(id)}`),
       );
-      await themis(
+      const passphrase = /shown once: +(\S+)/.exec(created)![1]!;
+      const router = ['--role', 'router', '--capabilities', 'read,write,admin'];
+      await themisWithInput(`${passphrase}\n`, [
         'secure',
         '--in',
         'shop',
         '--add',
         `127.0.0.1:${portOf(4)}`,
-        '--role',
-        'router',
-        '--capabilities',
-        'admin',
-      );
+        ...router,
+      ]);
       const peers = [1, 2, 3].map((id) => ({
         id,
         address: `127.0.0.1:${portOf(id) + 3}`,

@@ -107,7 +107,8 @@ test(
       const insert = (rows: number): Promise<string> =>
         run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
       expect(await insert(900_000)).toMatch(/^(TRANSACTION_TOO_LARGE|QUERY_MEMORY)$/);
-      for (let i = 0; i < 3; i++) expect(await insert(20_000)).toBe('200');
+      // The budget depends on the version of Node.js, which sizes the young generation differently.
+      for (let i = 0; i < 10; i++) expect(await insert(20_000)).toBe('200');
       for (const write of [
         'UPDATE d WITH {m: 1} IN rows',
         'REMOVE d IN rows OPTIONS {ignoreErrors: true}',

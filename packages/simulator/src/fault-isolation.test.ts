@@ -236,3 +236,33 @@ test('a node can be removed right after its death, while its shards still elect'
     await admin.request('POST', '/api/admin/members', { json: { type: 'remove', id } });
     expect((await locate(admin)).flatMap(({ nodes }) => nodes)).not.toContain(id);
   }));
+
+test.each([1, 2, 3])(
+  'a manager that is asked to remove itself reports success (seed %i)',
+  (seed) => {
+    const settings = { 'cluster.manageMs': 200 };
+    const cluster = new ServerCluster({
+      seed,
+      nodes: 1,
+      shards: 2,
+      latencyMs: [0.05, 5],
+      engineMs: 10,
+      settings,
+    });
+    return cluster.run(async () => {
+      await cluster.start();
+      const admin = cluster.client({ retry: { attemptsMax: 1 } });
+      const post = (path: string, json: object) =>
+        admin.request('POST', `/api/admin/${path}`, { json });
+      for (const id of [2, 3, 4, 5]) {
+        cluster.startJoining();
+        await post('nodes', { id, address: addressOf(id), url: urlOf(id) });
+        await post('members', { type: 'add', id });
+        if (id === 3) cluster.servers[2]!.stop('kill');
+      }
+      expect(await post('members', { type: 'remove', id: 1 })).toMatchObject({
+        members: [2, 3, 4, 5].map((id) => ({ id })),
+      });
+    });
+  },
+);

@@ -187,20 +187,21 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
   return undefined;
 }
 
-/** Gives the shards of a node that has just died the time to elect new leaders. */
+/** Gives the shards of a node that has just died the time to elect new leaders, and returns the last survey. */
 export async function awaitElections(
   context: ManagerContext,
   id: number,
   wait: WaitOptions,
-): Promise<void> {
+): Promise<Survey> {
   const timeout = { ...wait, timeoutMs: Math.min(startupWaitMs, wait.timeoutMs / 2) };
-  await until(context, timeout, async () => {
+  const settled = await until(context, timeout, async () => {
     const seen = await context.survey();
     const isElecting = [...context.shards.keys()]
       .map((shard) => seen.lastPlacementOf(shard))
       .some(({ isLeaderless, voters }) => isLeaderless === true && voters.includes(id));
-    return isElecting ? undefined : true;
+    return isElecting ? undefined : seen;
   });
+  return settled ?? context.survey();
 }
 
 /** Polls `find` until it returns a value. Returns undefined on timeout. */

@@ -102,6 +102,7 @@ export class Placer {
       );
     if (comes !== undefined) await this.#mayJoin(comes, wait, proof);
     if (goes !== undefined && this.members.includes(goes)) await this.#mayLeave(goes, comes, wait);
+    if (goes === this.#context.nodes.nodeId && !leaving.includes(goes)) await this.#handOver();
     await keeper.change((before) => {
       const state = { ...before, shards: Math.max(before.shards, ranges.shardCount) };
       const grown = comes === undefined ? state : withJoining(state, comes, proof);
@@ -149,6 +150,22 @@ export class Placer {
     }
   }
 
+  /**
+   * Lets another manager run the request that removes this node. If leadership passed only at the last step, this
+   * node might be removed before it could forward the request, and would report a failure.
+   * @throws NOT_LEADER, unless no other voter takes over.
+   */
+  async #handOver(): Promise<void> {
+    const first = this.#context.shards.get(1)!;
+    try {
+      await first.replica.transferLeadership();
+    } catch (error) {
+      if (hasCode(error, 'MEMBER_CHANGE_REFUSED')) return;
+      throw error;
+    }
+    throw first.notLeader();
+  }
+
   async #mayJoin(id: number, wait: WaitOptions, proof: string | undefined): Promise<void> {
     const { guard, ranges } = this.#context;
     if (proof === undefined) await guard?.checkAdmitted(1, id);
@@ -158,10 +175,10 @@ export class Placer {
   }
 
   async #mayLeave(id: number, successor: number | undefined, wait: WaitOptions): Promise<void> {
-    const { nodes, copy, survey } = this.#context;
-    await awaitElections(this.#context, id, wait);
+    const { nodes, copy } = this.#context;
+    const seen = await awaitElections(this.#context, id, wait);
     const leaving = [...copy.state!.leaving.filter((each) => each !== successor), id];
-    const now = this.#placementOf(await survey(), leaving);
+    const now = this.#placementOf(seen, leaving);
     const added = successor === undefined || this.surveyed.includes(successor) ? [] : [successor];
     const placement = {
       ...now,

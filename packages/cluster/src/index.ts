@@ -5,6 +5,7 @@ export { ClusterNodes, type ClusterNodesOptions, type NodeService } from './node
 export type { ShardCalls, ShardService } from './nodes/shard-calls.ts';
 export {
   allNodes,
+  briefStatuses,
   nodeStatus,
   roles,
   statusOfNode,

@@ -115,6 +115,9 @@ export interface NodeStatusSources {
   readonly knownShardsVersion?: string | undefined;
 }
 
+/** Stands for the current `shards_version`, whatever it is. */
+const anyVersion = '*';
+
 export function nodeStatus({
   replicas,
   shardCount = replicas.size,
@@ -125,7 +128,9 @@ export function nodeStatus({
   shardsVersion,
   knownShardsVersion,
 }: NodeStatusSources): NodeStatus {
-  const isKnown = shardsVersion !== undefined && shardsVersion === knownShardsVersion;
+  const isKnown =
+    knownShardsVersion === anyVersion ||
+    (shardsVersion !== undefined && shardsVersion === knownShardsVersion);
   const statuses = isKnown ? [] : [...replicas.values()].map((replica) => replica.status());
   const status = replicas.get(1)!.status();
   const failure = statuses.find((each) => each.failure !== undefined)?.failure;
@@ -210,6 +215,15 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
       lag_ms,
     };
   });
+}
+
+/** The status of the nodes that respond, without their lists of replicas, which can be long. */
+export async function briefStatuses(nodes: ClusterNodes): Promise<readonly NodeStatus[]> {
+  const asked = nodes.ids.map(async (id) => {
+    const status = await statusOfNode(nodes, id, timeoutMs, { shardsVersion: anyVersion });
+    return status === undefined ? [] : [{ ...status, id }];
+  });
+  return (await Promise.all(asked)).flat();
 }
 
 /** Fetches the status of a node. Returns undefined if the node does not respond in time. */

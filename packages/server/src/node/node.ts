@@ -17,7 +17,7 @@ import {
   type Network,
 } from '@themisdb/base';
 import {
-  allNodes,
+  briefStatuses,
   Cluster,
   ClusterNodes,
   ShardAccess,
@@ -476,10 +476,7 @@ function makeServices(
     database,
     collectHeads: async () => {
       if (data.replica.status().role !== 'leader') return [];
-      const nodes = await allNodes(
-        cluster.nodes,
-        ownStatus({ cluster, data, database, audit, sharded }),
-      );
+      const nodes = await briefStatuses(cluster.nodes);
       return nodes.flatMap(({ id, audit: head }) =>
         head === undefined ? [] : [{ node: id, ...head }],
       );

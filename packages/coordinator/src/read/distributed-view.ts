@@ -382,7 +382,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   ): Promise<ReadResult> {
     const { shards, snapshots } = this.#deps;
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
-    if (isOnly && shards.get(shard)!.isRemote === true) this.#options.beforeRemoteRead?.(shard);
+    if (isOnly && shards.get(shard)!.isRemote === true && this.#leadsToSameShard(keys))
+      this.#options.beforeRemoteRead?.(shard);
     const freshness = isOnly ? this.#freshness() : undefined;
     const isInteractive = this.#options.attempt === undefined;
     const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive };
@@ -409,6 +410,16 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#joined.set(shard, joined);
     this.#hasUnvalidatedReads = true;
     return result;
+  }
+
+  /**
+   * Whether more reads of a shard are likely to follow the first. If not, one RPC, which concurrent reads share,
+   * is cheaper than forwarding the request.
+   */
+  #leadsToSameShard([key]: readonly Uint8Array[]): boolean {
+    if (key === undefined || spaceOf(key) !== space.record) return true;
+    const info = this.catalog.entry(ownerOf(key))?.info;
+    return (info?.shardKey ?? info?.colocatedIn) !== undefined;
   }
 
   /** A transaction that may write reads without a leadership check, because its commit implies one. */

@@ -211,7 +211,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
 
     test('a get, or a query by key, reads one shard', async () => {
       await expectCost(oneRead, (n) => client.get(person(n)));
-      await expectCost(oneRead, (n) =>
+      // The client cannot route a query, so on a node without a replica the one read is the hop to the shard.
+      await expectCost({ ...oneRead, rpcs: nodes > 3 ? 1 : 0 }, (n) =>
         aql(`FOR p IN people FILTER p._key == "p${n % 20}" RETURN p`),
       );
     });

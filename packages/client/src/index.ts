@@ -3,8 +3,8 @@ export { aql, collectionName, type AqlQuery, type CollectionName } from './aql-t
 export type { CallOptions, Consistency } from './caller.ts';
 export type { Credentials } from './credentials.ts';
 export type { ChangesOptions } from './changes.ts';
+export { Scope } from './scope.ts';
 export {
-  Scope,
   ThemisClient,
   Transaction,
   type RequestOptions,

@@ -12,7 +12,7 @@ import {
 } from '@themisdb/protocol';
 import { bodyText } from '../body-text.ts';
 import type { CallOptions } from '../caller.ts';
-import type { Scope } from '../client.ts';
+import type { Scope } from '../scope.ts';
 import { parseJson } from '../json.ts';
 import type { Entity, WriteOptions, WriteResult } from '../types.ts';
 import { ValueCipher } from './value-cipher.ts';

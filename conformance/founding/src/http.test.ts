@@ -163,9 +163,8 @@ describe.each([1, 4])('with %i shards', (shards) => {
     });
   });
 
-  test.runIf(shards > 1)(
-    'system design and roadmap 4.3: a ReshardJob, and rebalancing',
-    async () => {
+  if (shards > 1)
+    test('system design and roadmap 4.3: a ReshardJob, and rebalancing', async () => {
       await json('POST', '/collections', { name: 'moved' });
       await json('POST', '/query/aql', { query: 'FOR i IN 1..100 INSERT {} INTO moved' });
       await json('POST', '/api/v1/reshard/merge', { from: 'shard-002', to: 'shard-001' });
@@ -188,6 +187,5 @@ describe.each([1, 4])('with %i shards', (shards) => {
       expect(await json('POST', '/api/admin/rebalance')).toMatchObject({
         status: 'rebalancing started',
       });
-    },
-  );
+    });
 });

@@ -232,11 +232,11 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       if (isWhole) await expectCost(oneWrite, (n) => client.delete(`notes/gone${n}`));
     });
 
-    test.runIf(isWhole)('an insert with a unique value involves two shards', () =>
-      expectCost({ shards: 2, calls: 3, entries: 3, checks: 0, syncs: 2 }, (n) =>
-        client.put(`people/new${n}`, { email: `new${n}` }),
-      ),
-    );
+    if (isWhole)
+      test('an insert with a unique value involves two shards', () =>
+        expectCost({ shards: 2, calls: 3, entries: 3, checks: 0, syncs: 2 }, (n) =>
+          client.put(`people/new${n}`, { email: `new${n}` }),
+        ));
 
     test('a lookup by a unique value reads two shards', () =>
       expectCost({ shards: 2, calls: 3, entries: 0, checks: 2, syncs: 0 }, (n) =>
@@ -260,24 +260,25 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       );
     });
 
-    test.runIf(isWhole)('a read of all shards costs a few RPCs for each node', async () => {
-      const limits = { rpcs: 4 * nodes, entries: 0, checks: shards, syncs: 0 };
-      await expectCost(limits, () => aql('FOR p IN people FILTER p.code == 3 RETURN p'));
-      await expectCost(limits, () => aql('FOR p IN people FILTER p.absent == 1 RETURN p'));
-    });
+    if (isWhole)
+      test('a read of all shards costs a few RPCs for each node', async () => {
+        const limits = { rpcs: 4 * nodes, entries: 0, checks: shards, syncs: 0 };
+        await expectCost(limits, () => aql('FOR p IN people FILTER p.code == 3 RETURN p'));
+        await expectCost(limits, () => aql('FOR p IN people FILTER p.absent == 1 RETURN p'));
+      });
 
     // The idempotency record that the SDK asks for is on a second shard.
-    test.runIf(isWhole)('shards that a write only reads log nothing', () =>
-      expectCost({ rpcs: 5 * nodes + 4, entries: 4, checks: 2 * shards, syncs: 2 }, (n) =>
-        aql(`FOR p IN people FILTER p.code == 3 UPDATE p WITH { n: ${n} } IN people`),
-      ),
-    );
+    if (isWhole)
+      test('shards that a write only reads log nothing', () =>
+        expectCost({ rpcs: 5 * nodes + 4, entries: 4, checks: 2 * shards, syncs: 2 }, (n) =>
+          aql(`FOR p IN people FILTER p.code == 3 UPDATE p WITH { n: ${n} } IN people`),
+        ));
 
-    test.runIf(isWhole)('a new collection is one log entry', () =>
-      expectCost({ calls: 0, rpcs: 0, entries: 1, syncs: 1 }, (n) =>
-        client.createCollection({ name: `c${n}` }),
-      ),
-    );
+    if (isWhole)
+      test('a new collection is one log entry', () =>
+        expectCost({ calls: 0, rpcs: 0, entries: 1, syncs: 1 }, (n) =>
+          client.createCollection({ name: `c${n}` }),
+        ));
 
     test('a join or a traversal within one shard key value reads one shard', async () => {
       await expectCost(oneRead, (n) => aql(join(n)));
@@ -306,9 +307,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         );
       }));
 
-    test.runIf(isWhole && shards < 100)(
-      'everything in a co-located namespace costs one shard',
-      async () => {
+    if (isWhole && shards < 100)
+      test('everything in a co-located namespace costs one shard', async () => {
         const acme = client.namespace('acme');
         const inAcme = (text: string, options = {}): Promise<unknown[]> =>
           acme.query(text, {}, options).all();
@@ -362,8 +362,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
               .insert({ _from: `people/new${n}`, _to: 'people/p5' });
           }),
         );
-      },
-    );
+      });
 
     test('a query without collections, and ten idle seconds, involve no shard', async () => {
       const nothing = { shards: 0, rpcs: 0, entries: 0, checks: 0 };

@@ -46,7 +46,7 @@ export class Applier {
 
   /**
    * Every node reads the catalog, the users and the directory from its replica of shard 1, also while that shard
-   * has no leader. After a crash it must therefore know by itself how much of its log is committed.
+   * has no leader. Crash recovery of that replica therefore needs a persisted commit index.
    */
   #saveCommitIndexSoon(): void {
     const context = this.#context;

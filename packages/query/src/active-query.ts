@@ -325,11 +325,12 @@ export class ActiveQuery implements QueryRun {
     return finalRevisions(values, provisionalVersion, this.#commitTimestamp);
   }
 
-  /** Runs a query that only reads. Until its first batch has left, a conflict makes it start again. */
+  /** Runs a read-only query. A conflict restarts the query, unless a batch has already been delivered. */
   async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
     const { batchSize } = settings;
-    // The caller validates its own transaction, and a strict read is validated as a whole.
+    // A transaction passed in by the caller is validated by the caller. A strict read is not streamed,
+    // because it is validated once at the end.
     const isOwn = request.transaction === undefined;
     const mayStream = request.consistency?.isStrict !== true;
     this.#busy = true;
@@ -383,7 +384,10 @@ export class ActiveQuery implements QueryRun {
     }
   }
 
-  /** Rows that have left cannot be taken back, so the reads that follow them must not conflict. */
+  /**
+   * Pins the snapshot and validates the reads before a batch is delivered. The query cannot be restarted
+   * after that, so its later reads must not conflict.
+   */
   async #stabilize(transaction: Transaction): Promise<void> {
     const pinning = this.#rows === 0 ? transaction.pin(this.#ringRanges(transaction)) : undefined;
     if (pinning !== undefined) await pinning;
@@ -391,7 +395,9 @@ export class ActiveQuery implements QueryRun {
     if (validating !== undefined) await validating;
   }
 
-  /** Returns the only ring ranges that the query can read, if they are known. */
+  /**
+   * Returns the ring ranges to which the query's reads are confined, or undefined if they are not known.
+   */
   #ringRanges({ catalog }: Transaction): readonly TokenRange[] | undefined {
     const { namespace } = this.#deps.request;
     if (catalog.isColocated(namespace)) return [ringRangeOfPrefix(namespace)];

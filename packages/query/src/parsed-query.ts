@@ -46,13 +46,14 @@ export class SyntaxTreeCache {
   }
 
   #keep(text: string, tree: Query): Query {
-    // The size is capped so that a text larger than the whole cache still stays until the next insertion.
+    // Cap the entry's size, so that even a text larger than the whole cache is kept until the next
+    // insertion.
     this.#trees.set(text, tree, { size: Math.min(Math.max(text.length, 1), keptLengthMax) });
     return tree;
   }
 }
 
-/** Shorter texts parse within a few milliseconds. */
+/** Texts of at least this length are parsed in time slices. Shorter ones take only a few milliseconds. */
 const longTextMin = 16 * 1024;
 
 /** The total length of the cached texts. A tree takes about fifty times the memory of its text. */

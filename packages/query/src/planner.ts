@@ -213,7 +213,10 @@ function canRunOnShards({ options, transaction }: QueryRequest): boolean {
   return transaction === undefined && options?.asOf === undefined;
 }
 
-/** Indexes have no entries for past snapshots. */
+/**
+ * Whether the query may use indexes. A read at a past timestamp may not, because indexes have no
+ * history.
+ */
 function indexesReadable({ options, transaction }: QueryRequest): boolean {
   return options?.asOf === undefined && transaction?.indexesReadable !== false;
 }
@@ -226,7 +229,10 @@ function keyOf(bound: BoundQuery, params: Params): Pick<CachedPlan, 'structural'
   };
 }
 
-/** Stricter than AQL equality: `{a: null}` and `{}` are equal, but produce different documents. */
+/**
+ * Whether two parameter values are identical. This is stricter than AQL equality, under which `{a:
+ * null}` equals `{}`, although the two produce different documents.
+ */
 function sameValue(a: Value, b: Value): boolean {
   if (typeof a !== 'object' || a === null) return a === b;
   return equalValues(a, b) && stringifyJson(a) === stringifyJson(b);

@@ -120,7 +120,10 @@ function touchesOf(node: Node, names: Names): readonly DataAccess[] {
 
 const unknownRead: DataAccess = { collection: undefined, key: undefined, writes: false };
 
-/** The accesses of a FOR over a collection, including the `_key` that directly following FILTERs require. */
+/**
+ * Returns the data accesses of a FOR over a collection. If the FILTERs directly after it require one
+ * `_key`, the access names that key.
+ */
 function touchesOfLoop(loop: For, after: readonly Clause[], names: Names): readonly DataAccess[] {
   const collection = collectionOf(loop.source, names);
   if (collection === undefined) return [];

@@ -1,5 +1,6 @@
-// Storage and the data models know nothing of AQL. These are the parts that they need to evaluate the expressions in
-// a schema.
+// The packages `storage` and `models` do not depend on AQL. This file supplies the extensions with
+// which they
+// evaluate indexed expressions, column defaults and generated columns.
 
 import type { Expression } from '@themisdb/aql';
 import type { Env, Value } from '@themisdb/base';
@@ -19,7 +20,8 @@ import { QueryLocalCache } from './runtime/query-local-cache.ts';
 type Sources = Pick<Env, 'clock' | 'random'>;
 
 const rowVariable = '#row';
-// A write cannot yield to other requests, so all computed columns together, and each indexed expression, get about 20 ms.
+// A write cannot yield to the event loop, so evaluation is limited to about 20 ms. The limit applies to
+// all computed columns of a row together, and to each indexed expression separately.
 const workUnitsMax = 1_000_000;
 const bytesMax = 16 * 1024 * 1024;
 
@@ -60,7 +62,10 @@ function evaluator(
   return (row, spent = { units: 0, bytes: 0 }) => run([row], new RowContext(text, env, spent));
 }
 
-/** The context of one evaluation. An operation that would warn in a query gives null. */
+/**
+ * The context for evaluating a row expression. An operation that would raise a warning in a query just
+ * returns null.
+ */
 class RowContext implements EvaluationContext {
   readonly namespace = '';
   readonly canPause = false;

@@ -19,7 +19,7 @@ export interface Caller {
   readonly signal: AbortSignal;
   /** A cheaper equivalent of `signal`, if the caller has one. */
   readonly cancellation?: Abortable;
-  /** Called before anything that cannot be undone; throws once the deadline has passed. */
+  /** Throws if the deadline has passed. Operations call this before any step that cannot be undone. */
   checkDeadline(): void;
   /** Awaits a promise that depends on other requests, and rejects if the deadline passes first. */
   wait<Result>(turn: Promise<Result>): Promise<Result>;

@@ -8,9 +8,9 @@ export type MayTakeOver = (owner: Owner, caller: Owner) => boolean;
 const permissions = ['entity:read', 'encrypted:read', 'entity:write'] as const;
 
 /**
- * Lets another credential of the same user, such as a renewed login, take over if it has at least the
- * owner's data permissions. The cursor's rows and the transaction's writes were authorized only for the
- * owner.
+ * Creates the rule under which another credential of the same user, such as a renewed login, may use a
+ * cursor or transaction. The new credential needs at least the owner's data permissions, because the
+ * cursor's rows and the transaction's writes were authorized only for the owner.
  */
 export function takeOverRule(catalog: () => Catalog, authorizer: Authorizer): MayTakeOver {
   return (owner, caller) => {

@@ -45,7 +45,7 @@ export const everyCollection = '*';
 export interface AccessRequest {
   readonly permission: Permission;
   readonly namespace: string;
-  /** If omitted, the permission on any one collection is enough. Routes are checked this way. */
+  /** If omitted, the permission on any one collection is enough. The check of an HTTP route omits it. */
   readonly collection?: string;
 }
 

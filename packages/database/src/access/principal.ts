@@ -27,7 +27,7 @@ export type Principal =
       readonly passwordId?: string;
       /** The expiry time of the token or certificate that authenticated the user. */
       readonly endsMs?: number;
-      /** The capabilities of the router that the request came through, if they limit it. */
+      /** If the request came through a router with limited capabilities, the list of those capabilities. */
       readonly via?: readonly string[];
     }
   /** A cluster operator, authenticated by a certificate or by a login created with one. */
@@ -57,8 +57,8 @@ export function nameOf(principal: Principal): string {
 }
 
 /**
- * The party whose share of limited resources a principal uses. A server without users cannot tell its
- * callers apart, so they have no shares.
+ * Returns the quota holder to which a principal's use of limited resources is charged. Returns undefined
+ * on a server without users, which cannot tell its callers apart and so has no per-user quotas.
  */
 export function holderOf(principal: Principal): Holder | undefined {
   if (!('name' in principal)) return undefined;

@@ -5,8 +5,8 @@ import type { Owner } from './principal.ts';
 const permissions = ['entity:read', 'encrypted:read'] as const;
 
 /**
- * The collections of a namespace that a principal may read and decrypt. An absent permission applies to
- * all collections.
+ * For each read permission, the collections of a namespace on which a principal holds it. A permission
+ * that the principal holds on all collections is omitted.
  */
 export type ReadRights = { [Name in (typeof permissions)[number]]?: readonly string[] };
 

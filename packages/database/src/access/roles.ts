@@ -79,9 +79,9 @@ const none: ReadonlySet<Permission> = new Set();
 /** The grants of one user or key, compiled so that a decision takes a few look-ups. */
 export class Rights {
   readonly #byNamespace = new Map<string, Set<Permission>>();
-  /** By namespace, the permissions granted on at least one of its collections. */
+  /** Maps each namespace to the permissions granted on at least one of its collections. */
   readonly #inAnyCollection = new Map<string, Set<Permission>>();
-  /** By `namespace/collection`. */
+  /** Maps `namespace/collection` to the permissions granted on that collection. */
   readonly #byCollection = new Map<string, Set<Permission>>();
 
   constructor(

@@ -15,7 +15,7 @@
 // a change.
 // B2. Documents are copied as stored, so encrypted attributes stay encrypted.
 // B3. Every document line has a `_key`, which distinguishes it from control lines.
-// B4. A part describes only finished work: an index that is still being built may yet be refused.
+// B4. A part omits indexes that are still being built, because such a build may yet fail.
 
 import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
@@ -187,7 +187,10 @@ function withoutDerived(document: ValueObject): ValueObject {
   return out;
 }
 
-/** The URN prefix of time series. Their changes are skipped, because every part contains all points. */
+/**
+ * The URN prefix of time series. Their changes are skipped, because every part of a backup contains all
+ * points.
+ */
 const series = 'urn:themis:timeseries:';
 
 async function* changesOf(
@@ -236,7 +239,8 @@ async function mustBeReplayable(
     for (const { namespace, collection, operation, uuid } of changes) {
       const name = `${namespace}/${collection}`;
       if (operation === 'insert' || operation === 'update') written.add(name);
-      // Clearing a collection also deletes the versions that its earlier changes refer to.
+      // Truncating or rewriting a collection also deletes the document versions that its earlier
+      // changes refer to.
       if (operation === 'rewrite' || (uuid === undefined && written.has(name)))
         throw themisError('CHANGES_TRIMMED', {
           message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,

@@ -49,7 +49,7 @@ export interface BackedUpChange {
   readonly document?: unknown;
 }
 
-/** Some points of one series, in columns. */
+/** A chunk of the points of one series, stored column by column. */
 export interface BackedUpPoints {
   readonly tags: Readonly<Record<string, string | number | boolean>>;
   readonly times: readonly number[];

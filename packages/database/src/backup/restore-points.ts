@@ -49,7 +49,7 @@ export class RestorePoints {
         .series.push({ tags: objectFrom(tags), times, values, isVerbatim: true });
   }
 
-  /** Returns the number of points written. */
+  /** Writes the points collected so far, and returns their number. */
   async write(): Promise<number> {
     let count = 0;
     for (const { declared, replacesAll, series } of this.#sections) {
@@ -70,7 +70,8 @@ export class RestorePoints {
 }
 
 /**
- * Counts the points that would be expired at `nowMs` if the collection, which has no retention yet, had `retention`.
+ * Counts the points that `retention` would have expired at `nowMs`. The collection itself has no
+ * retention period yet at this stage of the restore.
  */
 export async function countExpired(
   store: Store,

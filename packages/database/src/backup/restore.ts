@@ -14,8 +14,8 @@
 // R1. A part is accepted only if it has its `$end` line; otherwise `read` throws BACKUP_CORRUPT.
 // R2. No change newer than `upTo` is applied.
 // R3. When `read` resolves, every document and change of that part has been written.
-// R4. Stored data is never judged by the rules for new data. Changes are replayed one by one, so even a
-// unique value may be held twice until the end.
+// R4. Restored data is never validated against the constraints that apply to new writes. Changes are
+// replayed one by one, so even a unique value may occur twice until the replay has finished.
 
 import { assert, concatBytes, hasCode, retentionNowMs, utf8Decode } from '@themisdb/base';
 import {
@@ -51,10 +51,13 @@ import {
 
 const lineBytesMax: number = 512 * 1024 * 1024;
 const changesPerCommit = 1000;
-/** A change or a header wraps a document or a schema, which may be at the limits for requests itself. */
+/**
+ * The parser limits for backup lines. They exceed the limits for requests, because a line wraps a
+ * document or schema that may itself be at those limits.
+ */
 const limits = { depthMax: 1000, attributesMax: Infinity };
 const newline = 10;
-/** The third byte of lines that are not documents: they begin with `{"$`. */
+/** The byte `$`. Control lines begin with `{"$`, so their third byte distinguishes them from documents. */
 const dollar = 0x24;
 
 export interface RestoreOptions {
@@ -139,7 +142,7 @@ export class Restore implements NdjsonSink {
       await this.#place(namespace, this.#earlier);
     for (const { namespace, name, definition } of analyzers)
       await store.createAnalyzer(namespace, name, definition);
-    // The others were created after `upTo`.
+    // Collections that do not exist at this point were created after `upTo`, and are not restored.
     const restored = collections.filter(({ namespace, spec }) => this.#find(namespace, spec.name));
     for (const { namespace, spec, indexes } of restored) {
       for (const index of indexes) {
@@ -213,8 +216,8 @@ export class Restore implements NdjsonSink {
     try {
       await this.#database.store.createIndex(collection, index);
     } catch (error) {
-      // Between two parts, an index that rejects the restored documents cannot have existed yet at the
-      // target time.
+      // The restore target may lie between two parts. If an index of the later part rejects the restored
+      // documents, it cannot have existed at the target time, so it is skipped.
       const isRefusal = hasCode(
         error,
         'UNIQUE_VIOLATION',
@@ -331,7 +334,10 @@ export class Restore implements NdjsonSink {
     return this.#database.store.catalog().find(namespace, name);
   }
 
-  /** Finds a collection, or creates it with nothing that could refuse or expire a record (R4). */
+  /**
+   * Finds a collection, or creates it without unique columns, schema, foreign keys and retention, so
+   * that no restored record is rejected or expired (R4).
+   */
   async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
     await this.#place(namespace, this.#head);
     const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
@@ -347,7 +353,10 @@ export class Restore implements NdjsonSink {
     );
   }
 
-  /** Gives a namespace that has no collections the placement that it has in `head`. */
+  /**
+   * Makes a namespace co-located or distributed, as recorded in `head`. Does nothing once the namespace
+   * has collections.
+   */
   async #place(namespace: string, head: BackupHead | undefined): Promise<void> {
     const { store } = this.#database;
     if (store.catalog().collections(namespace).length === 0)
@@ -411,8 +420,8 @@ async function applyIn(transaction: Transaction, change: BackedUpChange): Promis
 }
 
 /**
- * Returns the columns and foreign keys to declare. Between two parts, a constraint is known to hold only if
- * both parts have it, or if its unique index could be built.
+ * Returns the columns and foreign keys to declare. If the restore target lies between two parts, a
+ * constraint is kept only if both parts have it, or if its unique index could be built.
  */
 function constraintsThatHold(
   { indexes }: CollectionInfo,

@@ -21,7 +21,10 @@ import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 
-/** The work on rows that a change of a collection needs. Storage's `Migrations` makes the change atomic. */
+/**
+ * Converts and validates the existing rows when a collection is altered. The class `Migrations` in
+ * `storage` makes the change atomic.
+ */
 export class Alteration {
   readonly #session: Session;
   readonly #old: CollectionInfo;
@@ -39,7 +42,7 @@ export class Alteration {
     const { database, namespace } = this.#session;
     const { spec: declared, indexes, kept, changed, rewrites } = this.#plan;
     database.checkSpec(namespace, declared);
-    // Keys are bound to the name of their collection, so a copy gets its own.
+    // Data keys are bound to the name of their collection, so the rewritten copy needs a new keyring.
     const keyring =
       rewrites &&
       hasServerKeys(declared) &&
@@ -145,7 +148,8 @@ export class Alteration {
       kept,
       spec: { columns },
     } = this.#plan;
-    // The first columns drop nothing: the insert refuses an attribute that they do not declare.
+    // When a collection gets columns for the first time, no attribute is dropped. The insert rejects
+    // any attribute that the columns do not declare.
     if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
     for (const name of ['_key', '_from', '_to'])
@@ -180,7 +184,10 @@ export class Alteration {
     });
   }
 
-  /** Expired points are deleted lazily, so a longer retention would bring some of them back. */
+  /**
+   * Deletes the points that have already expired. Expiry is lazy, so extending the retention period
+   * would otherwise make some of them visible again.
+   */
   async #removeExpiredPoints(): Promise<void> {
     const old = this.#old;
     const nowMs = retentionNowMs(this.#session.database.env.clock);

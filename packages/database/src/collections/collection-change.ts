@@ -17,13 +17,14 @@ import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
 
 /**
- * Changes to a collection. Omitted properties stay as they are; null removes what was declared. Columns are
- * dropped, renamed, replaced, altered and added in that order, so the later properties use the new names.
+ * Changes to a collection. An omitted property is left unchanged, and null removes it. Columns are dropped,
+ * renamed, replaced, altered and added in that order, so the later steps refer to columns by their new
+ * names.
  */
 export interface CollectionChange {
   readonly name?: string | undefined;
   readonly dropColumns?: readonly string[] | undefined;
-  /** The new name by the old one. */
+  /** Maps old column names to new ones. */
   readonly renameColumns?: Readonly<Record<string, string>> | undefined;
   /** Replaces all columns. Those that are missing from the list are dropped. */
   readonly columns?: CollectionSpec['columns'];
@@ -47,11 +48,11 @@ export type ColumnChange = Pick<ColumnSpec, 'name'> &
 export interface ChangePlan {
   readonly spec: CollectionSpec;
   readonly indexes: readonly IndexSpec[];
-  /** The new name of each column that is kept, by its old name. */
+  /** Maps the old name of each remaining column to its new name. */
   readonly kept: ReadonlyMap<string, string>;
   /** The old names of the columns whose values may be different or gone afterwards. */
   readonly changed: ReadonlySet<string>;
-  /** Whether any stored row would be different. */
+  /** Whether the change requires rewriting the stored rows. */
   readonly rewrites: boolean;
 }
 
@@ -180,13 +181,16 @@ function mustBeColumn(collection: Pick<CollectionInfo, 'name' | 'columns'>, name
   if (name.startsWith('_')) throw invalid(`${name} is a system attribute and cannot be changed`);
 }
 
-/** A generated column also changes with its expression, and with the columns that it reads. */
+/**
+ * Returns the columns whose values may change. These include a generated column if its expression or one
+ * of its source columns changes.
+ */
 function changedColumns(
   old: CollectionInfo,
   { columns = [] }: CollectionSpec,
   kept: ChangePlan['kept'],
 ): Set<string> {
-  // The first columns normalize the values that were written without them.
+  // When a collection gets columns for the first time, all existing values must be normalized.
   if (old.columns === undefined) return new Set(columns.map(({ name }) => name));
   const byName = new Map(columns.map((column) => [column.name, column]));
   const after = ({ name }: ColumnSpec): ColumnSpec | undefined => byName.get(kept.get(name) ?? '');
@@ -208,7 +212,10 @@ function changedColumns(
   return changed;
 }
 
-/** A new column without a default changes no row, because an absent attribute reads as null. */
+/**
+ * Whether the change alters any stored row. Adding a column without a default does not, because an
+ * absent attribute reads as null.
+ */
 function changesRows(
   old: CollectionInfo,
   { columns = [] }: CollectionSpec,

@@ -69,7 +69,7 @@ export class Collections {
     { ifNotExists = false }: CreateOptions = {},
   ): Promise<{ readonly collection: CollectionInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
-    // Only `createImplied` may leave the columns open.
+    // A relational collection must declare its columns. Only `createImplied` may create one without them.
     database.checkSpec(
       namespace,
       spec.model === 'relational' ? { ...spec, columns: spec.columns ?? [] } : spec,
@@ -88,8 +88,9 @@ export class Collections {
   }
 
   /**
-   * Creates the collection that a URN names, before its first document is written. Does nothing if it
-   * exists, cannot be inferred, or seems to be a typing error, so that the write reports what is wrong.
+   * Creates the collection that a URN names, before its first document is written. Does nothing if the
+   * collection exists, if its definition cannot be inferred, or if the name looks like a typo. In the
+   * last two cases, the write that follows reports the error.
    */
   async createImplied(reference: string, document: ValueObject): Promise<void> {
     const urn = parseUrn(reference);
@@ -100,7 +101,7 @@ export class Collections {
     if (suggest(urn.collection, names) !== undefined) return;
     const spec = impliedCollection(urn, document);
     if (spec === undefined) return;
-    // A document that is certain to be refused must not leave a collection behind.
+    // Validate the document first, so that a write that is bound to fail does not create a collection.
     const uuidNamespace = collectionUuidNamespace(namespace, spec.name);
     checkKeyOf({ collection: { name: spec.name, uuidNamespace }, uuid: urn.uuid }, document);
     if (spec.type === 'edge') for (const end of ['_from', '_to'] as const) mustEnd(document, end);
@@ -129,7 +130,11 @@ export class Collections {
     await database.store.dropNamespace(namespace);
   }
 
-  /** Sets whether the namespace keeps all its data on one shard. @throws COLLECTION_EXISTS unless it is empty. */
+  /**
+   * Sets whether the namespace keeps all its data on one shard.
+   *
+   * @throws COLLECTION_EXISTS if the namespace already has collections.
+   */
   async setColocated(isColocated: boolean): Promise<void> {
     const { database, namespace } = this.#beginChange();
     await database.store.setColocated(namespace, isColocated);
@@ -145,8 +150,8 @@ export class Collections {
   }
 
   /**
-   * Creates an index and builds it from the existing entities. `isNew` is false if an equal one already
-   * existed.
+   * Creates an index and builds it from the existing entities. `isNew` is false if an identical index
+   * already existed.
    */
   async createIndex(
     name: string,

@@ -6,7 +6,7 @@ import {
   type IndexSpec,
 } from '@themisdb/storage';
 
-/** Returns the declaration that creates an equal collection. */
+/** Returns the declaration from which an identical collection can be created. */
 export function specOf(collection: CollectionInfo): CollectionSpec {
   const {
     id: _id,
@@ -21,7 +21,7 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
   return { ...declared, vector: vectorSpecOf(collection) };
 }
 
-/** Returns the declaration that creates an equal index. */
+/** Returns the declaration from which an identical index can be created. */
 export function indexSpecOf(index: IndexInfo): IndexSpec {
   const { name, type, fields, unique, sparse, deduplicate, storedValues, params } = index;
   return { name, type, fields, unique, sparse, deduplicate, storedValues, params };

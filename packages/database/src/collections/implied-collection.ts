@@ -3,8 +3,9 @@ import type { Urn } from '@themisdb/protocol';
 import type { CollectionSpec } from '@themisdb/storage';
 
 /**
- * The collection that a URN and its first document imply, or undefined if they do not say enough. A
- * relational collection gets no columns, because one row does not tell their types.
+ * Infers a collection's declaration from a URN and the first document written to it. Returns undefined
+ * if they are not sufficient. A relational collection gets no columns, because one row does not
+ * determine their types.
  */
 export function impliedCollection(
   { model, collection: name }: Urn,

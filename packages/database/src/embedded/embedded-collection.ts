@@ -79,7 +79,10 @@ export function makeCollection<T extends object>(session: Session, name: string)
   };
 }
 
-/** A document that the caller may change. Storage freezes the documents that its readers share. */
+/**
+ * Returns a record's document as a copy that the caller may modify. The original may be frozen, because
+ * storage shares it between readers.
+ */
 function entityOf<T>(record: StoredRecord | undefined): Entity<T> | undefined {
   const document = record?.document();
   return (Object.isFrozen(document) ? structuredClone(document) : document) as

@@ -48,7 +48,7 @@ export interface AqlText {
  */
 export interface Database {
   readonly namespace: string;
-  /** The same database seen from another namespace; closing either closes both. */
+  /** Returns a handle for another namespace of the same database. Closing either handle closes both. */
   inNamespace(namespace: string): Database;
 
   /** Starts a query at once. Read the result with `for await` or `all()`, or `close()` it. */
@@ -78,8 +78,9 @@ export interface Database {
   /** All graphs, sorted by name. */
   graphs(): readonly GraphInfo[];
   /**
-   * Creates a named graph and any missing collections that it names. @throws INVALID_GRAPH or
-   * GRAPH_EXISTS.
+   * Creates a named graph and any missing collections that it names.
+   *
+   * @throws INVALID_GRAPH or GRAPH_EXISTS.
    */
   createGraph(spec: GraphSpec): Promise<GraphInfo>;
   /** Drops the graph but keeps its collections. @throws GRAPH_NOT_FOUND */
@@ -119,7 +120,7 @@ export interface TransactOptions {
   readonly readOnly?: boolean | undefined;
   /** The maximum number of times `work` runs before WRITE_CONFLICT is thrown. Default 20. */
   readonly attemptsMax?: number | undefined;
-  /** Once it aborts, the transaction neither retries nor commits. */
+  /** Once this signal aborts, the transaction neither retries nor commits. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -10,10 +10,11 @@ import {
 import { jsonLimits, themisError } from '@themisdb/protocol';
 
 /**
- * Converts a JavaScript value to an engine value. It accepts nested JSON types; `undefined` attributes
- * are omitted, Dates become ISO 8601 text, bytes become hexadecimal digits, and `toJSON` is respected. A bigint may have up to 64 bits,
- * and becomes a number if it is a safe integer. Anything else (functions, symbols, NaN) fails with
- * INVALID_FIELD, which names the path.
+ * Converts a JavaScript value to an engine value. All JSON types are accepted. Attributes that are
+ * `undefined` are omitted, Dates become ISO 8601 text, bytes become hexadecimal digits, and `toJSON` is
+ * respected. A bigint may have up to 64 bits, and becomes a number if it is a safe integer.
+ *
+ * @throws INVALID_FIELD, with the path, for any other value, such as a function, a symbol or NaN.
  */
 export function toValue(input: unknown, path = 'value', depth = 1): Value {
   switch (typeof input) {

@@ -38,7 +38,8 @@ export class DecryptedRecord implements StoredRecord {
   }
 
   document(): ValueObject {
-    // The stored record returns a new document object once its version is final, so cache by identity.
+    // The stored record returns a new object once its version is final, so the cached plaintext is
+    // valid only for the object that it was decrypted from.
     const of = this.stored.document();
     if (this.#decrypted?.of !== of) {
       this.#decrypted = { of, document: this.#cipher.decrypt(this.#collection, this.uuid, of) };

@@ -183,7 +183,10 @@ export class DecryptingTransaction extends AuthorizedTransaction {
     return { ...result, before, after: this.#decrypted(collection, result.after) };
   }
 
-  /** Without `encrypted:read`, attributes are returned as ciphertext. */
+  /**
+   * Whether records of this collection are decrypted. A principal without `encrypted:read` gets
+   * ciphertext.
+   */
   #decrypts(collection: CollectionInfo): boolean {
     if (!hasServerKeys(collection)) return false;
     const { namespace, name } = collection;

@@ -63,7 +63,7 @@ export function tokenRanges(
   const ranges = prefixes.map((value) => ({
     equal,
     lower: { value, inclusive: true },
-    // The tilde comes after all characters of base64url.
+    // The tilde sorts after all base64url characters, so this bound includes every token with the prefix.
     upper: { value: `${value}~`, inclusive: false },
   }));
   return lower === null ? [{ equal: [...equal, null] }, ...ranges] : ranges;

@@ -65,8 +65,9 @@ export class KeyManager {
   }
 
   /**
-   * Destroys the namespace's data keys, which makes its encrypted attributes unreadable. @throws
-   * COLLECTION_NOT_FOUND
+   * Destroys the namespace's data keys, which makes its encrypted attributes unreadable.
+   *
+   * @throws COLLECTION_NOT_FOUND
    */
   async destroy(namespace: string): Promise<void> {
     for (const { id, encryption } of this.#mustFind(namespace)) {
@@ -75,7 +76,7 @@ export class KeyManager {
     }
   }
 
-  /** Stops after the batch in progress, which the closing store waits for. */
+  /** Stops re-encryption after the current batch. The store waits for that batch when it closes. */
   close(): void {
     this.#isClosed = true;
   }
@@ -120,7 +121,7 @@ export class KeyManager {
       } catch (error) {
         if (this.#isClosed || hasCode(error, 'NOT_LEADER', 'NO_LEADER')) break;
         succeeded = false;
-        // A message might repeat a value, so only the code is logged.
+        // The error message might quote a plaintext value, so only the error code is logged.
         this.#database.env.log.write('warn', 'entities could not be encrypted with the new key', {
           collection: `${collection.namespace}/${collection.name}`,
           code: (error as { code?: Value }).code ?? String(error),
@@ -138,7 +139,8 @@ export class KeyManager {
       state: 'ready',
       tokenKeys: tokenKeysOf(collection).slice(-1),
     } as const;
-    // K3: a rotation during the pass has changed `wrapped`.
+    // K3: if the keys were rotated again during the pass, `wrapped` differs and the state stays
+    // `rewriting`.
     await this.#change(collection.id, ({ encryption }) =>
       encryption?.keyring?.wrapped === keyring.wrapped ? ready : undefined,
     );

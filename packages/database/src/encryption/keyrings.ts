@@ -12,8 +12,8 @@ type Named = Pick<CollectionInfo, 'namespace' | 'name'>;
  */
 export class Keyrings {
   /**
-   * The store with the latest catalog. It opens after this object is created, because it needs the
-   * encryption rules.
+   * The store that provides the latest catalog. It is set after construction, because the store needs
+   * the encryption rules in order to open.
    */
   #store: Pick<Store, 'catalog'> | undefined;
   readonly #readRoots: (() => RootKeys) | undefined;

@@ -1,4 +1,5 @@
-// During a rotation an index holds tokens of several keys: each entity has those of the key it was last written with.
+// During a key rotation, an index holds tokens computed with several keys. The tokens of an entity come
+// from the key with which that entity was last written.
 import { compareValues, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -30,7 +31,7 @@ export async function* scanUnderKeys(
   async function* scanInOrder(ranges: readonly IndexRange[]): AsyncGenerator<IndexEntry[], void> {
     for (const tokenRange of ranges) yield* scan(tokenRange);
   }
-  // If no token bounds the range, as for null, all keys produce the same ranges.
+  // If the range has no token as a bound, as in a search for null, all keys produce the same ranges.
   const distinct = rangesByKey.filter(
     (one, n) => n === 0 || compareValues(boundsOf(one), boundsOf(rangesByKey[0]!)) !== 0,
   );

@@ -15,8 +15,9 @@ export interface GraphQuery {
 }
 
 /**
- * A breadth-first traversal: one row for the start, then one for each node found. It asks for one node
- * more than `limit`, to tell whether there are more.
+ * Builds a breadth-first traversal query, which returns one row for the start node and one for each node
+ * found. The query fetches one node more than `limit`, so that the caller can tell whether the result
+ * was truncated.
  */
 export function traverseQuery(
   request: TraverseRequest,
@@ -41,7 +42,7 @@ export function traverseQuery(
   return { text, params: { ...params, start: idOfReference(start), depth, rows: limit + 2 } };
 }
 
-/** A query with one row per path, the one with the lowest weight first. */
+/** Builds a query that returns one row per path, in order of increasing weight. */
 export function shortestPathQuery(
   request: ShortestPathRequest,
   catalog: Catalog,

@@ -15,7 +15,7 @@ export class Graphs {
     this.#session = session;
   }
 
-  /** Sorted by name, and without the collections that the caller may not see. */
+  /** Lists the graphs sorted by name, omitting the collections that the caller may not see. */
   list(): readonly GraphInfo[] {
     const { catalog, namespace } = this.#session;
     return catalog.graphs(namespace).toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -50,7 +50,7 @@ export class Graphs {
         created.push(await store.createCollection(namespace, collection));
       return { graph: await store.createGraph(namespace, spec), isNew };
     } catch (error) {
-      // A graph that is refused leaves no collections behind.
+      // If the graph is rejected, drop the collections that were just created for it.
       if (hasCode(error, 'INVALID_GRAPH', 'INVALID_NAME', 'GRAPH_EXISTS'))
         for (const collection of created) await store.dropCollection(collection);
       throw error;
@@ -72,7 +72,8 @@ export class Graphs {
 }
 
 /**
- * The collections the graph needs: edge collections for its edges, document collections for their ends.
+ * Returns the collections that a graph needs: edge collections for its edges, and document collections
+ * for its vertices.
  */
 function collectionsOf({ edgeDefinitions, orphanCollections = [] }: GraphSpec): CollectionSpec[] {
   const ends = edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);

@@ -17,8 +17,8 @@
 // only one transaction create the record.
 // I3. A stored response is replayed only to the same principal, and only if it still has the read
 // rights of the original request.
-// I4. The place of a record depends on whether its namespace is co-located. It is taken from the catalog
-// of the transaction that writes, whose definitions the commit validates, and never from an older one.
+// I4. The shard of a record depends on whether its namespace is co-located. That setting is read from the
+// catalog of the writing transaction, which the commit validates, and never from an older catalog.
 
 import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -49,7 +49,10 @@ export function idempotencyRecordKey({ namespace, principal }: Owner, key: strin
   return `${namespace}/${principalPrefix}${key}`;
 }
 
-/** Returns the key under which a record is stored, which is on the shard of its namespace if that is co-located. */
+/**
+ * Returns the storage key of a record. In a co-located namespace, a suffix routes the key to the
+ * namespace's shard.
+ */
 export function placedRecordKey(key: string, colocatedIn: string | undefined): string {
   return colocatedIn === undefined ? key : `${key}@${tokenText(tokenOfShardKey(colocatedIn))}`;
 }
@@ -132,7 +135,7 @@ export class IdempotentWrite {
   readonly #authorizer: Authorizer;
   readonly #name: string;
   readonly #fingerprint: string;
-  /** The storage key that `check` has read last. */
+  /** The storage key that the latest call of `check` read. */
   #checked: string | undefined;
 
   constructor(
@@ -219,7 +222,10 @@ export class IdempotentWrite {
     return placedRecordKey(this.#name, catalog.isColocated(namespace) ? namespace : undefined);
   }
 
-  /** A node that knows no collection of the namespace may not know its placement yet either (I4). */
+  /**
+   * Refreshes the catalog if it has no collection in this namespace, because this node may then not know
+   * yet whether the namespace is co-located (I4).
+   */
   async #learnNamespace(): Promise<void> {
     if (this.#store.catalog().collections(this.#owner.namespace).length === 0)
       await this.#store.syncCatalog();
@@ -269,7 +275,7 @@ class AlreadyExecuted extends Error {
   }
 }
 
-/** The retry had no effect, but the original request may still succeed. */
+/** The error for a retry that timed out waiting for the original request, which may still succeed. */
 function firstRequestInFlight(cause: unknown): Error {
   return themisError('UNKNOWN_OUTCOME', {
     message: 'the first request with this Idempotency-Key is still in flight',
@@ -287,8 +293,8 @@ function fencedOff(): Error {
 }
 
 /**
- * The user has lost permissions since the original request, or is retrying with a more restricted API
- * key.
+ * The error for a retry that may not see the stored response, because the user has lost permissions
+ * since the original request or is using a more restricted API key.
  */
 function responseWithheld(): Error {
   return themisError('PERMISSION_DENIED', {

@@ -2,9 +2,11 @@ import { isObject, makeObject, type Value, type ValueObject } from '@themisdb/ba
 import { splitEntityId, themisError } from '@themisdb/protocol';
 
 /**
- * Returns the line with its `_key` taken from the attribute `from`. Without `from` a missing `_key` is
- * taken from `_id`, where the exports of other databases have their key. A line fails if it has a
- * `_key` or `_id` whose value would be lost. INVALID_KEY, INVALID_FIELD.
+ * Returns the line with its `_key` taken from the attribute named by `from`. Without `from`, a missing
+ * `_key` is taken from `_id`, where other databases export their keys.
+ *
+ * @throws INVALID_KEY or INVALID_FIELD if no key can be derived, or if the line has a `_key` or `_id`
+ * whose value would be lost.
  */
 export function withKey(
   line: ValueObject,
@@ -21,8 +23,8 @@ export function withKey(
 }
 
 /**
- * The key in an `_id`: the part after the slash of `collection/key` if that is the target collection,
- * else the whole value.
+ * Extracts the key from an `_id`. For `collection/key` with the name of the target collection, this is
+ * the part after the slash. Otherwise it is the whole value.
  */
 function keyOfId(id: Value, collection: string): string {
   const parts = typeof id === 'string' ? splitEntityId(id) : undefined;

@@ -32,7 +32,7 @@ export interface LineError {
   readonly error: ErrorBody;
 }
 
-/** The outcome of the lines of one commit. */
+/** The outcome of one committed batch of lines. */
 export interface CommittedBatch {
   /** The last line of the batch. The next batch starts on the following line. */
   readonly lastLine: number;

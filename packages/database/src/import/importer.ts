@@ -127,18 +127,24 @@ interface Refused {
   readonly errors: LineError[];
 }
 
-/** Larger batches would only fill the old generation of the heap. */
+/**
+ * The batch size for parsed documents. Larger batches are no faster, and fill the heap's old generation.
+ */
 const documentsPerCommit = 2000;
-/** Larger batches of encoded rows are cheaper per row; this many take the main thread about 15 ms. */
+/**
+ * The batch size for encoded rows. Larger batches cost less per row, but this size already occupies the
+ * main thread for about 15 ms.
+ */
 const rowsPerCommit = 8000;
 const bytesPerCommit: number = 2 * 1024 * 1024;
 const unparsedBytesMax = 256 * 1024;
 const inFlightMax = 3;
 
 /**
- * Writes documents, one per line, in transactions of a few thousand. While one transaction commits, the
- * next is prepared and the one after that parsed. Commits keep the order of the lines, so the last of
- * two lines with the same key wins. Use it as the sink of a reader, and call `ready` after each chunk.
+ * Imports documents, one per line, in transactions of a few thousand lines. The work is pipelined: while one
+ * batch commits, the next is prepared and a third is parsed. Batches commit in line order, so the later
+ * of two
+ * lines with the same key wins. Use the importer as the sink of a reader, and call `ready` after each chunk.
  *
  * If the collection allows it, lines are encoded directly from their bytes (`RowEncoder`). Lines the
  * encoder does not handle are parsed and encoded from their values.
@@ -162,7 +168,7 @@ export class Importer implements NdjsonSink {
   #lastLine = 0;
   /** The last line that an earlier request committed. */
   #skipLine = 0;
-  /** The memory that is charged for the line being read, and for `#documents`. */
+  /** The bytes charged for the line being read. `#documentsBytes` is the same for `#documents`. */
   #lineBytes = 0;
   #documentsBytes = 0;
 
@@ -195,7 +201,8 @@ export class Importer implements NdjsonSink {
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lineBytes > 0) this.#releaseLine();
     if (line <= this.#skipLine) return true;
-    // A long line is parsed, which proves that the server has the memory to read it back.
+    // A long line is always parsed, to make sure that the server has enough memory to read the document
+    // later.
     if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;
     if (this.#encoder?.tryAddJson(bytes, start, end) !== true) return false;
     this.#note(line);
@@ -338,7 +345,8 @@ export class Importer implements NdjsonSink {
         if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
       }
     }
-    // Most likely the previous commit wrote one of the same keys.
+    // The prepared transaction conflicted, most likely with a key in the previous batch. Write the
+    // batch again.
     const { store } = this.#options;
     const { result } = await runTransaction(store, { isolation: 'snapshot' }, (tx) =>
       this.#write(tx, batch),
@@ -439,7 +447,7 @@ export class Importer implements NdjsonSink {
 
 interface Prepared {
   readonly transaction: Transaction;
-  /** Undefined if a read met a conflict. */
+  /** The outcome of the batch, or undefined if preparing it failed with a conflict. */
   readonly done: CommittedBatch | undefined;
 }
 
@@ -455,7 +463,10 @@ function documentOf({ documents }: ImportBatch, i: number): ValueObject {
   return isEncoded(documents) ? documents.document(i) : documents[i]!;
 }
 
-/** A lack of memory ends the import, because the line is valid and must be sent again. */
+/**
+ * Rethrows an out-of-memory error instead of reporting it for one line. Such an error ends the import,
+ * because the line is valid and has to be sent again.
+ */
 function mustConcernLine(error: unknown): unknown {
   if (hasCode(error, 'TOO_MANY_REQUESTS', 'TRANSACTION_TOO_LARGE')) throw error;
   return error;

@@ -3,8 +3,9 @@ import { defaultNamespace, themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
 /**
- * Looks up a collection. @throws COLLECTION_NOT_FOUND, which suggests a similar name, or
- * NAMESPACE_NOT_FOUND.
+ * Looks up a collection by name.
+ *
+ * @throws COLLECTION_NOT_FOUND, which suggests a similar name, or NAMESPACE_NOT_FOUND.
  */
 export function mustCollection(catalog: Catalog, namespace: string, name: string): CollectionInfo {
   const found = catalog.find(namespace, name);

@@ -88,8 +88,9 @@ export function checkKey(key: Value | undefined): asserts key is string {
 }
 
 /**
- * Adds the target's `_key` to a document that has none. @throws IMMUTABLE_ATTRIBUTE if it has a
- * different key.
+ * Adds the target's `_key` to a document that has none.
+ *
+ * @throws IMMUTABLE_ATTRIBUTE if the document has a different key.
  */
 export function withKeyOf(target: Target, document: ValueObject): ValueObject {
   const given = document['_key'];

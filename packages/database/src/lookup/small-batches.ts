@@ -3,9 +3,9 @@ import type { StoredRecord } from '@themisdb/storage';
 const batchBytesMax = 1024 * 1024;
 
 /**
- * Cuts the batches of a scan after about a megabyte, for a caller that decodes or copies a whole batch at once.
+ * Splits the batches of a scan into pieces of about 1 MB, for callers that decode or copy a batch at once.
  *
- * @param addedBytes The size by which the caller enlarges each record.
+ * @param addedBytes The number of bytes that the caller adds to each record.
  */
 export async function* inSmallBatches(
   batches: AsyncIterable<readonly StoredRecord[]>,

@@ -2,7 +2,10 @@ import { isArray, isNumber, isObject, type Value, type ValueObject } from '@them
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnType } from '@themisdb/storage';
 
-/** Writes the AQL for "the attribute, or an element of it, satisfies the operator". */
+/**
+ * Generates an AQL condition that is true if the attribute, or one of its elements, satisfies the
+ * operator.
+ */
 type Compare = (operator: string, operand: Value) => string;
 
 interface Operator {
@@ -52,9 +55,11 @@ export interface FilterText {
 }
 
 /**
- * Translates the filter of a search request, such as `{"tags": "red", "year": {"gte": 2020}}`, to AQL. It compares as
- * MongoDB does: a condition on an array holds if it holds for an element, and a range has only values of its own type.
- * Names may be dotted paths. To compare with an object, write `{"eq": {…}}`.
+ * Translates the filter of a search request, such as `{"tags": "red", "year": {"gte": 2020}}`, to AQL.
+ * Comparisons follow MongoDB: a condition on an array is true if any element satisfies it, and a range
+ * matches
+ * only values of the same type as its bounds. Names may be dotted paths. To compare with an object, write
+ * `{"eq": {…}}`.
  *
  * @throws INVALID_FIELD for an unknown operator or an operand of the wrong type.
  */
@@ -69,7 +74,7 @@ export function filterText(collection: CollectionInfo, filter?: ValueObject | nu
   for (const [name, wanted] of Object.entries(filter ?? {})) {
     const [first, ...rest] = name.split('.');
     const attribute = `d.${param('name', first!)}`;
-    // A literal, so that the optimizer can pass the condition to a vector index.
+    // The path is written as a literal, so that the optimizer can push the condition into a vector index.
     const path = rest.length === 0 ? '' : `, ${JSON.stringify(rest)}`;
     const compare: Compare = (operator, operand) => {
       const value = param('value', operand);
@@ -87,7 +92,10 @@ export function filterText(collection: CollectionInfo, filter?: ValueObject | nu
 const systemAttributes: ReadonlySet<string> = new Set(['_key', '_id', '_urn']);
 const nested: ReadonlySet<ColumnType> = new Set(['json', 'array', 'object']);
 
-/** Whether an operator of AQL means the same, because the attribute has one scalar type. It can then use an index. */
+/**
+ * Whether the condition can use a plain AQL operator, and therefore an index. This requires the
+ * attribute to have one known scalar type.
+ */
 function isPlain(
   { columns }: CollectionInfo,
   name: string,

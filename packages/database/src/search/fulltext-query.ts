@@ -23,8 +23,10 @@ interface TextField {
 }
 
 /**
- * Builds a full-text search query. Its rows are `{urn, score, entity, highlights}`, best first. If the request
- * asks for counts, its only row is `{results, total, facets}`, so that all come from one snapshot.
+ * Builds a full-text search query. Its rows are `{urn, score, entity, highlights}`, best first. If the
+ * request asks for counts, the query returns a single row `{results, total, facets}`, so that the
+ * results and
+ * the counts come from the same snapshot.
  *
  * @throws INDEX_NOT_FOUND or INVALID_FIELD.
  */
@@ -63,7 +65,7 @@ RETURN { results, total${facets.text} }`,
   };
 }
 
-/** The call of FULLTEXT() that searches the attributes of the variable `d` together. */
+/** Builds the FULLTEXT() call that searches the given attributes of the variable `d` as one text. */
 export function fulltextCall(
   fields: readonly TextField[],
   { query, match = 'all', fuzzy = false }: Pick<FulltextSearchRequest, 'query' | 'match' | 'fuzzy'>,

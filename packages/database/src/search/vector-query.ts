@@ -30,8 +30,9 @@ export function metricSyntax({ params }: IndexInfo): MetricSyntax {
 const countDefault = 10;
 
 /**
- * Builds a nearest-neighbour query. Rows are `{urn, uuid, score, entity}`, nearest first. @throws
- * INDEX_NOT_FOUND or INVALID_FIELD.
+ * Builds a nearest-neighbour query. Its rows are `{urn, uuid, score, entity}`, nearest first.
+ *
+ * @throws INDEX_NOT_FOUND or INVALID_FIELD.
  */
 export function vectorSearchQuery(
   request: VectorSearchRequest,

@@ -12,8 +12,10 @@ import type { FoundSeries } from './find-series.ts';
 import type { SeriesReader } from './series-reader.ts';
 
 /**
- * Aggregates a group of series. Rates and filled gaps also depend on the points next to the range, which
- * are read too, so that a bucket has the same value wherever the range is cut. Throws `TooManyBuckets`.
+ * Aggregates a group of series. Rates and gap filling depend on the points just outside the time range.
+ * These are read too, so that the value of a bucket does not depend on where the range begins or ends.
+ *
+ * @throws TooManyBuckets
  */
 export async function aggregateGroup(
   reader: SeriesReader,

@@ -32,8 +32,9 @@ export class TimeSeries {
   }
 
   /**
-   * Writes points. Those older than the retention period are skipped and listed in the result. @throws
-   * INVALID_POINT, in which case nothing is written.
+   * Writes points. Points older than the retention period are skipped and listed in the result.
+   *
+   * @throws INVALID_POINT, in which case nothing is written.
    */
   async put(request: SeriesPutRequest): Promise<Written<SeriesPutResponse>> {
     const writes = await writesOf(request, this.#slicer());
@@ -59,8 +60,9 @@ export class TimeSeries {
   }
 
   /**
-   * Returns the points of each series that matches the tags. @throws LIMIT_EXCEEDED above a million
-   * points.
+   * Returns the points of each series that matches the tags.
+   *
+   * @throws LIMIT_EXCEEDED if there are more than a million points.
    */
   query(request: SeriesQueryRequest): Promise<SeriesQueryResponse> {
     const range = rangeOf(request);
@@ -143,7 +145,7 @@ interface Group {
   readonly members: FoundSeries[];
 }
 
-/** Without `by` each series is a group of its own. */
+/** Groups series by the tags named in `by`. Without `by`, each series forms its own group. */
 function groupsOf(
   series: readonly FoundSeries[],
   by: readonly string[] | undefined,
@@ -161,7 +163,7 @@ function groupsOf(
   return [...groups.values()];
 }
 
-/** The first or last points of a series, and whether there are more. */
+/** Reads up to `limit` points from the start or the end of a series, and reports whether there are more. */
 async function readPoints(
   reader: SeriesReader,
   series: FoundSeries,

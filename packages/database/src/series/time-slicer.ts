@@ -3,7 +3,7 @@ import type { Meter, Steps } from '@themisdb/models';
 import type { Caller } from '../access/caller.ts';
 
 const sliceMs = 8;
-/** The work between two looks at the clock: about a millisecond. */
+/** The units of work between two checks of the clock, which take about a millisecond. */
 const stepUnits = 50_000;
 
 /**

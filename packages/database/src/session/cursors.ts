@@ -72,8 +72,8 @@ export class Cursors {
         slot = takeSlot(this.#slots, principal, 'cursors', fewerCursors);
       } catch (error) {
         if (run.commitTimestamp === undefined) throw error;
-        // The query has already committed its writes, so it cannot be refused; its results are all in
-        // memory.
+        // The query has already committed its writes, so it must not fail now for lack of a cursor. Its
+        // results are in memory anyway, and are returned as one page.
         return await lastPage(run, first.value.concat(second.value, await rest(batches)));
       }
       const input = this.#options.memory.lease(holderOf(principal));

@@ -2,7 +2,7 @@ import { ShortLivedMap } from '@themisdb/base';
 
 /** A caller that can stop waiting, for example at its deadline. */
 export interface Waiter {
-  /** Settles as `turn` does, or rejects when the waiter gives up first. */
+  /** Resolves or rejects like `turn`, but rejects early if the caller stops waiting. */
   wait<Result>(turn: Promise<Result>): Promise<Result>;
 }
 

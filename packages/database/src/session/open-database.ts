@@ -11,7 +11,9 @@ import { Cursors } from './cursors.ts';
 import { KeyedLock } from './keyed-lock.ts';
 import { OpenTransactions } from './open-transactions.ts';
 
-/** The components of a database. The program that assembles them opens them, and supplies `close`. */
+/**
+ * The components of a database. The program that assembles the database opens them and supplies `close`.
+ */
 export interface DatabaseDeps {
   readonly env: Env;
   /** All data, across all shards. */
@@ -19,7 +21,10 @@ export interface DatabaseDeps {
   readonly queries: QueryEngine;
   /** Encrypts document attributes. Without it, operations on encrypted attributes fail. */
   readonly cipher?: DocumentCipher | undefined;
-  /** Throws if the declaration of a collection is not supported, before it reaches the store. */
+  /**
+   * Throws if a collection's declaration is not supported. Called before the declaration reaches the
+   * store.
+   */
   checkSpec(namespace: string, spec: CollectionSpec): void;
   close(): Promise<void>;
 }

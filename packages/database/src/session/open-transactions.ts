@@ -50,7 +50,7 @@ export interface OpenTransaction {
   /** The transaction ended in WRITE_CONFLICT, and the client may try again. */
   hasConflicted: boolean;
   commitTimestamp: Timestamp | undefined;
-  /** Monotonic time at which the transaction expires unless it is used before. */
+  /** The monotonic time at which the transaction expires if it stays idle. */
   expiresMs: number;
 }
 
@@ -61,7 +61,10 @@ interface Entry extends OpenTransaction {
   readonly memory: Lease;
   /** The retry priority that was granted after the previous attempt conflicted. */
   readonly turn: PriorityLock | undefined;
-  /** The caller of the commit; when it gives up, the commit stops waiting for other transactions. */
+  /**
+   * The caller that requested the commit. If it stops waiting, the commit stops waiting for other
+   * transactions.
+   */
   committer: TransactionUser | undefined;
   readonly deadlineMs: number;
   timer: TimerHandle | undefined;
@@ -140,7 +143,8 @@ export class OpenTransactions {
       priorityLock: turn,
       signal: () => entry.committer?.signal,
     };
-    // These transactions promise that no read conflicts, so they take their snapshot at once.
+    // Reads in read-only and snapshot-isolation transactions must never conflict, so these pin their
+    // snapshot immediately.
     const needsSnapshot = options.readOnly === true || options.isolation === 'snapshot';
     let transaction: Transaction;
     try {
@@ -213,8 +217,8 @@ export class OpenTransactions {
   }
 
   /**
-   * When the outcome of the commit is unknown, the transaction ends in state `unknown`, and later
-   * requests get UNKNOWN_OUTCOME.
+   * Commits the transaction. If the outcome of the commit is unknown, the transaction ends in the state
+   * `unknown`, and later requests get UNKNOWN_OUTCOME.
    */
   commit(
     user: TransactionUser,
@@ -238,7 +242,7 @@ export class OpenTransactions {
     });
   }
 
-  /** Rolling back a transaction that was rolled back, has expired or is lost is not an error. */
+  /** Rolls back a transaction. It is not an error if it was already rolled back, has expired or is lost. */
   async rollback(user: TransactionUser, id: string): Promise<OpenTransaction> {
     const entry = this.#find(id, user);
     if (entry.state === 'open' && entry.isCommitting) throw outcomeUnknown(id);
@@ -264,7 +268,7 @@ export class OpenTransactions {
     }
   }
 
-  /** Runs one statement. Its result or error leaves only after the reads so far are validated. */
+  /** Runs one statement. The transaction's reads are validated before the result or error is returned. */
   async #runStatement<Result>(
     entry: Entry,
     work: (transaction: Transaction, open: OpenTransaction) => Promise<Result>,

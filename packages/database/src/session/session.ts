@@ -26,8 +26,8 @@ import { holderOf } from '../access/principal.ts';
 import { systemNamespace } from '../access/roles.ts';
 
 /**
- * Makes the result of a write for the version it created: `rev` is provisional while the transaction is
- * open, and final after the commit.
+ * Builds the result of a write from the revision that the write created. `rev` is provisional while the
+ * transaction is open, and final after the commit.
  */
 export type ResultForRev<Result> = (rev: string) => Result;
 
@@ -129,8 +129,8 @@ export class Session implements TransactionSource {
     visibleCatalog(catalog, this.caller, this.database.isAllowed);
 
   /**
-   * Runs `work` in the caller's open transaction, or else in a read-only one of its own. A transaction of its own is
-   * validated before its result or error is returned, and retried after a conflict.
+   * Runs `work` in the caller's open transaction, or else in a new read-only transaction. A new
+   * transaction is validated before its result or error is returned, and is retried after a conflict.
    */
   async read<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
     if (this.#joined !== undefined) return work(this.#joined);
@@ -158,8 +158,10 @@ export class Session implements TransactionSource {
   }
 
   /**
-   * Call this before an unknown name is reported as the error of one item, because this node's catalog may lag.
-   * @throws WRITE_CONFLICT if the catalog of the transaction was out of date.
+   * Checks that the transaction uses the latest catalog. Call this before reporting an unknown name as
+   * the error of a single item, because this node's catalog may be out of date.
+   *
+   * @throws WRITE_CONFLICT if the transaction's catalog was out of date.
    */
   async mustHaveCurrentCatalog(transaction: Transaction): Promise<void> {
     const { store } = this.database;
@@ -173,9 +175,9 @@ export class Session implements TransactionSource {
   }
 
   /**
-   * Runs `work` in the transaction the caller joins, or else in one of its own: that one is committed,
-   * retried on conflict, and its result stored under the caller's idempotency key. `work` must have no
-   * effects outside the transaction, and with a key its result must be JSON.
+   * Runs `work` in the caller's open transaction, or else in a new one. A new transaction is committed,
+   * is retried after a conflict, and stores its result under the caller's idempotency key. `work` must
+   * have no effects outside the transaction. If there is an idempotency key, its result must be JSON.
    */
   async write<Result>(
     work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
@@ -247,7 +249,7 @@ function uncommitted<Result>(
 }
 
 /**
- * Looks up the idempotency record while the work runs, to save a round trip; both read the same
+ * Looks up the idempotency record concurrently with the work, to save a round trip. Both read the same
  * snapshot. An existing record takes precedence over the work's result or error.
  */
 async function unlessAlreadyExecuted<Result>(

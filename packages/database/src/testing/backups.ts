@@ -11,7 +11,10 @@ import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from '.
 /** The chunks of one part of a backup. */
 export type Part = readonly string[];
 
-/** Takes a backup that continues `parts`. Like the command line, it takes a full one if the server asks. */
+/**
+ * Takes an incremental backup that follows `parts`. Like the CLI, it falls back to a full backup if the
+ * changes are no longer available.
+ */
 export async function takeBackup(
   { open }: Pick<TestDatabase, 'open'>,
   parts: readonly Part[] = [],
@@ -23,7 +26,7 @@ export async function takeBackup(
   try {
     for await (const chunk of backUp(session, after)) part.push(chunk);
   } catch (error) {
-    // Over HTTP, an error reaches the client only before the first line.
+    // Over HTTP, an error can only be reported before the first line, so a later error allows no fallback.
     if (after === undefined || part.length > 0 || !hasCode(error, 'CHANGES_TRIMMED')) throw error;
     return takeBackup({ open });
   }

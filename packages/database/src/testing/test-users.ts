@@ -3,7 +3,9 @@ import type { Authorizer, Permission } from '../access/permission.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
 
-/** Allows every request, except those that a principal from `sessionWithout` lacks. */
+/**
+ * Allows every request, except for the permission that `sessionWithout` has withheld from its principal.
+ */
 export const testAuthorizer: Authorizer = (principal, { permission, collection }) => {
   const denied = 'token' in principal ? principal.token : undefined;
   if (denied === undefined || collection === undefined) return true;

@@ -18,8 +18,9 @@ export interface BeginOptions extends Pick<TransactionOptions, 'isolation' | 're
 }
 
 /**
- * Opens a transaction that the caller's later requests join by its id. @throws TOO_MANY_REQUESTS if too
- * many are open.
+ * Opens a transaction that the caller's later requests join by its id.
+ *
+ * @throws TOO_MANY_REQUESTS if too many transactions are open.
  */
 export async function beginTransaction(
   { database, caller }: Session,
@@ -34,9 +35,9 @@ export async function beginTransaction(
 }
 
 /**
- * Commits an open transaction. `makeResult` makes the result, which must be JSON; it is stored under
- * the caller's idempotency key if the transaction wrote. With a key, a repetition gets the outcome of
- * the first request.
+ * Commits an open transaction. `makeResult` builds the result, which must be JSON. If the transaction wrote
+ * anything, the result is stored under the caller's idempotency key, and a retry with that key gets the
+ * outcome of the original request.
  *
  * @throws TRANSACTION_NOT_FOUND, TRANSACTION_ENDED or WRITE_CONFLICT.
  */
@@ -57,8 +58,9 @@ export function commitTransaction<Result>(
       const open =
         ended ??
         (await database.transactions.commit(caller, id, (transaction, entry) => {
-          // A record would turn a read-only transaction into a writer, which needs the leader and can
-          // conflict.
+          // Writing an idempotency record would turn a read-only transaction into a writing one, which
+          // needs the
+          // leader and can conflict.
           if (transaction.writes === 0) return;
           const rev = formatTimestamp(transaction.provisionalVersion);
           key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value));

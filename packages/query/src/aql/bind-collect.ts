@@ -24,7 +24,7 @@ export function bindCollect(clause: Collect, site: BindSite): void {
     const key = types.sortKey(value);
     types.declare(variable, types.of(value));
     if (key === value) return { variable, value };
-    // Rows are grouped by the sort key, and the variable gets one of the equal values.
+    // Rows are grouped by the value's sort key. All values in a group are equal, so MAX just picks one.
     aggregates.push({ variable, function: 'MAX', argument: value });
     return { variable: context.names.temporary(), value: key };
   });
@@ -100,7 +100,10 @@ function noSuchAggregate(name: string, span: Span, site: BindSite): Error {
   );
 }
 
-/** The value each row adds to its group: a projection, the kept variables, or all of them. */
+/**
+ * Binds the value that each row adds to the INTO array: a projection, the KEEP variables, or all
+ * variables.
+ */
 function bindInto({ into, keep, span }: Collect, site: BindSite): Expression {
   if (into?.projection !== undefined) return bindExpression(into.projection, site);
   const kept =

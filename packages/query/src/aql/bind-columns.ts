@@ -4,12 +4,12 @@ import type { CollectionInfo } from '@themisdb/storage';
 import type { BindContext } from './bind-context.ts';
 import { rowType } from './static-types.ts';
 
-/** Returns the relational collection of which a bound expression is a row, if that is known. */
+/** If a bound expression is known to be a row of a relational collection, returns that collection. */
 function tableOf(node: Expression, { tables }: BindContext): CollectionInfo | undefined {
   return node.type === 'Reference' ? tables.get(node.name) : undefined;
 }
 
-/** Splits `object.name` and `object["name"]`. */
+/** Splits `object.name` or `object["name"]` into the object and the attribute name. */
 function accessOf(
   node: Expression,
 ): { readonly object: Expression; readonly name: string; readonly span: Span } | undefined {
@@ -19,7 +19,11 @@ function accessOf(
     : undefined;
 }
 
-/** Returns a bound expression. @throws UNKNOWN_COLUMN if it reads a column that its row lacks. */
+/**
+ * Checks a column access and returns the expression unchanged.
+ *
+ * @throws UNKNOWN_COLUMN if the expression reads a column that its collection does not have.
+ */
 export function checkedColumn(node: Expression, context: BindContext): Expression {
   const access = context.tables.size === 0 ? undefined : accessOf(node);
   const table = access && tableOf(access.object, context);
@@ -31,14 +35,14 @@ export function checkedColumn(node: Expression, context: BindContext): Expressio
   return node;
 }
 
-/** Notes that a variable holds the entities of a collection. */
+/** Records that a variable holds the rows of a collection, so that its column accesses can be checked. */
 export function noteRows(variable: string, collection: CollectionInfo, context: BindContext): void {
   if (collection.columns === undefined) return;
   context.tables.set(variable, collection);
   context.types.declare(variable, rowType(collection.columns));
 }
 
-/** Notes that a variable holds a row or a typed value, if its expression does. */
+/** Gives a variable the collection and the static type of the expression that is assigned to it. */
 export function noteColumnType(variable: string, value: Expression, context: BindContext): void {
   const table = tableOf(value, context);
   if (table !== undefined) context.tables.set(variable, table);

@@ -31,7 +31,10 @@ export class BindContext {
   /** The variables that hold a row of a relational collection. */
   readonly tables: Map<string, CollectionInfo> = new Map();
   readonly types: StaticTypes = new StaticTypes((type, span) => this.#warnAmbiguous(type, span));
-  /** Parameters that are read at run time. Structural parameters, in contrast, are embedded in the plan. */
+  /**
+   * Parameters that are read at run time, as opposed to structural parameters, whose values are embedded
+   * in the plan.
+   */
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();
   /** Long literals, which the plan references like parameters. */

@@ -140,8 +140,9 @@ export function bindBranch(
 }
 
 /**
- * Emits the nodes hoisted from an expression's branches, guarded so that they only run if the condition is true (`&&`)
- * or false (`||`). Returns the condition, which is then stored in its own variable.
+ * Emits the nodes hoisted from the branches of a conditional expression. Each node is guarded, so that
+ * it runs only if the condition is true (for `branches['&&']`) or false (for `branches['||']`). Returns
+ * the expression to use for the condition, which is a new variable if any guard needs it.
  */
 function emitBranches(
   node: Expression,
@@ -166,7 +167,10 @@ function emitBranches(
   return condition;
 }
 
-/** Whether a hoisted node should be guarded. Counting a collection need not be: it is cheap and never fails. */
+/**
+ * Whether a hoisted node needs a guard. A collection count does not, because it is cheap and never
+ * fails.
+ */
 export function canWait(node: PlanNode): boolean {
   return node.type !== 'count';
 }
@@ -571,7 +575,10 @@ function bindDocument(node: FunctionCall, site: BindSite): Expression {
   return reference(variable, node.span);
 }
 
-/** The type of the entities that DOCUMENT() returns. `isId` tells DOCUMENT(ids) from DOCUMENT(collection, keys). */
+/**
+ * Infers the type of the entities that DOCUMENT() returns. `isId` is true for DOCUMENT(ids), and false
+ * for DOCUMENT(collection, keys).
+ */
 function lookupType(
   first: Expression,
   isId: boolean,
@@ -591,7 +598,10 @@ function constantName(node: Expression, context: BindContext): string | undefine
   return typeof name === 'string' ? name : undefined;
 }
 
-/** The collection of `"items/a"`, of `CONCAT("items/", key)`, or of an array of such ids. */
+/**
+ * Extracts the collection name from `"items/a"`, from `CONCAT("items/", key)`, or from an array of such
+ * ids.
+ */
 function collectionOfIds(node: Expression): string | undefined {
   if (node.type === 'String') return /^([^/:]+)\//.exec(node.value)?.[1];
   if (node.type === 'FunctionCall' && node.name === 'CONCAT')

@@ -47,7 +47,10 @@ export function bindModification(clause: Modification, site: BindSite): void {
   });
 }
 
-/** Time series points can only be inserted and removed. An INSERT always replaces a point with the same time. */
+/**
+ * Rejects modifications that time series do not support. Points can only be inserted and removed, and an
+ * INSERT replaces any point with the same time.
+ */
 function mustSuitPoints(
   clause: Modification,
   { overwriteMode }: ModifyOptions,
@@ -97,7 +100,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   scope.declare('OLD', old);
   context.types.declare(old, rowType(table?.columns));
   const modify: PlanNode[] = [];
-  // Nodes that depend on the matched document run after the search. The others are computed for all rows up front.
+  // Nodes that depend on the matched document run after the search. All other nodes run before the UPSERT.
   const late = new Set([old]);
   const emit = (node: PlanNode): void => {
     if (![...variablesOfNode(node)].some((name) => late.has(name))) return site.emit(node);

@@ -41,8 +41,8 @@ const modifyOptions = {
 };
 
 /**
- * The options of a clause. They must be constant. As in ArangoDB an unknown option, or a value of the
- * wrong type, raises a warning (AQL_INVALID_OPTION) and has no effect.
+ * Evaluates the OPTIONS of a clause, which must be constant. As in ArangoDB, an unknown option or a
+ * value of the wrong type raises the warning AQL_INVALID_OPTION and is ignored.
  */
 export function readOptions(
   node: ObjectLiteral | undefined,

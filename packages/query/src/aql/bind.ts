@@ -208,7 +208,7 @@ function bindParts({ parts }: Pattern, whole: Expression, site: BindSite): void 
   }
 }
 
-/** A subquery in a condition only runs for rows that pass the preceding conjuncts. */
+/** Binds a FILTER. A subquery in its condition runs only for rows that pass the preceding conjuncts. */
 function bindFilter(clause: Filter, site: BindSite): void {
   const { context, emit } = site;
   let condition: Expression | undefined;
@@ -228,7 +228,7 @@ function bindFilter(clause: Filter, site: BindSite): void {
   emit({ type: 'filter', id: context.id(), condition: condition! });
 }
 
-/** The collection a FOR source names; undefined when it is an expression. */
+/** Returns the collection that the source of a FOR names, or undefined if the source is an expression. */
 function collectionOf(source: Expression, site: BindSite): string | undefined {
   if (source.type === 'CollectionParameter') return site.context.collectionName(source);
   if (source.type !== 'Reference') return undefined;
@@ -293,7 +293,7 @@ function bindLimit(clause: Limit, site: BindSite): void {
   });
 }
 
-/** `LIMIT 10, null` skips rows without limiting their number. */
+/** Whether the count of a LIMIT is null. `LIMIT 10, null` skips ten rows and returns all the rest. */
 function isNull(count: Expression, site: BindSite): boolean {
   if (count.type !== 'BindParameter') return count.type === 'Null';
   const { name, span } = count;

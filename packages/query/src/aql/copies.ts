@@ -29,7 +29,7 @@ interface Scope {
   readonly known: Map<string, number>;
 }
 
-/** Counts copies in the value that the clauses return. */
+/** Counts the references to existing values in the value that the clauses return. */
 function copiesOfClauses(clauses: readonly Clause[], scope: Scope): number {
   let returned = 1;
   for (const clause of clauses) {
@@ -41,13 +41,16 @@ function copiesOfClauses(clauses: readonly Clause[], scope: Scope): number {
   return returned;
 }
 
-/** A destructured part has at most as many copies as the whole value. */
+/**
+ * Records the count for each variable of a target. A destructured part is assumed to have the count of
+ * the whole value.
+ */
 function declare(target: Target, copies: number, scope: Scope): void {
   if (target.type === 'Variable') scope.known.set(target.name, copies);
   else for (const part of target.parts) declare(part.target, copies, scope);
 }
 
-/** Returns at least 1, because every variable holds a value. */
+/** Counts the references to existing values in an expression. The result is at least 1. */
 function copiesOf(expression: Expression, scope: Scope): number {
   const copies = copiesOfNode(expression, scope);
   if (copies <= copiesMax) return Math.max(1, copies);

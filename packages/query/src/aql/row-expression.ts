@@ -1,5 +1,6 @@
-// The expressions in a schema: those of indexes, defaults and generated columns. They are AQL, in which a bare name is
-// an attribute of the row, as in `LOWER(email)`.
+// Row expressions are the expressions in a schema: indexed expressions, column defaults and generated
+// columns.
+// They are written in AQL, but a bare name refers to an attribute of the row, as in `LOWER(email)`.
 
 import { parseExpression, printExpression, type Expression } from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';
@@ -24,7 +25,10 @@ const ofDefaults: ReadonlySet<string> = new Set([
 
 type Attribute = Extract<Expression, { type: 'Reference' }>;
 
-/** Parses an expression, and replaces its attributes and then each operation. */
+/**
+ * Parses an expression and rewrites it bottom-up, applying `attribute` to each attribute reference and
+ * `operation` to every other node.
+ */
 function transform(
   text: string,
   attribute: (node: Attribute) => Expression,
@@ -89,8 +93,8 @@ export function renameAttributes(text: string, rename: (name: string) => string)
 }
 
 /**
- * Binds a valid expression as the binder would bind it in a query on the row `variable`. `key` is what an index on it
- * holds.
+ * Binds a validated row expression as if it occurred in a query in which `variable` holds the row.
+ * Returns the expression for the value, and the expression for the sort key that an index stores.
  */
 export function bindRowExpression(
   text: string,

@@ -3,7 +3,10 @@ export class Names {
   readonly #used = new Set<string>();
   #temporaries = 0;
 
-  /** `name` itself the first time, `name~2`, `name~3` … after that. */
+  /**
+   * Returns a unique name: `name` itself for its first declaration, and then `name~2`, `name~3` and so
+   * on.
+   */
   declare(name: string): string {
     // A quoted name could collide with the planner's internal names, so such names always get a suffix.
     let unique = /^[#@]|~|^CURRENT$/.test(name) ? `${name}~1` : name;
@@ -29,7 +32,10 @@ interface Declared {
  */
 export class Scope {
   readonly #outer: Scope | undefined;
-  /** Inline variables (CURRENT, SATISFIES variables) that enclose this subquery. It cannot use them. */
+  /**
+   * The variables of enclosing inline expressions (CURRENT and SATISFIES), which this subquery may not
+   * use.
+   */
   readonly inlineAround: ReadonlySet<string>;
   readonly #variables = new Map<string, Declared>();
   #loops = 0;

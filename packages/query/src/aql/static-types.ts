@@ -6,10 +6,16 @@ import { isWideDecimal } from '@themisdb/protocol';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
 import type { PlanAggregate } from '../plan/node.ts';
 
-/** A `short-decimal` is a number of at most 15 digits. A `decimal` is a number or a string, and has a sort key. */
+/**
+ * A `short-decimal` has at most 15 digits and is always a number. A `decimal` is a number or a string,
+ * and is compared through a sort key.
+ */
 type Scalar = 'timestamp' | 'bytes' | 'uuid' | 'short-decimal' | 'decimal' | Ambiguous;
 
-/** A value that may come from a typed column or from elsewhere. Operations on it stay unchanged, and warn. */
+/**
+ * The type of a value that may or may not come from a typed column. Operations on it are not rewritten,
+ * and raise a warning.
+ */
 type Ambiguous = 'maybe-decimal' | 'maybe-timestamp';
 
 /** An array, an object, or a value that can be either. */
@@ -18,10 +24,10 @@ interface Composite {
   readonly attributes?: ReadonlyMap<string, StaticType>;
 }
 
-/** Undefined for values that need no special treatment, or of which nothing is known. */
+/** The inferred type of an expression. Undefined if the type is unknown or needs no special treatment. */
 export type StaticType = Scalar | Composite | undefined;
 
-/** The name under which the element of the innermost `[*]` has its type. */
+/** The pseudo-variable under which the type of the current element of the innermost `[*]` is recorded. */
 export const expansionItem = '[*]';
 
 export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
@@ -92,7 +98,7 @@ const operators: Readonly<Record<string, string>> = {
   '%': 'decimal_modulo',
 };
 const comparison = /^([=!]=|[<>]=?|(NOT )?IN)$/;
-/** The functions that compare their first arguments with each other, and the number of those arguments. */
+/** For each function that compares its leading arguments with each other, the number of those arguments. */
 const comparedArguments: Readonly<Record<string, number>> = {
   IN_RANGE: 3,
   POSITION: 2,
@@ -110,7 +116,7 @@ const dependsOnType = /^(SUM|AVG|AVERAGE|MIN|MAX|SORTED(_UNIQUE)?|ABS|ROUND|FLOO
 /** Types can share parts, so merging them without a limit could take exponential time. */
 const mergesMax = 100_000;
 
-/** The function that brings the other operand of a comparison into the form of a column. */
+/** For each column type, the function that converts the other operand of a comparison to that type. */
 const conversions = {
   'short-decimal': 'decimal_number',
   timestamp: 'UTC_TIMESTAMP',
@@ -122,7 +128,7 @@ const conversions = {
 export class StaticTypes {
   readonly #variables = new Map<string, StaticType>();
   readonly #known = new Map<Expression, StaticType>();
-  /** False until the first type appears, which in most queries is never. */
+  /** False until the first typed expression is seen. Most queries have none, and skip type inference. */
   #isActive = false;
   #merges = 0;
   readonly #onAmbiguous: (type: Ambiguous, span: Span) => void;
@@ -137,7 +143,7 @@ export class StaticTypes {
     if (this.#isActive) this.#variables.set(variable, type);
   }
 
-  /** Runs `bind` while an inline variable has a type. */
+  /** Runs `bind` with `type` temporarily assigned to an inline variable. */
   within<T>(variable: string, type: StaticType, bind: () => T): T {
     const outer = this.#variables.get(variable);
     this.declare(variable, type);
@@ -152,17 +158,20 @@ export class StaticTypes {
     return this.#known.get(node);
   }
 
-  /** Rewrites an operation for the types of its operands, which have been rewritten already. */
+  /**
+   * Rewrites an operation according to the types of its operands. The operands must already be
+   * rewritten.
+   */
   apply(node: Expression): Expression {
     this.#isActive ||= node.type === 'FunctionCall' && givesDecimal.test(node.name);
     if (!this.#isActive) return node;
     const typed = this.#rewrite(node);
-    // Inline variables have their types only now.
+    // Infer and cache the type now, while the types of the inline variables are still in scope.
     this.of(typed);
     return typed;
   }
 
-  /** Returns an expression that sorts and groups as the values of `node` should. */
+  /** Returns the expression by which the values of `node` must be sorted and grouped. */
   sortKey(node: Expression): Expression {
     this.#reportIf('maybe-decimal', node);
     return this.#scalarOf(node) === 'decimal' ? call('decimal_key', node) : node;
@@ -233,7 +242,8 @@ export class StaticTypes {
     const types = operands.map((node) => this.#scalarOf(node));
     for (const [type, name] of Object.entries(conversions)) {
       if (!types.includes(type as Scalar)) continue;
-      // A join of a UUID with a key or a string column must keep its index.
+      // An attribute that is compared with a UUID column is not converted, so that a join can still use
+      // its index.
       return operands.map((node, i) =>
         types[i] === type || node.type === 'Null' || (type === 'uuid' && node.type === 'Member')
           ? node
@@ -325,7 +335,10 @@ export class StaticTypes {
     return types.reduce((all, type) => this.#either(all, type), undefined);
   }
 
-  /** The type of a value that is one of `nodes`. A decimal beside a constant or a parameter is still a decimal. */
+  /**
+   * Infers the type of a value that may come from any of `nodes`. If they are decimals mixed with
+   * constants or parameters, the type is `decimal`.
+   */
   #common(nodes: readonly Expression[]): StaticType {
     const present = nodes.filter((node) => !isEmpty(node));
     const types = present.map((node) => this.of(node));
@@ -367,7 +380,10 @@ export function call(name: string, ...operands: readonly Expression[]): Expressi
   return { type: 'FunctionCall', span: operands[0]!.span, name, arguments: operands };
 }
 
-/** Strips the conversion that a comparison put around an operand. The result is null exactly if the operand is. */
+/**
+ * Strips the type conversion that was added to an operand of a comparison. This is safe for null checks,
+ * because a conversion returns null only for null.
+ */
 export function withoutConversion(node: Expression): Expression {
   const isConversion =
     node.type === 'FunctionCall' && /^(decimal_(key|number)|UTC_TIMESTAMP|bytes)$/.test(node.name);

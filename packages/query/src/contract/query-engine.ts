@@ -32,7 +32,10 @@ import type {
  * - Queries are interleaved in time slices and are independent of each other.
  */
 export interface QueryEngine {
-  /** The working memory of `memoryBytesTotalMax`. A database also charges transactions and requests to it. */
+  /**
+   * The shared memory pool, whose size is `memoryBytesTotalMax`. A database also charges transactions
+   * and requests to it.
+   */
   readonly memory: Quota;
   /**
    * Plans and starts a query. The caller must read the returned run to its end or close it.
@@ -134,7 +137,7 @@ export interface QueryRequest {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
-  /** The party whose share of `QueryEngine.memory` the query uses. */
+  /** The quota holder, usually a user, to which the query's use of `QueryEngine.memory` is charged. */
   readonly holder?: Holder | undefined;
   readonly options?: QueryOptions | undefined;
   /** An open transaction to run in. By default the query gets its own. */
@@ -177,7 +180,10 @@ export interface QueryOptions {
 }
 
 export interface OptimizerOptions {
-  /** `-name` switches a rule off, `+name` on, `-all` and `+all` every one; later entries win. */
+  /**
+   * `-name` disables a rule and `+name` enables it. `-all` and `+all` apply to every rule. Later entries
+   * win.
+   */
   readonly rules?: readonly string[] | undefined;
 }
 
@@ -295,7 +301,7 @@ export interface Explanation {
 export type Strategy =
   /** Reads one entity by key, or the entities of one shard key value. */
   | 'single shard'
-  /** Reads only the shards of the keys and shard key values that it meets. */
+  /** Reads only the shards that own the keys and shard key values that the query looks up. */
   | 'routed'
   /** Scans all shards and merges their rows. */
   | 'scatter-gather'

@@ -162,7 +162,8 @@ function readInputs(
 ): void {
   for (let i = 0; i < aggregates.length; i++) {
     const value = aggregates[i]!.value(row, context);
-    // The size limit does not apply to partial states from shards, because each shard has checked its own inputs.
+    // Partial states from shards are exempt from the size limit of `weighed`, because each shard has
+    // checked its inputs.
     inputs[i] = stage === 'whole' ? value : weighed(value, context);
   }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);

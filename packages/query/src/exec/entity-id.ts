@@ -9,7 +9,10 @@ export function uuidOfKeyValue(collection: CollectionInfo, key: string): Uuid | 
   return uuidOfKey(collection, key);
 }
 
-/** The uuid that `collection/key` names; undefined when that is another collection. */
+/**
+ * Returns the uuid for an id of the form `collection/key`, or undefined if the id names another
+ * collection.
+ */
 export function uuidOfId(collection: CollectionInfo, id: string): Uuid | undefined {
   const parts = splitEntityId(id);
   return parts?.collection === collection.name ? uuidOfKeyValue(collection, parts.key) : undefined;
@@ -37,7 +40,7 @@ function tryUrn(text: string): ReturnType<typeof parseUrn> | undefined {
 export interface EntityLocation {
   readonly collection: CollectionInfo;
   readonly uuid: Uuid;
-  /** The `_key` the id names; `undefined` when it names the uuid. */
+  /** The `_key` in the id, or undefined if the id is a URN, which contains only the uuid. */
   readonly key: string | undefined;
 }
 

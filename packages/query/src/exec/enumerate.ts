@@ -5,7 +5,7 @@ import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 
-/** FOR over a value that must be an array: AQL_ARRAY_EXPECTED otherwise. */
+/** The operator for a FOR over an array. It fails with AQL_ARRAY_EXPECTED for any other value. */
 export function makeEnumerate(nodeId: number, register: number, list: Evaluate): Operator {
   const items = (row: Row, context: EvaluationContext): Items => {
     const value = list(row, context);

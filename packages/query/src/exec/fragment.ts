@@ -9,7 +9,7 @@ import type { Pipeline } from '../plan/node.ts';
  * collections and indexes, which are replaced by their ids.
  */
 export interface Fragment {
-  /** See `pipelineValue`. */
+  /** The plan nodes to execute, serialized by `pipelineValue`. */
   readonly body: Value;
   /** Values of the body's free variables and parameters. */
   readonly inputs: ValueObject;
@@ -63,7 +63,9 @@ function plain(part: unknown): unknown {
   return objectFrom(out);
 }
 
-/** `[collection]` or `[collection, index]`. */
+/**
+ * Returns the ids that identify a collection (`[collectionId]`) or an index (`[collectionId, indexId]`).
+ */
 function infoId(part: Info): number[] | undefined {
   if ('collectionId' in part) return [part.collectionId, part.id];
   return 'indexes' in part && 'model' in part ? [part.id] : undefined;

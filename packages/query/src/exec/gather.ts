@@ -8,7 +8,7 @@ export interface GatherDeps extends Pick<Fragment, 'body' | 'variables' | 'proje
   readonly collection: CollectionInfo;
   /** The registers that the fragment reads from the input row. */
   readonly inputs: readonly { readonly name: string; readonly register: number }[];
-  /** Registers of the variables, then of the projections. */
+  /** The output registers: first those of the variables, then those of the projections. */
   readonly registers: readonly number[];
 }
 
@@ -74,7 +74,10 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
   });
 }
 
-/** A shard that has never stored an entity of the collection does not run the fragment. */
+/**
+ * The summary for a shard that did not run the fragment, because it has never stored an entity of the
+ * collection.
+ */
 const noWork: FragmentSummary = {
   scannedFull: 0,
   scannedIndex: 0,

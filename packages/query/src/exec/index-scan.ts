@@ -34,7 +34,7 @@ export interface IndexScanDeps {
   readonly deduplicate: boolean;
 }
 
-/** The entries of the ranges, one range after the other, each in index order. */
+/** Scans the entries of the index ranges, one range after another, each in index order. */
 export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   return {
     async *open(outer, run, limit, ringRanges) {
@@ -42,7 +42,8 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
       for (const code of deps.ranges) {
         for await (const range of rangesOf(code, outer, run, deps.reverse)) {
           yield* scanRange(deps, code.index, range, run, seen, { limit, ringRanges });
-          // An empty range emits no batch, so no other checkpoint would run.
+          // An empty range emits no batch, so a long list of empty ranges would otherwise never reach a
+          // checkpoint.
           if (run.checkpoint()) await run.pause();
         }
       }

@@ -21,7 +21,8 @@ async function* computeRows(input: Batches, register: number, value: Evaluate, r
           run.interrupted(error);
         }
       }
-      // The values live as long as the rows. An operator that retains them longer charges them again.
+      // The values stay charged until the batch is consumed. An operator that retains them longer
+      // charges them again.
       held.charge(run.memory.takeTransient());
       yield batch;
     }

@@ -6,11 +6,11 @@ import type { Batches, Operator, Origin, Run } from './operator.ts';
 export interface LimitDeps {
   readonly offset: Evaluate | undefined;
   readonly count: Evaluate;
-  /** Count all rows, also those past the limit. */
+  /** Whether to count all input rows, including those beyond the limit. */
   readonly fullCount: boolean;
 }
 
-/** LIMIT: skips `offset` rows, lets `count` pass and then closes its input. */
+/** LIMIT: skips `offset` rows, emits the next `count` rows, and then closes its input. */
 export function makeLimit(nodeId: number, deps: LimitDeps): Operator {
   return { nodeId, open: (input, run, origin) => limitRows(input, deps, run, origin) };
 }

@@ -55,7 +55,7 @@ async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches 
   }
 }
 
-// Decoding a document takes microseconds.
+// The cost of decoding one document, in units of `EvaluationContext.work`.
 const documentUnits = 100;
 
 function ask(row: Row, deps: LookupDeps, run: Run, context: EvaluationContext): LookupBatch {
@@ -85,7 +85,7 @@ function* placesOf(
   return places;
 }
 
-// A key has to be hashed to find its entity.
+// The cost of hashing one key to find its entity, in units of `EvaluationContext.work`.
 const placeUnits = 50;
 
 function collectionAt(name: Value, deps: LookupDeps, run: Run): CollectionInfo | null {

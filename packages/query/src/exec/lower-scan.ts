@@ -28,7 +28,7 @@ export interface LoweringTools {
   test(conditions: readonly Expression[]): Test | undefined;
 }
 
-/** A source of items with the reader that understands them. */
+/** A source of items, paired with a reader for the same item type. */
 type Reading =
   | { readonly source: Source<SearchHit>; readonly reader: Reader<SearchHit> }
   | { readonly source: Source<null>; readonly reader: Reader<null> }
@@ -39,7 +39,7 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
   const { access, collection } = node;
   if (access.type === 'hash') return lowerHashJoin(node, lowering);
   if (access.type === 'primary') {
-    // The key is computed from the outer row, before the variable exists.
+    // Compile the key before the loop variable is declared, because it is computed from the outer row.
     const value = lowering.compile(access.value);
     const reader = recordReader(declareFields(node, lowering));
     const { attribute, many } = access;
@@ -183,7 +183,7 @@ export function recordOf(variable: string): string {
   return `${variable}\u0000record`;
 }
 
-/** Allocates contiguous registers for a scan's fields: first the early ones, then the late ones. */
+/** Allocates contiguous registers for a scan's fields, starting with the fields that the filters need. */
 function declareFields(node: ScanNode, lowering: LoweringTools): Field[] {
   const { layout } = lowering;
   const { document, projections } = node.output;

@@ -285,7 +285,8 @@ class Lowering implements LoweringTools {
 
   #lowerCollect(node: CollectNode): Operator {
     const { layout } = this;
-    // All expressions see the rows before the COLLECT.
+    // Compile all expressions before declaring the new variables, because they are evaluated on the
+    // input rows.
     const values = node.groups.map((group) => this.compile(group.value));
     const intoValue = this.maybe(node.into?.value);
     const aggregates = this.#aggregates(node);

@@ -9,7 +9,8 @@ export class Meter implements MemoryMeter {
   readonly #pool: Lease;
   #held = 0;
   /**
-   * Bytes allocated by expressions since the last checkpoint. By the next one they are garbage or charged permanently.
+   * The bytes that expressions have allocated since the last checkpoint. By the next checkpoint, their
+   * values are either garbage or charged by the operator that retains them.
    */
   #transient = 0;
   #peak = 0;

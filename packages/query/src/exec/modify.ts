@@ -224,7 +224,7 @@ export function finishRow(
 
 function documentIn(record: StoredRecord | undefined, run: Run): Value {
   if (record === undefined) return null;
-  // The transaction keeps the record, and the record its decoded document, until the query ends.
+  // The transaction retains the record and its decoded document until the query ends.
   run.memory.charge(record.byteLength);
   return record.document();
 }

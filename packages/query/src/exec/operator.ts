@@ -46,7 +46,10 @@ export type Batches = AsyncIterableIterator<Batch>;
 /** One execution of a query, as seen by its operators. */
 export interface Run {
   readonly transaction: Transaction;
-  /** For expressions: warnings, random numbers, the query's clock. */
+  /**
+   * The context in which expressions are evaluated. It provides warnings, random numbers and the query's
+   * start time.
+   */
   readonly context: EvaluationContext;
   /** The context for row loops that support suspension (see `advance`). */
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };

@@ -33,7 +33,7 @@ export interface TimeBoundCode {
   readonly inclusive: boolean;
 }
 
-/** FOR over a collection of time series: its points as records, one series after the other. */
+/** Scans a time series collection, and produces its points as records, one series after another. */
 export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
   return {
     async *open(outer, run, limit, ringRanges) {

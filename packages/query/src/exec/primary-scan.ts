@@ -18,7 +18,7 @@ export interface PrimaryScanDeps {
   readonly test: Test | undefined;
 }
 
-/** FOR by key: one fetch for all keys of a batch of outer rows. */
+/** Scans by primary key. The keys of a whole batch of outer rows are fetched in one read. */
 export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator {
   return { nodeId, open: (input, run) => lookUpRows(input, deps, run) };
 }
@@ -108,7 +108,7 @@ function* distinctUuids(
   return [...uuids];
 }
 
-// The work of hashing a key to its uuid.
+// The cost of hashing a key to its uuid, in units of `EvaluationContext.work`.
 const uuidUnits = 50;
 const uuidBytes = 80;
 

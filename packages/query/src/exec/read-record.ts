@@ -6,13 +6,13 @@ import { recordValue } from './materialize.ts';
 import type { Row } from './operator.ts';
 import type { Reader } from './scan.ts';
 
-/** One register a scan fills. */
+/** An attribute that a scan reads, and the register that receives it. */
 export interface Field {
   readonly register: number;
-  /** Empty for the whole document. */
+  /** The attribute path, which is empty for the whole document. */
   readonly steps: readonly string[];
   readonly early: boolean;
-  /** Instead of the document, the record itself, to be decoded later. */
+  /** If set, the register receives the encoded record instead of the document, for late materialization. */
   readonly asRecord?: boolean;
 }
 

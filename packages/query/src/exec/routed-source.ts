@@ -10,7 +10,10 @@ export interface RouteCode {
   readonly many: boolean;
 }
 
-/** With more values than this, nearly every shard is read anyway, and one scan is cheaper than one per value. */
+/**
+ * The maximum number of shard key values to route by. More values would touch nearly every shard anyway,
+ * so a single unrouted scan is cheaper.
+ */
 const valuesMax = 1000;
 
 /** Limits a source to the ring ranges of the shard key values that each outer row allows. */

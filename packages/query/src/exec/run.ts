@@ -24,9 +24,9 @@ export interface ExecutionOptions {
   readonly user?: string | null | undefined;
   readonly memoryLimit: number;
   readonly pool: Quota;
-  /** The party whose share of `pool` the query uses. */
+  /** The quota holder, usually a user, to which the query's use of `pool` is charged. */
   readonly holder?: Holder | undefined;
-  /** On the monotonic clock; Infinity for none. */
+  /** The deadline on the monotonic clock, or Infinity if there is none. */
   readonly deadlineMs: number;
   readonly maxRuntimeMs: number;
   readonly batchRows: number;
@@ -130,7 +130,7 @@ export class Execution implements Run {
     this.#suspended = undefined;
     this.#hasRepeated = true;
     await this.pause();
-    // The first evaluation had no replay log, so it restarts.
+    // The first evaluation runs without a replay log, so create one and evaluate the expression again.
     if (replayLog === undefined) replayLog = new ReplayLog();
     else replayLog.add(await this.finish(unfinished.steps));
     replayLog.rewind();

@@ -8,8 +8,8 @@ import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 /** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
   /**
-   * `limit` is the number of items that the caller needs, or `undefined` if it may need all. The caller needs no
-   * item outside of `ringRanges`, but may get some.
+   * `limit` is the number of items that the caller needs, or `undefined` if it may need all of them.
+   * `ringRanges` is a hint: the source may skip items outside these ranges, but does not have to.
    */
   open(
     outer: Row,
@@ -42,7 +42,10 @@ export interface ScanDeps<Item> {
 /** A batch ends early at this many encoded bytes, because its rows are decoded before they are charged. */
 const batchBytesMax = 1024 * 1024;
 
-/** FOR over a collection: for every outer row, the items that pass the filters. */
+/**
+ * The operator for a FOR over a collection. For each outer row, it emits the items that pass the
+ * filters.
+ */
 export function makeScan<Item>(nodeId: number, deps: ScanDeps<Item>): Operator {
   return { nodeId, open: (input, run, origin) => scanRows(input, deps, run, origin) };
 }

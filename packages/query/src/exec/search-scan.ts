@@ -20,7 +20,10 @@ export interface SearchScanDeps {
   readonly where: Evaluate | undefined;
   /** Whether the non-matching records follow the hits. */
   readonly rest: boolean;
-  /** See `SearchLimits`. */
+  /**
+   * The candidates to which the search is restricted if too many hits fail the filters (see
+   * `SearchLimits`).
+   */
   readonly within: { readonly entries: Source<IndexEntry>; readonly isNarrow: boolean } | undefined;
 }
 
@@ -70,7 +73,7 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   };
 }
 
-/** `register` receives the score, if the query uses it. */
+/** Creates a reader for search hits. `register` receives the score, if the query uses it. */
 export function hitReader(
   records: Reader<StoredRecord>,
   register: number | undefined,

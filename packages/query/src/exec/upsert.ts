@@ -12,14 +12,16 @@ import { changesOf, documentOf } from './write-target.ts';
 export interface UpsertDeps {
   readonly nodeId: number;
   readonly collection: CollectionInfo;
-  /** Finds candidates, best first; its result register holds the document. */
+  /** The operators that search for the matching document, which they put in the chain's result register. */
   readonly search: Chain;
   readonly insert: Evaluate;
-  /** Its result register holds the change. */
+  /**
+   * The operators that compute the update or replacement, which they put in the chain's result register.
+   */
   readonly modify: Chain;
   readonly modifyKind: 'update' | 'replace';
   readonly options: ModifyOptions;
-  /** Holds the document found while `modify` is computed. */
+  /** The register for OLD, which holds the matched document while `modify` runs. */
   readonly old: number;
   readonly new: number | undefined;
 }

@@ -18,12 +18,12 @@ export interface WindowDeps {
   readonly aggregates: readonly AggregateCode[];
 }
 
-/** WINDOW: adds to each row the aggregates over the rows around it ("WINDOW operation"). */
+/** WINDOW: adds to each row the aggregates over its frame of neighbouring rows. */
 export function makeWindow(nodeId: number, deps: WindowDeps): Operator {
   return { nodeId, open: (input, run, origin) => windowRows(input, deps, run, origin) };
 }
 
-/** The rows `from` to `to` (excluded) around one row. */
+/** The window frame of one row: the rows from `from` up to, but not including, `to`. */
 interface Frame {
   readonly from: number;
   readonly to: number;
@@ -131,7 +131,10 @@ function isAfter(place: WindowPosition | undefined, limit: Numeric): boolean {
 
 type Reach = (value: Value, context: EvaluationContext) => WindowPosition | undefined;
 
-/** Range bounds are numeric, or temporal if a bound is an ISO 8601 duration. */
+/**
+ * Interprets the bounds of a range-based frame. They are numbers, or durations if a bound is an ISO 8601
+ * duration.
+ */
 function reachOf(preceding: Value, following: Value): Reach {
   if (isDuration(preceding) || isDuration(following)) {
     return (value, context) => placeInTime(value, preceding, following, context);

@@ -7,7 +7,7 @@ import { uuidOfUrn } from './entity-id.ts';
 /** The entity that an UPDATE, REPLACE or REMOVE modifies. */
 export interface Target {
   readonly uuid: Uuid;
-  /** Absent when it was named by URN. */
+  /** The entity's `_key`. Absent if the entity was identified by its URN. */
   readonly key?: string;
 }
 

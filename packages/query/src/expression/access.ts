@@ -89,7 +89,7 @@ function step(value: Value, name: string): Value {
   return isObject(value) ? (value[name] ?? null) : null;
 }
 
-/** `object[index]` ("Indexed value access"): by position in arrays, by name in objects. */
+/** Compiles `object[index]`, which accesses arrays by position and objects by attribute name. */
 export function compileIndex(node: Index, compiler: Compiler): Code {
   const object = compiler.compile(node.object);
   const index = compiler.compile(node.index);
@@ -118,7 +118,10 @@ function indexed(value: Value, index: Value): Value {
   return typeof index === 'number' ? step(value, String(toInteger(index))) : null;
 }
 
-/** Strings that start with an integer count as that position: `a["1"]` is `a[1]`. */
+/**
+ * Converts an index to an array position. A string that starts with an integer counts as that integer,
+ * so `a["1"]` is `a[1]`.
+ */
 function arrayPosition(index: Value): number | undefined {
   if (isNumber(index)) return toInteger(index);
   if (typeof index !== 'string') return undefined;

@@ -7,7 +7,7 @@ import { add, divide, multiply, remainder, subtract } from '../runtime/exact.ts'
 
 export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%';
 
-/** Operands are cast to numbers, and a non-finite result becomes null ("Arithmetic operators"). */
+/** Compiles an arithmetic operator. Operands are cast to numbers, and a non-finite result becomes null. */
 export function compileArithmetic(operator: ArithmeticOperator, left: Code, right: Code): Code {
   const divides = operator === '/' || operator === '%';
   const run = divides
@@ -87,7 +87,7 @@ function outOfRange(operator: string, context: EvaluationContext): Value {
   return null;
 }
 
-/** `!`, and unary `-` and `+`, which cast to a number. */
+/** Compiles the unary operators `!`, `-` and `+`. The last two cast their operand to a number. */
 export function compileUnary(node: Unary, compiler: Compiler): Code {
   const operand = compiler.compile(node.operand);
   const run = operand.run;

@@ -16,7 +16,9 @@ export interface Compiler {
   compile(node: Expression): Code;
   /** Compiles the array operand of a membership test (see `compileInvariantList`). */
   compileList(node: Expression): Code;
-  /** A compiler in which `variable` lives in `register` (CURRENT, quantifier variables). */
+  /**
+   * Returns a compiler that reads `variable` from `register`. Used for CURRENT and quantifier variables.
+   */
   withVariable(variable: string, register: number): Compiler;
   /** The register of the current element of the innermost `[*]`. */
   readonly itemRegister: number | undefined;

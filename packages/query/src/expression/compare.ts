@@ -7,7 +7,7 @@ import { includesValue, membershipTest } from '../runtime/list-search.ts';
 
 export type OrderOperator = '==' | '!=' | '<' | '<=' | '>' | '>=';
 
-/** Comparison by type and value, without casts ("Comparison operators", "Type and value order"). */
+/** Compiles a comparison. Values are ordered first by type and then by value, and are never cast. */
 export function compileComparison(operator: OrderOperator, left: Code, right: Code): Code {
   const run =
     typeof right.constant === 'number'
@@ -94,7 +94,7 @@ export function compileMembership(negated: boolean, left: Code, right: Code): Co
   });
 }
 
-/** One comparison of two values, for the quantified operators. */
+/** Returns the function that compares two values for an array comparison such as `ALL ==`. */
 export function comparisonTest(
   operator: ComparisonOperator,
 ): (left: Value, right: Value, context: EvaluationContext) => boolean {

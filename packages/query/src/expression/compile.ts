@@ -42,7 +42,10 @@ export function compileCode(node: Expression, scope: CompileScope): Code {
   return new ExpressionCompiler(scope, undefined, operationsIn(node) > unpausedMax).compile(node);
 }
 
-/** An expression with more calls and operators than this checks for the end of the time slice after each. */
+/**
+ * If an expression has more calls and operators than this, it checks after each of them whether its time
+ * slice has ended.
+ */
 const unpausedMax = 16;
 const operations: ReadonlySet<Node['type']> = new Set([
   'FunctionCall',
@@ -208,7 +211,7 @@ function compileBinary(node: Binary, compiler: Compiler): Code {
   }
 }
 
-/** Both operators short-circuit and return an operand rather than a boolean. */
+/** Compiles `&&` and `||`, which short-circuit and return one of their operands rather than a boolean. */
 function compileLogic(operator: '&&' | '||', left: Code, right: Code): Code {
   const first = left.run;
   const second = right.run;

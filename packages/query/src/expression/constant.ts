@@ -7,7 +7,7 @@ import { subtract } from '../runtime/exact.ts';
 import type { CompileScope } from '../runtime/contract.ts';
 import { mapOperands } from './map-node.ts';
 
-/** The part of the scope that constants can see. */
+/** The part of the scope that constant expressions can use, which is only the bind parameters. */
 export type BindScope = Pick<CompileScope, 'bind'>;
 
 /**
@@ -55,7 +55,10 @@ function findFreeNames(node: Expression): ReadonlySet<string> | undefined {
   }
 }
 
-/** `bound` lists the variables that the node declares. They are not in scope in its source. */
+/**
+ * Collects the free variables of a node's operands. `bound` lists the variables that the node itself
+ * declares, which are in scope in every operand except its source.
+ */
 function namesOfOperands(
   node: Expression,
   bound: ReadonlySet<string>,
@@ -93,7 +96,7 @@ export function foldConstants(node: Expression, scope: BindScope): Expression {
   return asMember(mapOperands(node, (operand) => foldConstants(operand, scope)));
 }
 
-/** `object["name"]` is `object.name`, unless the name could be a position in an array. */
+/** Rewrites `object["name"]` to `object.name`, unless the name could be an array position. */
 function asMember(node: Expression): Expression {
   if (node.type !== 'Index' || node.index.type !== 'String') return node;
   const name = node.index.value;

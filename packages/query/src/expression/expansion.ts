@@ -15,7 +15,7 @@ import { compileQuantifier } from './quantifier.ts';
 import { resume, settle, type Steps } from '../runtime/steps.ts';
 import { numberedBytes, valueBytes } from '../runtime/value-bytes.ts';
 
-/** `[*]` and its inline FILTER, LIMIT and RETURN ("Array expansion", "Inline expressions"). */
+/** Compiles the array expansion `[*]`, with its inline FILTER, LIMIT and RETURN. */
 export function compileExpansion(node: Expansion, compiler: Compiler): Code {
   const source = elements(node.source, node.levels, compiler);
   const current = compiler.scope.allocate();
@@ -33,8 +33,8 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
     const bounds = limit === undefined ? unlimited : limit(row, context);
     if (bounds.count <= 0 || bounds.offset < 0) return [];
     const taking: Taking = { ...parts, values, count: bounds.count, row, context };
-    // Short arrays take a fast path, unless the time slice ends during it. A replay must take the same path regardless
-    // of timing, so it always uses steps.
+    // Short arrays take a fast path, unless the time slice ends during it. A replay always takes the slow
+    // path, because its control flow must not depend on timing (see `runtime/steps.ts`).
     if (values.length <= shortLengthMax && context.replayLog === undefined) {
       const progress: Progress = { at: 0, skip: bounds.offset, out: [] };
       if (takeElements(taking, progress)) return progress.out;
@@ -176,7 +176,7 @@ function elements(node: Expression, levels: number, compiler: Compiler): Element
   };
 }
 
-/** `array[? quantifier FILTER condition]` ("Question mark operator"). It is false for non-arrays. */
+/** Compiles `array[? quantifier FILTER condition]`, which is false if the operand is not an array. */
 export function compileArrayTest(node: ArrayTest, compiler: Compiler): Code {
   const source = compiler.compile(node.source).run;
   const current = compiler.scope.allocate();

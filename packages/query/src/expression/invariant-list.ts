@@ -30,7 +30,8 @@ function listFor(
   const known = isSame ? last.value : undefined;
   if (known !== undefined && context.replayLog === undefined) return known;
   const value = code.run(row, context);
-  // A replay must take the same path, so the array was recomputed. Return the cached one, which has the index.
+  // A replay recomputes the array, because it must repeat the same steps. Return the cached array
+  // anyway, since its hash index is already built.
   if (known !== undefined) return known;
   if (isSame && isArray(value)) {
     context.invariantLists.set(code, { inputs: last.inputs, value }, valueBytes(value));

@@ -32,7 +32,8 @@ export function compileObject(node: ObjectLiteral, compiler: Compiler): Code {
     });
   }
   return foldedCode([...keys, ...values], (row, context) => {
-    // With names that differ from row to row, each object has a hidden class or a hash table of its own.
+    // If the attribute names differ from row to row, V8 gives each object its own hidden class or hash
+    // table.
     context.charge(160 + 48 * runs.length);
     const out = makeObject();
     for (let i = 0; i < runs.length; i++) {

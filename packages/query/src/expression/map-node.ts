@@ -2,7 +2,9 @@ import type { Expression, Property, Quantifier } from '@themisdb/aql';
 
 type Change = (node: Expression) => Expression;
 
-/** The node with `change` applied to its direct operands; clauses of subqueries are left alone. */
+/**
+ * Applies `change` to the direct operands of a node. It does not descend into the clauses of subqueries.
+ */
 export function mapOperands(node: Expression, change: Change): Expression {
   const maybe = <T extends Expression | undefined>(operand: T): Expression | T =>
     operand === undefined ? operand : change(operand);

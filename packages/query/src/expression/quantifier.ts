@@ -8,7 +8,7 @@ import { includesValue } from '../runtime/list-search.ts';
 import { rangeBounds } from '../runtime/range.ts';
 import { resume, settle, type Steps } from '../runtime/steps.ts';
 
-/** How many matches among the elements make a quantified condition true. */
+/** The number of elements that must match for a quantified condition to be true. */
 export interface MatchCount {
   readonly min: number;
   readonly max: number;
@@ -31,7 +31,7 @@ export class Matches {
     test: (value: Value) => boolean,
     context: EvaluationContext,
   ): boolean {
-    // As in expansions, a replay must take the same path.
+    // A replay never takes the fast path, because its control flow must not depend on timing.
     if (values.length <= shortLengthMax && context.replayLog === undefined) {
       const decided = this.#continue({ values, test, at: 0, matches: 0 }, context);
       if (decided !== undefined) return decided;
@@ -117,7 +117,7 @@ function compileCount(node: Quantifier, compiler: Compiler): Quantified {
   };
 }
 
-/** `left ALL|ANY|NONE|AT LEAST (n) operator right` ("Array comparison operators"). */
+/** Compiles an array comparison: `left ALL|ANY|NONE|AT LEAST (n) operator right`. */
 export function compileArrayComparison(node: ArrayComparison, compiler: Compiler): Code {
   const left = compiler.compileList(node.left);
   const right = compiler.compile(node.right);

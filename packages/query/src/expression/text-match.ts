@@ -4,7 +4,7 @@ import { countedText, toText } from '../runtime/convert.ts';
 import { compileLike, type TextTest } from '../runtime/like.ts';
 import { countSearch, tryRegex } from '../runtime/regex.ts';
 
-/** LIKE and NOT LIKE: both sides as text, case-sensitive. */
+/** Compiles LIKE and NOT LIKE. Both operands are cast to strings, and the match is case-sensitive. */
 export function compileLikeOperator(negated: boolean, left: Code, right: Code): Code {
   const text = left.run;
   const pattern = right.run;
@@ -35,7 +35,7 @@ function patternTests(
   };
 }
 
-/** `=~` and `!~`, which are REGEX_TEST() and its negation; null with a malformed expression. */
+/** Compiles `=~` and `!~`, which equal REGEX_TEST() and its negation. A malformed pattern gives null. */
 export function compileRegexOperator(negated: boolean, left: Code, right: Code): Code {
   const run: Evaluate = (row, context) => {
     const text = countedText(left.run(row, context), context);

@@ -52,7 +52,10 @@ class Count implements Accumulator {
   }
 }
 
-/** MIN skips null. MAX need not, because null is the smallest value. */
+/**
+ * The accumulator for MIN and MAX. MIN must skip nulls, whereas MAX need not, because null is the
+ * smallest value.
+ */
 class Extreme implements Accumulator {
   readonly #sign: 1 | -1;
   #best: Value = null;
@@ -85,7 +88,7 @@ abstract class NumericAggregate implements Accumulator {
   protected valid = true;
   readonly #name: string;
 
-  /** `name`: the function as the query calls it. */
+  /** @param name The name by which the query calls the function, for warnings. */
   constructor(name: string) {
     this.#name = name;
   }
@@ -116,7 +119,7 @@ abstract class NumericAggregate implements Accumulator {
   protected abstract mergeState(state: readonly Numeric[]): void;
 }
 
-/** Null without rows, 0 when all values were null. */
+/** The accumulator for SUM. The result is null if there are no rows, and 0 if all values are null. */
 class Sum extends NumericAggregate {
   #sum: Numeric = 0;
   #rows = 0;
@@ -165,7 +168,10 @@ interface Spread {
   readonly root: boolean;
 }
 
-/** Welford's method; partial states merge after Chan, Golub and LeVeque (1979). */
+/**
+ * Computes the variance by Welford's method. Partial states are merged with the formula of Chan, Golub
+ * and LeVeque (1979).
+ */
 class Variance extends NumericAggregate {
   readonly #how: Spread;
   #count = 0;

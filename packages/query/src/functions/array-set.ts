@@ -38,7 +38,7 @@ export function* unique(list: List, context: Context): Steps<Value[]> {
 // The cost of one access to a large set, in units of work.
 const hashUnits = 15;
 
-/** All elements, one list after the other. */
+/** Concatenates the lists. */
 function* joined(lists: readonly List[], context: Context): Steps<Value[]> {
   const out: Value[] = [];
   for (const list of lists) {
@@ -59,7 +59,7 @@ function* setOf(list: List, context: Context): Steps<KeySet> {
   return set;
 }
 
-/** The elements that pass a test of their keys. */
+/** Returns the elements whose `ValueKey` passes the test. */
 function* select(list: List, test: (key: ValueKey) => boolean, context: Context): Steps<Value[]> {
   const keys = yield* keysOf(list, context);
   const out: Value[] = [];

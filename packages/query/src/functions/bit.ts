@@ -19,12 +19,18 @@ function bitCount(value: Value | undefined, max: number = bitsMax): number | und
   return count !== undefined && count <= max ? count : undefined;
 }
 
-/** The lowest `width` bits. A width of 32 is special, because JavaScript shifts modulo 32. */
+/**
+ * Keeps the lowest `width` bits. A width of 32 is a special case, because JavaScript takes shift counts
+ * modulo 32.
+ */
 function mask(value: number, width: number): number {
   return width >= bitsMax ? value >>> 0 : (value & ((1 << width) - 1)) >>> 0;
 }
 
-/** Combines two numbers, or all numbers of an array without its nulls. */
+/**
+ * Defines a bitwise function that takes either two numbers or an array of numbers, in which nulls are
+ * ignored.
+ */
 function combine(
   name: string,
   summary: string,

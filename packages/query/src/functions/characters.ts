@@ -17,7 +17,10 @@ export function characterCount(text: string): number {
   return count;
 }
 
-/** The unit index of the character at `position`, counted from `from`; the end when beyond it. */
+/**
+ * Returns the UTF-16 index that lies `position` characters after the index `from`, or the length of the
+ * text if it is too short.
+ */
 export function unitIndex(text: string, position: number, from = 0): number {
   if (!beyondBmp.test(text)) return Math.min(text.length, from + position);
   let index = from;
@@ -27,7 +30,7 @@ export function unitIndex(text: string, position: number, from = 0): number {
   return index;
 }
 
-/** The unit index of the character `count` before the end; 0 when there are fewer. */
+/** Returns the UTF-16 index that lies `count` characters before the end, or 0 if the text is too short. */
 export function unitIndexFromEnd(text: string, count: number): number {
   if (!beyondBmp.test(text)) return Math.max(0, text.length - count);
   return unitIndex(text, Math.max(0, characterCount(text) - count));
@@ -38,7 +41,7 @@ export function characterPosition(text: string, index: number): number {
   return characterCount(text.slice(0, index));
 }
 
-/** The characters of a text, the first `limit` of them. */
+/** Splits a text into characters, and returns at most `limit` of them. */
 export function* charactersOf(
   text: string,
   limit: number,
@@ -49,7 +52,7 @@ export function* charactersOf(
   for (const character of text) {
     if (out.length >= limit) break;
     if (context.work(1)) yield;
-    // V8 shares only the strings of one Latin-1 character.
+    // V8 interns single-character strings only for Latin-1, so any other character allocates memory.
     if (character > 'ÿ') context.charge(24);
     out.push(character);
   }

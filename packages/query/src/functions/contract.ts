@@ -9,7 +9,7 @@ import type { EvaluationContext } from '../runtime/contract.ts';
 export interface AqlFunction {
   readonly name: string;
   readonly argumentsMin: number;
-  /** Infinity for variadic ones. */
+  /** The maximum number of arguments, which is Infinity for a variadic function. */
   readonly argumentsMax: number;
   /**
    * Whether equal arguments always give the same result, so that calls can be folded. False for RAND(), for example.

@@ -84,7 +84,7 @@ const shortUnits: Readonly<Record<string, Unit>> = {
   y: 'year',
 };
 
-/** Units by name, by plural or by letter, in any case. */
+/** Parses a date unit, given in the singular, in the plural or as one letter. Case is ignored. */
 export function tryUnit(value: Value | undefined): Unit | undefined {
   if (typeof value !== 'string') return undefined;
   const text = value.toLowerCase();

@@ -40,7 +40,7 @@ const unitMillis: Readonly<Record<Exclude<Unit, 'month' | 'year'>, number>> = {
   week: 7 * millisPerDay,
 };
 
-// "Time unit definitions": a year has 365.2425 days, a month is a twelfth of it.
+// As in ArangoDB, a year has 365.2425 days, and a month is a twelfth of a year.
 const yearMillis = 365.2425 * millisPerDay;
 
 /**
@@ -111,7 +111,10 @@ function unitDuration(
   return unit === undefined ? undefined : durationOf(Number(amount), unit);
 }
 
-/** The last arguments may be: asFloat, one zone, two zones, or asFloat and one or two zones. */
+/**
+ * Implements DATE_DIFF(). The optional trailing arguments are `asFloat`, followed by one or two time
+ * zones. `asFloat` may be omitted.
+ */
 function difference(values: List, context: Context): Value {
   const name = 'DATE_DIFF';
   const [first, second, unitValue, ...rest] = values;
@@ -159,7 +162,7 @@ function fields(instant: number): readonly number[] {
   return [year, month, day, hour, minute, second, millisecond];
 }
 
-/** The fourth argument is either the finest unit to compare or a time zone. */
+/** Implements DATE_COMPARE(). The fourth argument is either the finest unit to compare or a time zone. */
 function compare(values: List, context: Context): Value {
   const name = 'DATE_COMPARE';
   const [first, second, fromUnit, fourth, ...rest] = values;

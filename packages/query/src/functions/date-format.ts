@@ -31,7 +31,8 @@ type Placeholder = (instant: number) => string;
 const year: Placeholder = (instant) => String(civilDate(instant).year);
 const month = (instant: number): number => civilDate(instant).month;
 
-// The placeholders of DATE_FORMAT() in the manual; `%&` ends one without adding anything.
+// The placeholders of DATE_FORMAT(). `%&` produces no output, and separates a placeholder from
+// following text.
 const placeholders: ReadonlyMap<string, Placeholder> = new Map<string, Placeholder>([
   ['%yyyyyy', (instant) => `+${padded(civilDate(instant).year, 6)}`],
   ['%yyyy', (instant) => padded(civilDate(instant).year, 4)],

@@ -54,7 +54,7 @@ function instantFrom(values: List, context: Context, name: string): number | nul
   return Number.isSafeInteger(instant) ? instant : invalidDate(context, name);
 }
 
-/** A function of a date, in an optional time zone. */
+/** Defines a function that extracts one part of a date, in an optional time zone. */
 function part(
   name: string,
   result: string,

@@ -1,6 +1,10 @@
-// Exact arithmetic for `decimal` columns. A decimal is a number or a string of digits, so it has no type of its own at
-// run time: `aql/static-types.ts` knows which expressions are decimals, and replaces their operators with these
-// functions. A result is a number if its operands were numbers and a number holds it exactly, and otherwise a string.
+// Exact arithmetic for `decimal` columns. At run time a decimal is a number or a string of digits, and
+// has no
+// type of its own. `aql/static-types.ts` infers which expressions are decimals, and replaces their
+// operators
+// with these functions. A result is a number if the operands were numbers and it can be represented
+// exactly.
+// Otherwise it is a string.
 
 import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
 import {
@@ -30,7 +34,7 @@ import {
   wrongType,
 } from './define.ts';
 
-/** The significant digits of a quotient of strings, as in IEEE 754 decimal128. */
+/** The number of significant digits when decimals in string form are divided, as in IEEE 754 decimal128. */
 const wideDigits = 34;
 
 function resultOf(decimal: Decimal, isText: boolean, context: EvaluationContext): Value {
@@ -45,7 +49,7 @@ function unitsOf(value: Value): number {
   return typeof value === 'string' ? 40 + value.length : 40;
 }
 
-/** Casts as the operators for numbers do. */
+/** Casts a value to a decimal, by the same rules as the ordinary arithmetic operators. */
 function operand(value: Value, context: EvaluationContext): Decimal {
   context.work(unitsOf(value));
   return Decimal.tryFrom(value) ?? Decimal.tryFrom(toNumeric(value)) ?? Decimal.zero;
@@ -118,7 +122,7 @@ class DecimalSum implements Accumulator {
   }
 }
 
-/** MIN and MAX in the order of the sort keys. */
+/** The accumulator for MIN and MAX of decimals, which compares their sort keys. */
 class DecimalExtreme implements Accumulator {
   readonly bytes = 0;
   readonly #sign: 1 | -1;
@@ -189,7 +193,7 @@ function* mapped(
   return out;
 }
 
-/** Defines a conversion of a value, or of each element of an array, that keeps null. */
+/** Defines a function that converts a value, or each element of an array. Null stays null. */
 function conversion(name: string, convert: (value: Value) => Value): AqlFunction {
   const ofElements = defineSteps(`${name}(values) → any`, '', ([values], context) =>
     mapped(values as readonly Value[], convert, context),
@@ -199,13 +203,17 @@ function conversion(name: string, convert: (value: Value) => Value): AqlFunction
   );
 }
 
-/** Returns a number that compares with every decimal of up to 15 digits as `value` does. */
+/**
+ * Converts a decimal string to a double that can replace it in comparisons with decimals of up to 15
+ * digits.
+ */
 function comparableNumber(value: Value): Value {
   const decimal = typeof value === 'string' ? Decimal.tryFrom(value) : undefined;
   if (decimal === undefined) return value;
   const near = Math.min(Math.max(Number(value), -Number.MAX_VALUE), Number.MAX_VALUE);
   const side = decimal.compare(Decimal.tryFrom(near)!);
-  // Such decimals are more than four doubles apart, so a step of one or two passes none of them.
+  // Decimals of 15 digits are more than four doubles apart, so moving by one or two doubles cannot
+  // cross one.
   const step = Math.max(Math.abs(near) * Number.EPSILON, Number.MIN_VALUE);
   return finite(near + side * step) ?? near;
 }

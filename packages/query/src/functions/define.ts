@@ -6,7 +6,7 @@ import { settle, type Steps } from '../runtime/steps.ts';
 import { convertInPieces } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
 
-/** The families of the manual, in the order of the reference page. */
+/** The function categories, in the order of the reference page. */
 export type Family =
   | 'Type check and cast'
   | 'String'
@@ -24,9 +24,9 @@ type Context = EvaluationContext;
 type Call = (values: readonly Value[], context: Context) => Value;
 
 /**
- * A table entry from a signature such as `LEFT(text, count) → string`, `SLICE(list, start, length?)
- * → array` or `MERGE(object, more*) → object`: `?` marks optional arguments, a last `*` any number
- * of them. The argument counts follow from it.
+ * Defines a function from a signature such as `LEFT(text, count) → string`, from which the allowed
+ * argument counts are derived. `?` marks an optional argument, as in `SLICE(list, start, length?)`. A
+ * trailing `*` allows any number of arguments, as in `MERGE(object, more*)`.
  */
 export function define(signature: string, summary: string, call: Call): AqlFunction {
   const list = signature.slice(signature.indexOf('(') + 1, signature.indexOf(')'));
@@ -90,7 +90,10 @@ export function perRun(entry: AqlFunction): AqlFunction {
   return { ...entry, deterministic: false };
 }
 
-/** Counts the work and memory of casting a function's arguments to strings, and of a pass over those. */
+/**
+ * Wraps a function that casts its arguments to strings, and accounts for the work and memory of the
+ * casts and of one pass over the strings.
+ */
 export function casting(entry: AqlFunction): AqlFunction {
   const call: Call = (values, context) => {
     for (const value of values) countCast(value, context);
@@ -152,7 +155,7 @@ export function countedNames(object: ValueObject, context: Context): string[] {
   return names;
 }
 
-/** Charges memory for a copy of at most the elements of an argument, and returns the copy. */
+/** Charges memory for an array that was just copied from an argument, and returns that array. */
 export function charged<T>(copy: readonly T[], context: Context): readonly T[] {
   chargeElements(copy.length, context);
   return copy;

@@ -6,7 +6,10 @@ import { define, define2, finite, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
-/** Defines a measure of two vectors, or of each row of a matrix and a vector. */
+/**
+ * Defines a distance or similarity function. It takes two vectors, or a matrix and a vector, in which
+ * case it is applied to each row.
+ */
 function vectorFunction(name: string, summary: string, measure: Measure): AqlFunction {
   return define2(`${name}(first, second) → number`, summary, (first, second, context) => {
     if (!isArray(first) || !isArray(second) || first.length === 0 || second.length === 0) {

@@ -15,7 +15,8 @@ const base64Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123
 
 /** Base64 with padding (RFC 4648, section 4). */
 export function toBase64(bytes: Uint8Array): string {
-  // Appending one character at a time would keep a node of 32 bytes for each.
+  // Collect the characters in an array, because each string concatenation would allocate a 32-byte rope
+  // node.
   const out: string[] = [];
   for (let i = 0; i < bytes.length; i += 3) {
     const group = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
@@ -31,7 +32,7 @@ function toFlatHex(bytes: Uint8Array): string {
   return Array.from(bytes, (byte) => hexPairs[byte]).join('');
 }
 
-// A multiple of 3, so that the pieces of a base64 text can be joined.
+// The chunk size is a multiple of 3, so that the base64 chunks have no padding and can be concatenated.
 const encodedBytes = 3 * 4096;
 
 /** Encodes the bytes of a string in chunks. */
@@ -66,7 +67,7 @@ function* jsonParse([text]: readonly Value[], context: EvaluationContext): Steps
 }
 
 const memoryCodes = ['QUERY_MEMORY', 'TOO_MANY_REQUESTS'];
-// A step takes about a millisecond.
+// The work charged for each step of the JSON parser, which takes about a millisecond.
 const parseStepUnits = 30_000;
 
 /** An incremental CRC-32C. */
@@ -84,7 +85,7 @@ class Crc32 implements Checksum {
   }
 }
 
-/** Upper case, without leading zeroes. */
+/** Formats bytes as upper-case hexadecimal digits, without leading zeroes. */
 function shortHex(bytes: Uint8Array): string {
   return toHex(bytes)
     .toUpperCase()
@@ -108,7 +109,7 @@ function randomToken(value: Value, context: EvaluationContext): Value {
     });
   }
   context.work(length);
-  // A string that grows by single characters takes thirty times its length in memory.
+  // A string built by appending single characters would take thirty times its length in memory.
   const out: string[] = [];
   while (out.length < length) {
     for (const byte of context.randomBytes(length - out.length)) {

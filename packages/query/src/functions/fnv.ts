@@ -1,6 +1,6 @@
 import type { Checksum } from './checksum.ts';
 
-/** FNV-1a of 64 bits (Fowler, Noll, Vo), in two halves: its prime is 2^40 + 0x1b3. */
+/** The 64-bit FNV-1a hash (Fowler, Noll, Vo), computed in two 32-bit halves. Its prime is 2^40 + 0x1b3. */
 export class Fnv64 implements Checksum {
   #high = 0xcbf2_9ce4;
   #low = 0x8422_2325;
@@ -19,7 +19,7 @@ export class Fnv64 implements Checksum {
     this.#low = low;
   }
 
-  /** Big-endian. */
+  /** Returns the hash in big-endian byte order. */
   digest(): Uint8Array {
     const out = new Uint8Array(8);
     const view = new DataView(out.buffer);

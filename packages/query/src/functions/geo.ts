@@ -40,7 +40,10 @@ function shapeIn(value: Value, context: Context): GeoShape {
   return isCompound(value) ? settleShape(shapeInSteps(value, context), context) : shapeOf(value);
 }
 
-/** Suspended steps finish outside `withShapes`, so their validation error is passed back as a result. */
+/**
+ * Runs the steps that parse a shape. If they are suspended, they finish outside `withShapes`, so a
+ * validation error is passed back as a result and rethrown here.
+ */
 function settleShape(steps: Steps<GeoShape>, context: Context): GeoShape {
   const outcome = settle(outcomeOf(steps), context);
   if (outcome instanceof NotAShape) throw outcome;
@@ -56,7 +59,7 @@ function* outcomeOf(steps: Steps<GeoShape>): Steps<GeoShape | NotAShape> {
   }
 }
 
-/** A function of two shapes. */
+/** Defines a function that takes two shapes. */
 function relation(
   signature: string,
   summary: string,

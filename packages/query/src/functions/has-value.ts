@@ -16,7 +16,7 @@ import { defineSteps } from './define.ts';
 
 type Test = (value: Value, operand: Value) => boolean;
 
-/** Values of different types are not ordered. */
+/** Builds the test for `<`, `<=`, `>` or `>=`. It is false for values of different types. */
 function ordered(accepts: (order: number) => boolean): Test {
   return (value, operand) =>
     (isNumber(value)

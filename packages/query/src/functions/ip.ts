@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import type { AqlFunction } from './contract.ts';
 import { define1, wrongType } from './define.ts';
 
-// Dotted decimal without padding zeroes, as inet_pton takes it.
+// An IPv4 address is written in dotted decimal notation without leading zeroes, as inet_pton requires.
 const octet = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
 const ipv4 = new RegExp(`^${octet}\\.${octet}\\.${octet}\\.${octet}$`);
 

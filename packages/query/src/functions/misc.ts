@@ -26,7 +26,10 @@ function fail(values: readonly Value[]): never {
   });
 }
 
-/** The arguments are the conditions, followed by the minimum number that must be true. */
+/**
+ * Implements MIN_MATCH(). The arguments are the conditions, followed by the minimum number that must be
+ * true.
+ */
 function minMatch(values: readonly Value[], context: EvaluationContext): Value {
   const needed = values.at(-1)!;
   if (!isNumber(needed)) return wrongType(context, 'MIN_MATCH');

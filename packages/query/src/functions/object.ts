@@ -135,7 +135,7 @@ function* mergeInto(
   }
 }
 
-/** System attributes are those that start with `_`. */
+/** Returns the attribute names. With `removeSystem`, names that start with `_` are omitted. */
 function namesOf(object: ValueObject, removeSystem: boolean, context: Context): string[] {
   const names = countedNames(object, context);
   chargeElements(names.length, context);
@@ -147,7 +147,10 @@ function attributes(object: ValueObject, values: List, context: Context): Value 
   return flag(values[2]) ? settle(sortInSteps(names, compareStrings, context), context) : names;
 }
 
-/** Whether the object has every attribute of an example with an equal value; null matches absent. */
+/**
+ * Whether an object has the same value for every attribute of the example. A missing attribute equals
+ * null.
+ */
 function* matchesExample(
   object: ValueObject,
   example: ValueObject,
@@ -181,7 +184,7 @@ function translate(values: List, context: Context): Value {
   return values.length > 2 ? fallback! : value!;
 }
 
-/** For a duplicate key, the first value wins. */
+/** Implements ZIP(). For a duplicate key, the first value wins. */
 function* zip([keys, values]: List, context: Context): Steps {
   if (!isArray(keys) || !isArray(values) || keys.length !== values.length) {
     return wrongType(context, 'ZIP', 'two arrays of equal length were expected.');

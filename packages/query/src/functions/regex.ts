@@ -105,12 +105,15 @@ function longestGroup(text: string, at: number, groups: number): string {
   return text.slice(at, end);
 }
 
-/** The work of one more match. Each search may scan the rest of the text before it settles on a match. */
+/**
+ * Estimates the work of finding one more match. In the worst case, a search scans the whole rest of the
+ * text.
+ */
 function matchUnits(regex: Regex, restLength: number): number {
   return 20 + ((restLength * regex.programSize()) >> 8);
 }
 
-/** Captured groups are kept between the parts. */
+/** Implements REGEX_SPLIT(). Captured groups are included in the result, between the parts. */
 function* regexSplit(values: readonly Value[], context: Context): Steps {
   const [value, pattern, ignoreCase, limitValue] = values;
   if (limitValue !== undefined && !isNumber(limitValue)) {

@@ -13,7 +13,7 @@ interface Validator {
   readonly work: SchemaWork;
 }
 
-/** The units of `EvaluationContext.work` in one step of a schema. */
+/** The cost of one step of compiling or checking a schema, in units of `EvaluationContext.work`. */
 const unitsPerStep = 4;
 
 function* validatorOf(rule: ValueObject, context: EvaluationContext): Steps<Validator> {

@@ -46,7 +46,10 @@ const typeTests: Readonly<Record<string, (value: Value) => boolean>> = {
   analyzer: (value) => typeof value === 'string',
 };
 
-/** Whether an object has an attribute; with a type, whether it or an element of it is of that type. */
+/**
+ * Whether an object has an attribute. If `type` is given, the value or one of its elements must also
+ * have that type.
+ */
 function exists(object: Value, name: string, type: Value | undefined): boolean {
   if (!isObject(object) || !Object.hasOwn(object, name)) return false;
   if (type === undefined) return true;

@@ -8,7 +8,10 @@ import { define1, defineSteps, finite, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
-/** Optimal string alignment over code points; without transpositions plain Levenshtein. */
+/**
+ * Computes the edit distance over code points. This is the optimal string alignment distance if
+ * transpositions count, and the Levenshtein distance otherwise.
+ */
 function* editDistance(
   a: string,
   b: string,
@@ -45,7 +48,7 @@ function* levenshteinMatch(values: readonly Value[], context: Context): Steps {
     return wrongType(context, 'LEVENSHTEIN_MATCH');
   }
   const swaps = transpositions ?? true;
-  // ArangoDB's bound without transpositions.
+  // As in ArangoDB, the distance may be at most 4 if transpositions are disabled.
   if (distance < 0 || (!swaps && distance > 4)) return wrongType(context, 'LEVENSHTEIN_MATCH');
   const [a, b] = [text, target].map((value) => (typeof value === 'string' ? value : ''));
   return (yield* editDistance(a!, b!, swaps, context)) <= toInteger(distance);
@@ -102,7 +105,10 @@ function* positionalSimilarity(
   return (yield* alignment(longer, shorter, size, context, weight)) / count;
 }
 
-/** The best total weight of n-grams of `target` matched in order with n-grams of `source`. */
+/**
+ * Aligns the n-grams of `target` with those of `source`, preserving their order, and returns the highest
+ * total weight.
+ */
 function* alignment(
   source: readonly number[],
   target: readonly number[],

@@ -18,7 +18,10 @@ function* contains(values: readonly Value[], context: EvaluationContext): Steps 
   return index < 0 ? -1 : characterPosition(text, index);
 }
 
-/** FIND_FIRST and FIND_LAST count characters; `end` is the last one a match may touch. */
+/**
+ * Implements FIND_FIRST() and FIND_LAST(). Positions count characters, and `end` is the last position
+ * that a match may include.
+ */
 function* find(values: readonly Value[], last: boolean, context: EvaluationContext): Steps {
   const text = toText(values[0]!);
   const search = toText(values[1]!);
@@ -74,7 +77,10 @@ function* countPrefixes(
   return count;
 }
 
-/** Separators are literal strings, one or several; the empty one splits into characters. */
+/**
+ * Implements SPLIT(), which takes one or several literal separators. An empty separator splits the text
+ * into characters.
+ */
 function* split(values: readonly Value[], context: EvaluationContext): Steps {
   const [value, separator, limitValue] = values;
   if (limitValue !== undefined && !isNumber(limitValue)) {
@@ -217,7 +223,7 @@ function texts(values: readonly Value[], nullIsEmpty: boolean): string[] | undef
   return out;
 }
 
-/** Empty search strings match nothing here. */
+/** Removes the empty search strings, which must not match anything. */
 function withoutEmpty(
   searches: readonly string[],
   replacements: readonly string[],

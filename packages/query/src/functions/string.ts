@@ -66,7 +66,10 @@ function substring(values: readonly Value[]): string {
   return text.slice(start, unitIndex(text, Math.max(0, toInteger(values[2]!)), start));
 }
 
-/** Positions and lengths are in UTF-8 bytes. The optional context on either side is in characters. */
+/**
+ * Implements SUBSTRING_BYTES(). The offset and length are in UTF-8 bytes, but the optional context on
+ * either side is in characters.
+ */
 function substringBytes(values: readonly Value[], context: EvaluationContext): Value {
   const [value, offsetValue, lengthValue, leftValue, rightValue] = values;
   if (typeof value !== 'string') return wrongType(context, 'SUBSTRING_BYTES');
@@ -126,7 +129,7 @@ function toChar(value: Value, context: EvaluationContext): Value {
   return isScalar ? String.fromCodePoint(code) : wrongType(context, 'TO_CHAR');
 }
 
-// ArangoDB's default white space of the TRIM functions.
+// The characters that the TRIM functions remove by default, as in ArangoDB.
 const whitespace = '\r\n\t ';
 
 interface Sides {
@@ -173,7 +176,10 @@ function* trimInSteps(
   return text.slice(from, to);
 }
 
-/** The second argument of TRIM() is a set of characters, or 0 both, 1 start, 2 end. */
+/**
+ * Implements TRIM(). Its second argument is either the characters to remove, or a number that selects
+ * the ends: 0 for both, 1 for the start, and 2 for the end.
+ */
 function trimBySecond(values: readonly Value[], context: EvaluationContext): string {
   const [value, second] = values;
   if (typeof second === 'string') return trim(value!, second, { start: true, end: true }, context);

@@ -20,7 +20,10 @@ import { highlightFunction } from './highlight.ts';
 
 type Context = EvaluationContext;
 
-/** Arrays keep their shape: each text in them becomes an array of tokens. With `flat`, all go into that array. */
+/**
+ * Tokenizes a value. An array keeps its nesting, and each text in it becomes an array of tokens. If
+ * `flat` is given, all tokens are appended to that array instead.
+ */
 function* tokens(value: Value, analyzer: Analyzer, context: Context, flat?: Value[]): Steps {
   const out = flat ?? [];
   context.charge(64);
@@ -32,7 +35,7 @@ function* tokens(value: Value, analyzer: Analyzer, context: Context, flat?: Valu
     }
   } else if (typeof value === 'string') {
     for (const token of analyzer.tokens(value)) {
-      // The stem of a word that was not seen before takes several microseconds.
+      // Stemming a word that is not yet cached takes several microseconds.
       if (context.work(150 + unitsOfToken(token))) yield;
       if (typeof token === 'number') continue;
       out.push(token.term);
@@ -44,7 +47,10 @@ function* tokens(value: Value, analyzer: Analyzer, context: Context, flat?: Valu
   return out;
 }
 
-/** Whether attributes match a search together. The arguments are a text, a pattern and an analyzer for each. */
+/**
+ * Whether several attributes, taken together, match a search. `given` holds a text, a pattern and an
+ * analyzer for each attribute.
+ */
 export function* matchesAcross(given: readonly Value[], context: Context): Steps<boolean> {
   const attributes = [];
   for (let i = 0; i < given.length; i += 3) {
@@ -56,7 +62,10 @@ export function* matchesAcross(given: readonly Value[], context: Context): Steps
   return isMatchAcross(attributes);
 }
 
-/** The arguments of PHRASE() after the text. Parts and numbers of words to skip alternate, the analyzer comes last. */
+/**
+ * Parses the arguments of PHRASE() after the text. Phrase parts alternate with the number of words to
+ * skip, and the analyzer comes last.
+ */
 export function phraseArguments<T>(given: readonly T[]): {
   readonly parts: readonly T[];
   readonly analyzer: T | undefined;
@@ -106,7 +115,7 @@ export const textFunctions: readonly AqlFunction[] = [
         return wrongType(context, 'MINHASH', 'the count must lie between 1 and 10000.');
       const minHash = new MinHash(Math.trunc(count));
       for (const value of values) {
-        // A container is serialized at once, so it has the size limit of an implicit cast.
+        // An array or object is serialized without yielding, so the size limit of an implicit cast applies.
         const { length } = countedText(value, context);
         minHash.add(value);
         if (context.work(20 + length)) yield;

@@ -5,7 +5,7 @@ import { isContainer } from '../runtime/large-value.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, charged, countedNames, define1 } from './define.ts';
 
-/** The data type names of the manual. */
+/** Returns the name of a value's type, as TYPENAME() reports it. */
 export function typeName(value: Value): string {
   switch (typeof value) {
     case 'boolean':

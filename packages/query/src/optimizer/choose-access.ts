@@ -85,7 +85,10 @@ function primaryChoices(
 interface Match {
   readonly range: IndexRangePlan;
   readonly used: readonly Condition[];
-  /** Whether different values share tokens in this index, so that it returns false positives and duplicates. */
+  /**
+   * Whether different values can have the same index token, in which case a scan returns false positives
+   * and duplicates.
+   */
   readonly isLossy: boolean;
 }
 

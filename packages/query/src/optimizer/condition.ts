@@ -12,7 +12,7 @@ import { variablesOf } from '../plan/variables.ts';
 export interface Condition {
   readonly kind: 'equal' | 'in' | 'lower' | 'upper' | 'contains';
   readonly steps: readonly string[];
-  /** For `contains`: steps inside each element of the array at `steps`. */
+  /** For `contains`, the attribute path inside each element of the array that `steps` leads to. */
   readonly elementSteps: readonly string[];
   readonly value: Expression;
   /** For `lower` and `upper`: whether the value itself is in the range. */
@@ -66,7 +66,7 @@ function ofBinary(filter: Binary, variable: string): Condition[] {
         ...compare('upper', operator === '>=', right, left, filter, variable),
       ];
     case '!=':
-      // Null is the smallest value, so "not null" is a range.
+      // Null is the smallest value, so `!= null` is equivalent to the range `> null`.
       return [
         ...(right.type === 'Null' ? compare('lower', false, left, right, filter, variable) : []),
         ...(left.type === 'Null' ? compare('lower', false, right, left, filter, variable) : []),
@@ -103,7 +103,10 @@ export function compare(
   return [{ kind, steps, elementSteps: [], value, inclusive, source, exact: true }];
 }
 
-/** `value IN doc.tags`, `value IN doc.tags[*]`, `value IN doc.items[*].sku`. */
+/**
+ * Matches an array membership test: `value IN doc.tags`, `value IN doc.tags[*]` or `value IN
+ * doc.items[*].sku`.
+ */
 function contains(
   array: Expression,
   value: Expression,

@@ -1,5 +1,6 @@
-// An index on an expression is planned like an index on an attribute: both the index's field and each occurrence of the
-// expression in the query are replaced with the same made-up attribute.
+// An expression index is planned like an index on an attribute. Both the index's field and each
+// occurrence of
+// the expression in the query are replaced with the same synthetic attribute.
 
 import type { AttributePath, IndexInfo } from '@themisdb/storage';
 import { bindRowExpression } from '../aql/row-expression.ts';
@@ -10,19 +11,22 @@ import type { ScanNode } from '../plan/node.ts';
 import { sameExpression } from '../plan/show.ts';
 import { conditionsOf, type Condition } from './condition.ts';
 
-/** No real attribute has such a name, because strings never contain a lone surrogate. */
+/**
+ * Returns the synthetic attribute name for an expression. It contains a lone surrogate, which no real
+ * name can.
+ */
 function attributeFor(expression: string): string {
   return `\ud800${expression}`;
 }
 
-/** The paths of an index, with a made-up attribute for each expression. */
+/** Returns the paths of an index, with a synthetic attribute for each expression. */
 export function plannedPaths({ paths }: IndexInfo): readonly AttributePath[] {
   return paths.map((path) =>
     path.expression === undefined ? path : { steps: [attributeFor(path.expression)] },
   );
 }
 
-/** Returns a function that replaces an indexed expression with its made-up attribute. */
+/** Returns a function that replaces an indexed expression with its synthetic attribute. */
 export function indexedAttributes({
   collection,
   variable,

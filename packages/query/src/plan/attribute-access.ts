@@ -1,7 +1,9 @@
 import type { Expression } from './expression.ts';
 import { mapOperands } from '../expression/map-node.ts';
 
-/** `variable.a.b` as variable and steps. */
+/**
+ * An attribute access such as `variable.a.b`, split into the variable and the attribute names (`steps`).
+ */
 export interface AttributeAccess {
   readonly variable: string;
   readonly steps: readonly string[];

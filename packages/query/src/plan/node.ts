@@ -56,11 +56,14 @@ export interface ScanNode extends NodeBase {
   /** The total number of rows needed, from a following LIMIT. */
   readonly limit: Expression | undefined;
   readonly hint: IndexHint | undefined;
-  /** Conditions that limit the scan to some shard key values, best first. The filters are still checked. */
+  /**
+   * Conditions that restrict the scan to certain shard key values, most selective first. The filters are
+   * still rechecked.
+   */
   readonly routes?: readonly Route[] | undefined;
 }
 
-/** A condition on an attribute that determines the shard key value of every row that the query keeps. */
+/** An equality or IN condition from which the shard key value of every matching row can be derived. */
 export interface Route extends EqualBound {
   readonly attribute: string;
 }
@@ -109,16 +112,16 @@ export interface FullAccess {
   readonly type: 'full';
 }
 
-/** By `_key`, `_id` or `_urn`: one read per distinct value. */
+/** A lookup by `_key`, `_id` or `_urn`, with one read per distinct value. */
 export interface PrimaryAccess {
   readonly type: 'primary';
   readonly attribute: '_key' | '_id' | '_urn';
   readonly value: Expression;
-  /** `value` is the array of an IN. */
+  /** Whether `value` is an array of keys, from an IN condition. */
   readonly many: boolean;
 }
 
-/** One or more ranges of one index or (an OR) of several. */
+/** A scan of one or more index ranges. For an OR condition, the ranges may belong to different indexes. */
 export interface IndexAccess {
   readonly type: 'index';
   readonly ranges: readonly IndexRangePlan[];
@@ -137,7 +140,10 @@ export interface IndexRangePlan {
 }
 export interface EqualBound {
   readonly value: Expression;
-  /** `value` is the array of an IN: each of its distinct elements in turn, in index order. */
+  /**
+   * Whether `value` is an array, from an IN condition. Its distinct elements are looked up in index
+   * order.
+   */
   readonly many: boolean;
 }
 export interface RangeBound {
@@ -180,7 +186,7 @@ export interface SearchLimits {
   readonly isNarrow: boolean;
 }
 
-/** The points of time series: series by series, each in order of time. */
+/** A scan of time series points, one series after another, each in time order. */
 export interface PointsAccess {
   readonly type: 'points';
   /** The access path for the series, which are the collection's entities. */
@@ -316,14 +322,14 @@ export interface NamedExpression {
 }
 export interface PlanAggregate {
   readonly variable: string;
-  /** Upper case. */
+  /** The name of the aggregate function, in upper case. */
   readonly function: string;
   readonly argument: Expression;
 }
 
 export interface WindowNode extends NodeBase {
   readonly type: 'window';
-  /** Rows are windowed by the distance of this value; `undefined` counts rows. */
+  /** The value on which range-based frames are defined. If undefined, frames are row-based. */
   readonly range: Expression | undefined;
   readonly preceding: Expression;
   readonly following: Expression;

@@ -6,7 +6,7 @@ import { variablesOf } from './variables.ts';
 
 type Change = (expression: Expression) => Expression;
 
-/** The node with `change` applied to the expressions it evaluates itself. */
+/** Applies `change` to a node's own expressions, but not to those of its nested pipelines. */
 export function mapExpressions(node: PlanNode, change: Change): PlanNode {
   const maybe = (part: Expression | undefined): Expression | undefined =>
     part === undefined ? undefined : change(part);
@@ -51,7 +51,7 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
     case 'subquery':
       return { ...node, when: maybe(node.when) };
     case 'materialize':
-    // The last rule creates this node, so it is never rewritten.
+    // A gather node is created by the last optimizer rule, so it is never rewritten.
     case 'gather':
       return node;
     case 'count':
@@ -154,7 +154,7 @@ function mapRange(range: IndexRangePlan, change: Change): IndexRangePlan {
   };
 }
 
-/** As mapExpressions, for all nodes, those of nested pipelines included. */
+/** Like `mapExpressions`, but for all nodes of a pipeline, including those of nested pipelines. */
 export function mapPipeline(pipeline: Pipeline, change: Change): Pipeline {
   return pipeline.map((node) => {
     const mapped = mapExpressions(node, change);

@@ -1,7 +1,10 @@
 import type { Route, ScanNode } from './node.ts';
 import { variablesOf } from './variables.ts';
 
-/** Returns the route that a scan follows. A hash table is built once, so its route cannot vary by row. */
+/**
+ * Returns the route that a scan uses. A hash join builds its table once, so it can only use a route that
+ * is the same for all rows.
+ */
 export function routeOf({ access, routes }: ScanNode): Route | undefined {
   if (access.type === 'primary') return undefined;
   return access.type === 'hash' ? routes?.find(isFixed) : routes?.[0];

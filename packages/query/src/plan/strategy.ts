@@ -5,7 +5,10 @@ import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
 import { isFixed, routeOf } from './route.ts';
 
-/** Undefined for a query that reads nothing. */
+/**
+ * Classifies how a plan is distributed over the shards. Returns undefined if the query reads no
+ * collection.
+ */
 export function strategyOf({ root, reads: collections }: Plan): Strategy | undefined {
   const reads = eachNode(root).filter(isReading);
   const [first] = reads;
@@ -19,7 +22,7 @@ export function strategyOf({ root, reads: collections }: Plan): Strategy | undef
   return isOne ? 'single shard' : 'scatter-gather';
 }
 
-/** Whether everything that a query reads has one value of a shard key. */
+/** Whether all data that a query reads has the same shard key value. */
 export function readsOneValue(root: Pipeline): boolean {
   const reads = eachNode(root).filter(isReading);
   const values = new Set(

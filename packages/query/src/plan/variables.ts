@@ -21,7 +21,7 @@ export function variablesOf(node: Expression): ReadonlySet<string> {
   return found;
 }
 
-/** The expressions a node evaluates itself; those of nested pipelines are not among them. */
+/** Returns a node's own expressions, excluding those of its nested pipelines. */
 export function expressionsOf(node: PlanNode): readonly Expression[] {
   switch (node.type) {
     case 'scan':

@@ -17,7 +17,7 @@ export type Evaluate = (row: Row, context: EvaluationContext) => Value;
 
 /** The services that a query execution provides to its expressions. */
 export interface EvaluationContext {
-  /** Fixed at the start of the query: DATE_NOW() is stable within one query. Milliseconds. */
+  /** The query's start time in milliseconds since 1970, so that DATE_NOW() is constant within a query. */
   readonly nowMs: number;
   /** Uniform in [0, 1). */
   random(): number;
@@ -49,7 +49,7 @@ export interface EvaluationContext {
 /** An array and the register values that it was computed from. */
 export interface InvariantList {
   readonly inputs: readonly Value[];
-  /** Only stored once the same inputs have occurred twice. */
+  /** The cached array. It is stored only after the same inputs have occurred twice. */
   readonly value: Value | undefined;
 }
 

@@ -3,7 +3,10 @@ import { jsonUnitsLeft, stringifyJson, themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from './contract.ts';
 import { subtract } from './exact.ts';
 
-/** AQL truth: null, false, 0 and "" are false; arrays and objects are true, also empty ones. */
+/**
+ * Casts a value to a boolean. Null, false, 0 and "" are false. Arrays and objects are true, even if
+ * empty.
+ */
 export function truthy(value: Value): boolean {
   return value === true || (value !== false && value !== null && value !== 0 && value !== '');
 }
@@ -22,7 +25,7 @@ export function tryParseNumber(text: string): Numeric | undefined {
   return hex[1] !== '-' || value === undefined ? value : subtract(0, value);
 }
 
-/** Integers are exact up to 64 bits. Longer ones are rounded, as in every cast. */
+/** Parses a number. Integers are exact up to 64 bits, and larger ones are rounded. */
 function numberOf(text: string): Numeric | undefined {
   const value = Number(text);
   if (Number.isSafeInteger(value)) return value;
@@ -30,7 +33,7 @@ function numberOf(text: string): Numeric | undefined {
   return (/^[+-]?\d+$|^0x/i.test(text) ? tryParseInteger(text) : undefined) ?? fromDouble(value);
 }
 
-/** The cast of the arithmetic operators and TO_NUMBER ("Type check and cast functions"). */
+/** Casts a value to a number, as TO_NUMBER() and the arithmetic operators do. */
 export function toNumeric(value: Value): Numeric {
   switch (typeof value) {
     case 'number':
@@ -58,7 +61,10 @@ export function toInteger(value: Value): number {
   return Math.max(-integerMax, Math.min(integerMax, number)) + 0;
 }
 
-/** TO_STRING: null is "", a string itself, everything else its JSON text. */
+/**
+ * Casts a value as TO_STRING() does. Null becomes "", a string is unchanged, and any other value becomes
+ * its JSON text.
+ */
 export function toText(value: Value): string {
   switch (typeof value) {
     case 'string':
@@ -125,7 +131,10 @@ export function textTooLong(): Error {
   });
 }
 
-/** TO_ARRAY: null is [], an array itself, an object its values, everything else the only element. */
+/**
+ * Casts a value as TO_ARRAY() does. Null becomes [], an array is unchanged, an object becomes the array
+ * of its values, and any other value is wrapped in an array.
+ */
 export function toArray(value: Value): readonly Value[] {
   if (value === null) return [];
   if (Array.isArray(value)) return value as readonly Value[];

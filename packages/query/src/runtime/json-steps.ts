@@ -29,7 +29,7 @@ export function* jsonInSteps(
   const names = isArray(value) ? undefined : Object.keys(object);
   if (form === 'canonical') names?.sort();
   const { length } = names ?? (value as readonly Value[]);
-  // Short pieces are joined first, because V8 keeps a node of 32 bytes for each concatenation.
+  // Join short pieces first, because V8 allocates a 32-byte rope node for each string concatenation.
   const pieces: string[] = [];
   let [out, units] = ['', 0];
   for (let i = 0; i < length; i++) {

@@ -70,7 +70,8 @@ function partOf(key: ValueKey): number {
 function hashOf(key: ValueKey): number {
   switch (typeof key) {
     case 'number':
-      // Includes a few fraction bits, and is distinct for all 32-bit integers.
+      // Multiplying mixes in a few bits of the fraction, and maps distinct 32-bit integers to distinct
+      // hashes.
       return (key * 65_537) | 0;
     case 'string': {
       let hash = key.length;

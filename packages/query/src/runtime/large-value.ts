@@ -13,7 +13,10 @@ export function isSmall(value: Value): boolean {
   return roomLeft(value, smallMax) >= 0;
 }
 
-/** Like `isSmall`, and counts the work on a small value, which adds up in a long expression. */
+/**
+ * Like `isSmall`, but also accounts for the work on a small value, because many of them add up in a long
+ * expression.
+ */
 export function countIfSmall(value: Value, context: EvaluationContext): boolean {
   const left = roomLeft(value, smallMax);
   context.work(smallMax - Math.max(left, 0));

@@ -20,7 +20,10 @@ export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
   };
 }
 
-/** Lower-case letters that share their capital with a more usual one, such as the final sigma. */
+/**
+ * Lower-case letters that have the same upper-case form as a more common letter, such as the Greek final
+ * sigma.
+ */
 const variants = [...'µſ\u0345ςϐϑϕϖϰϱϵᲀᲁᲂᲃᲄᲅᲆᲇᲈẛ\u1fbe'];
 const anyVariant = new RegExp(variants.join('|'));
 
@@ -34,7 +37,10 @@ export function foldCase(text: string): string {
   );
 }
 
-/** Patterns whose only wildcards are `%` at the ends. */
+/**
+ * Returns a fast test for a pattern whose only wildcards are `%` at its ends, and undefined for other
+ * patterns.
+ */
 function simpleTest(parts: readonly LikePart[]): TextTest | undefined {
   const [a, b] = parts;
   if (parts.length === 0) return (text) => text === '';

@@ -18,7 +18,7 @@ export function rangeBounds(from: Value, to: Value): RangeBounds {
   return { from: toInteger(from), to: toInteger(to) };
 }
 
-/** The integers of `from..to`, both included, counting down when `to` is smaller ("Range operator"). */
+/** Returns the integers of `from..to`, including both bounds. The range counts down if `to` is smaller. */
 export function evaluateRange(
   from: Value,
   to: Value,

@@ -104,8 +104,8 @@ function* afterWait<T>(delayMs: number, steps: Steps<T>): Steps<T> {
 }
 
 /**
- * Lets an expression be suspended after one of its parts. Without this, an expression of many parts would block the
- * event loop for the sum of their times, although none of them is long.
+ * Wraps a subexpression so that evaluation can be suspended after it. Otherwise, an expression with many
+ * short parts could block the event loop for their combined duration.
  */
 export function pausingAfter(run: Evaluate): Evaluate {
   return (row, context) => {

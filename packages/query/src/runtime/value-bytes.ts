@@ -9,8 +9,8 @@ const boxedNumber = 16;
 const bigInteger = 24;
 
 /**
- * The sizes of the large containers met in the current call. A value that repeats its parts can stand for
- * exponentially many values, so each large part is walked only once.
+ * Memoizes the sizes of large arrays and objects during one call. A value that shares its parts can
+ * expand to exponentially many values, so each large part is measured only once.
  */
 let measured: Map<object, number> | undefined;
 const measuredBytesMin = 16 * 1024;
@@ -54,7 +54,7 @@ function containerBytes(value: readonly Value[] | ValueObject): number {
     }
     bytes += objectHeader + indexed;
   }
-  // The cap keeps sums of sizes exact, so that releasing a charge restores the shared total.
+  // The cap keeps sums of sizes within the exact integer range, so that charges and releases cancel out.
   bytes = Math.min(bytes, bytesMax);
   if (bytes >= measuredBytesMin) (measured ??= new Map()).set(value, bytes);
   return bytes;
@@ -70,7 +70,7 @@ export function numberedBytes(names: readonly string[]): number {
 const sampledLengthMin = 32;
 const samples = 8;
 
-/** A string takes two bytes per unit if any unit is outside Latin-1. */
+/** Estimates the size of a string. V8 uses two bytes per UTF-16 unit if any unit is outside Latin-1. */
 function textBytes(text: string): number {
   const { length } = text;
   if (length < sampledLengthMin) return stringHeader + 2 * length;

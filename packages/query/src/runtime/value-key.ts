@@ -11,7 +11,10 @@ import type { EvaluationContext } from './contract.ts';
 import { countIfSmall, isContainer, isSmall, textUnits } from './large-value.ts';
 import { settle, type Steps } from './steps.ts';
 
-/** A primitive that is equal for two values exactly when AQL's `==` holds: a key for Map and Set. */
+/**
+ * A primitive that represents a value as a Map or Set key. Two keys are equal exactly if their values
+ * are equal under AQL's `==`.
+ */
 export type ValueKey = null | boolean | Numeric | string;
 
 /** The prefix of keys that encode a non-primitive value. Strings that start with it are encoded too. */
@@ -28,7 +31,10 @@ export function valueKey(value: Value): ValueKey {
   }
 }
 
-/** V8 hashes longer strings by their length alone, which makes a set of them quadratic. */
+/**
+ * The longest string that V8 hashes by content. Longer strings are hashed by length, so a set of them
+ * takes quadratic time.
+ */
 const hashedLengthMax = 16_383;
 
 /** Replaces a key that is too long for a hash table by its digest. */
@@ -52,7 +58,7 @@ function* shortenedInSteps(key: string, context: EvaluationContext): Steps<strin
   return digestKey(hash.digest());
 }
 
-/** Whether `valueKey` returns at once for a scalar. */
+/** Whether `valueKey` is cheap enough for this value to need no time slicing. */
 function isQuick(value: Value): boolean {
   return typeof value !== 'string' || value.length < hashedLengthMax;
 }
@@ -126,7 +132,7 @@ function encode(value: Value): string {
   }
 }
 
-/** Missing elements compare as null, so trailing nulls are ignored. */
+/** Returns the length of an array without its trailing nulls, because missing elements compare as null. */
 function lengthWithoutNulls(values: readonly Value[]): number {
   let length = values.length;
   while (length > 0 && values[length - 1] === null) length--;
@@ -140,7 +146,9 @@ function encodeArray(values: readonly Value[]): string {
   return `${out}]`;
 }
 
-/** Absent attributes count as null and their order does not matter. */
+/**
+ * Encodes an object. Null attributes are omitted and names are sorted, because neither affects equality.
+ */
 function encodeObject(value: ValueObject): string {
   let out = '{';
   for (const name of Object.keys(value).sort(compareStrings)) {

@@ -27,7 +27,7 @@ export function randomDocuments(prng: Prng, count: number): Record<string, unkno
 }
 
 const texts = ['', 'a', 'ab', 'abc', 'b', 'B', 'ä'];
-// The last two are equal as doubles.
+// The last two numbers differ as integers, but are equal as doubles.
 const numbers = [0, 1, 2, 3, 5, 8, -1, 2.5, 9007199254740992n, 9007199254740993n];
 const scalars: readonly Value[] = [null, false, true, ...numbers, ...texts];
 

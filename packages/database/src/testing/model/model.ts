@@ -1,5 +1,6 @@
-// A plain in-memory model of one namespace. It enforces nothing incrementally: an operation is applied to a
-// copy, and is refused if `mustHold` then finds a broken constraint by brute force.
+// A simple in-memory reference model of one namespace. Each operation is applied to a copy of the model,
+// and is rejected if `mustHold`, which checks all constraints by brute force, finds a violation in the
+// copy.
 
 import type { Value } from '@themisdb/base';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/storage';
@@ -93,7 +94,7 @@ function mustFitColumns(name: string, { columns, rows, indexes, foreignKeys }: T
   }
 }
 
-/** The form that a value takes in a column when its type changes, or undefined if it has none. */
+/** Converts a value to a column's new type. Returns undefined if it cannot be converted. */
 export function storedAs(value: Value, { type, precision }: ColumnSpec): Value | undefined {
   if (type === 'string') return String(value);
   if (type === 'bytes')

@@ -47,7 +47,10 @@ export async function observe({ database, open }: TestDatabase): Promise<Model> 
   return { tables, graphs: new Map(graphs) };
 }
 
-/** The attribute of a field, or of the one expression that the test indexes. */
+/**
+ * Returns the attribute that an index field reads. The field may be the expression
+ * `NOT_NULL(attribute)`.
+ */
 function attributeOf(field: string): string {
   return field.replace(/^NOT_NULL\((.*)\)$/, '$1');
 }
@@ -75,7 +78,7 @@ async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Pr
   }
 }
 
-/** Returns a text that is the same for equal models. */
+/** Serializes a model canonically, so that equal models give the same text. */
 export function textOf(model: Model): string {
   return JSON.stringify(model, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;

@@ -1,5 +1,6 @@
-// The operations of the model-based test. Each is drawn at random, and says both how to run it through the
-// embedded API and what it means for the model. A new feature joins the test by adding an entry here.
+// The operations of the model-based test. Each operation is generated at random, and defines both its
+// call to
+// the embedded API and its effect on the model. To cover a new feature, add an operation here.
 
 import { objectFrom, type Prng, type Value } from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';
@@ -37,7 +38,7 @@ const columnNames = ['a', 'b', 'c', 'd'];
 const keys = ['1', '2', '3', '4', 'x'];
 const dayMs = 86_400_000;
 
-/** Picks an existing table of one of the kinds, or else any name. */
+/** Picks an existing table of one of the given kinds, or else a random table name. */
 function pickTable({ prng, model }: Draw, ...kinds: Table['kind'][]): [string, Table | undefined] {
   const found = [...model.tables].filter(
     ([, { kind }]) => kinds.length === 0 || kinds.includes(kind),
@@ -100,7 +101,7 @@ function drawRow({ prng, model }: Draw, table: Table | undefined): Row {
     if (parents.length === 0 || prng.chance(0.2)) continue;
     const [key, parent] = prng.pick(parents);
     row[column] = references.column === undefined ? key : (parent[references.column] ?? key);
-    // A decimal column also accepts other forms of its values, which the model does not.
+    // A decimal column accepts several representations of a value, but the model supports only one.
     const declared = columns.find(({ name }) => name === column);
     if (declared?.type === 'decimal') row[column] = storedAs(row[column], declared) ?? row[column];
   }
@@ -221,7 +222,7 @@ function index(draw: Draw): Operation {
       apply: (model) =>
         refuseUnless(tableOf(model, name).indexes.delete(existing), 'no such index'),
     };
-  // The stored value keeps the definition apart from those of the indexes that columns imply.
+  // `storedValues` makes this index differ from the implicit indexes of unique and foreign key columns.
   const spec = {
     name: 'extra',
     type: 'persistent',
@@ -400,7 +401,7 @@ function graph(draw: Draw): Operation {
 }
 
 function dropNamespace(draw: Draw): Operation {
-  // It is rare, because a run has to start again from nothing.
+  // Dropping the namespace is kept rare, because the run then has to rebuild all its data.
   if (draw.prng.chance(0.7)) return graph(draw);
   return {
     text: 'drop namespace',
@@ -431,7 +432,7 @@ const changes = [
   dropNamespace,
 ];
 
-/** Draws a change of the catalog, which may be one that has to be refused. */
+/** Generates a random schema change, which may be invalid. */
 export function drawSchemaChange(draw: Draw): Operation {
   return (draw.model.tables.size < 3 ? create : draw.prng.pick(changes))(draw);
 }

@@ -133,7 +133,9 @@ class ModelRun {
     await this.#expect([await this.#inTransaction([1, 2, 3].map(() => drawWrite(this.#draw)))]);
   }
 
-  /** Another client works while a transaction is open, preferably at the other end of a foreign key. */
+  /**
+   * Runs a concurrent write while a transaction is open, preferably on a table related by a foreign key.
+   */
   async #interleaved(): Promise<void> {
     const { prng, model } = this.#draw;
     const pairs = [...model.tables].flatMap((parent) =>
@@ -176,7 +178,8 @@ class ModelRun {
     await this.#pause();
     const earlier = prng.chance(0.8) ? this.#backup : [];
     this.#backup = await takeBackup(this.#test, earlier).catch(async (error: unknown) => {
-      // Clearing a collection deletes versions that a running incremental backup needs. The next one succeeds.
+      // Truncating a collection deletes versions that a running incremental backup needs. The next
+      // backup succeeds.
       if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
       await changing;
       return takeBackup(this.#test, earlier);
@@ -237,7 +240,10 @@ class ModelRun {
   }
 }
 
-/** Returns the model after an outcome, or the reason why the outcome is wrong. */
+/**
+ * Applies an operation's outcome to the model. Returns the new model, or the reason why the outcome is
+ * wrong.
+ */
 function explained(model: Model | string, { operation, error }: Outcome): Model | string {
   if (typeof model === 'string' || hasCode(error, 'WRITE_CONFLICT')) return model;
   const next = applied(model, (copy) => operation.apply(copy));

@@ -1,7 +1,7 @@
 import type { Clause, Expression, For, Subquery, Variable } from '@themisdb/aql';
 import { list, literal } from '../../plan/search/search-term.ts';
 
-/** Functions whose lowest value is the best. */
+/** Distance functions, for which a lower value ranks higher. */
 const distances: ReadonlySet<string> = new Set([
   'APPROX_NEAR_L2',
   'DISTANCE',

@@ -42,8 +42,8 @@ export function bindPathOptions(
 }
 
 /**
- * As in ArangoDB: `order` "dfs", "bfs" or "weighted", `uniqueVertices` "none", "path" or "global",
- * `uniqueEdges` "path" or "none".
+ * Binds the OPTIONS of a traversal. As in ArangoDB, `order` is "dfs", "bfs" or "weighted",
+ * `uniqueVertices` is "none", "path" or "global", and `uniqueEdges` is "path" or "none".
  */
 export function bindTraversalOptions(
   node: ObjectLiteral | undefined,
@@ -105,7 +105,10 @@ function graphOptions(
   };
 }
 
-/** Undefined (no restriction) for an empty list, as in ArangoDB. */
+/**
+ * Reads a list of collection names. As in ArangoDB, an empty list means no restriction, and gives
+ * undefined.
+ */
 function namesOf(value: Value | undefined): readonly string[] | undefined {
   if (typeof value === 'string') return [value];
   return isArray(value) && value.length > 0 ? (value as readonly string[]) : undefined;

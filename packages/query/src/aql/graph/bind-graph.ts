@@ -27,7 +27,7 @@ import {
 
 type Clause = Traversal | PathSearch;
 
-/** `FOR v, e, p IN 1..3 OUTBOUND start …`. */
+/** Binds a traversal, such as `FOR v, e, p IN 1..3 OUTBOUND start …`. */
 export function bindTraversal(clause: Traversal, site: BindSite): void {
   const { context, scope } = site;
   const options = bindTraversalOptions(clause.options, context);
@@ -61,7 +61,10 @@ export function bindTraversal(clause: Traversal, site: BindSite): void {
   });
 }
 
-/** `FOR v, e IN OUTBOUND SHORTEST_PATH start TO target …` and the searches for several paths. */
+/**
+ * Binds a path search, such as `FOR v, e IN OUTBOUND SHORTEST_PATH start TO target …` or
+ * K_SHORTEST_PATHS.
+ */
 export function bindPathSearch(clause: PathSearch, site: BindSite): void {
   const { context, scope } = site;
   const { kind } = clause;
@@ -237,7 +240,7 @@ function bindEdgeTypes(types: readonly Expression[], site: BindSite): StepTest[]
   return [{ part: 'edge', at: 'every', isType: true, element, condition }];
 }
 
-/** A single number sets both bounds. The default depth is 1. */
+/** Binds the depth range of a traversal. A single number sets both bounds, and the default is 1. */
 function bindDepth({ depth, span }: Clause, site: BindSite): { min: Expression; max: Expression } {
   const one: Expression = { type: 'Number', span, value: 1 };
   const { from, to } = depth?.type === 'Range' ? depth : { from: depth ?? one, to: depth ?? one };
@@ -256,7 +259,7 @@ function bindBound(bound: Expression, site: BindSite): Expression {
   return bindExpression(bound, site);
 }
 
-/** The value of a literal or a parameter; anything else is evaluated when the query runs. */
+/** Returns a depth bound if it is a literal or a parameter. Other bounds are evaluated at run time. */
 function knownBound(bound: Expression, site: BindSite): Numeric | undefined {
   if (bound.type === 'Number') return bound.value;
   if (bound.type === 'Unary' && bound.operand.type === 'Number') return -bound.operand.value;

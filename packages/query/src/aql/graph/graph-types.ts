@@ -36,7 +36,10 @@ export function declareTypes(
   );
 }
 
-/** The collections at one end of a step. Undefined if no named graph restricts one of the edge collections. */
+/**
+ * Returns the vertex collections in which a step can start or end, according to the named graphs.
+ * Returns undefined if one of the edge collections belongs to no named graph.
+ */
 function endsOf(
   { edges }: GraphPlan,
   end: 'source' | 'target',

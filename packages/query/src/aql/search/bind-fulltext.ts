@@ -7,7 +7,10 @@ import { bindExpression } from '../bind-expression.ts';
 import type { BindSite } from '../bind-site.ts';
 import { analyzerNamed, declaredAnalyzer, mustBeConstant } from './analyzer.ts';
 
-/** The attributes in the first argument of FULLTEXT(): one, or an array literal of several. */
+/**
+ * Returns the attributes in the first argument of FULLTEXT(), which is one attribute or an array
+ * literal.
+ */
 export function searchedAttributes({ arguments: [first] }: FunctionCall): readonly Expression[] {
   if (first === undefined) return [];
   return first.type === 'Array' ? first.elements : [first];
@@ -17,7 +20,8 @@ export function searchedAttributes({ arguments: [first] }: FunctionCall): readon
  * Binds `FULLTEXT(attributes, words, options)` to one term per attribute.
  *
  * @param enclosing The analyzer of the enclosing ANALYZER() call.
- * @returns The loop variable and the terms, or undefined unless all are attributes of one loop over a collection.
+ * @returns The loop variable and the terms. Undefined unless all attributes belong to the variable of
+ * one FOR over a collection.
  */
 export function bindFulltextTerms(
   node: FunctionCall,

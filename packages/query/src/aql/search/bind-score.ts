@@ -37,7 +37,10 @@ export function bindScore(node: FunctionCall, site: BindSite): Expression {
   return call(name.toLowerCase(), span, [counts, ...settings, ...scoredArguments(loop.searched)]);
 }
 
-/** `FULLTEXT(attributes, words, options)` as a value: the BM25 of the words, 0 where they do not match. */
+/**
+ * Binds `FULLTEXT(attributes, words, options)` as a value: the BM25 score, or 0 if the words do not
+ * match.
+ */
 export function bindFulltext(node: FunctionCall, site: BindSite): Expression {
   const { context } = site;
   const found = bindFulltextTerms(node, site);

@@ -25,7 +25,7 @@ interface SearchScope {
   readonly analyzer: Value | undefined;
   /** The product of the enclosing BOOST() factors. */
   readonly boost: Expression | undefined;
-  /** Negated terms do not contribute to the score. */
+  /** Whether the subexpression is negated, in which case its terms do not contribute to the score. */
   readonly isNegated: boolean;
   readonly found: SearchTerm[];
 }
@@ -68,7 +68,7 @@ function bindCondition(node: Expression, around: SearchScope): Expression {
   return bindExpression(node, around.site);
 }
 
-/** A condition on the words of an attribute. */
+/** Builds a condition that matches a pattern against the tokens of one attribute. */
 function matches(
   text: Expression,
   parts: Readonly<Record<string, Expression | undefined>>,
@@ -81,7 +81,7 @@ function matches(
   return matchesAcross([{ text, steps, pattern, analyzer, boost: literal(1, span) }], around);
 }
 
-/** A condition that the words of one or more attributes satisfy together. */
+/** Builds a condition that matches a pattern against the combined tokens of one or more attributes. */
 function matchesAcross(terms: readonly SearchTerm[], around: SearchScope): Expression {
   const { span } = terms[0]!.text;
   if (!around.isNegated)
@@ -176,7 +176,7 @@ function bindArrayComparison(node: ArrayComparison, around: SearchScope): Expres
   if ((!isNegative && !isEqual) || (isNegative && count !== undefined)) {
     throw around.site.context.notImplemented(span, `${kind} ${node.operator} in SEARCH`);
   }
-  // ALL != is NONE ==, NONE != is ALL ==, and ANY != is not ALL ==.
+  // `ALL !=` is rewritten to `NONE ==`, `NONE !=` to `ALL ==`, and `ANY !=` to the negation of `ALL ==`.
   const isNone = kind === (isNegative ? 'ALL' : 'NONE') || (isNegative && kind === 'ANY');
   const needsAll = kind === 'ALL' ? isEqual : isNegative;
   const min =
@@ -308,7 +308,10 @@ export function bindWordTest(node: FunctionCall, site: BindSite): Expression | u
   });
 }
 
-/** `EXISTS(d.a.b, type)`: the object, the name of its attribute, and the type. */
+/**
+ * Binds `EXISTS(d.a.b, type)` to a call with three arguments: the object, the attribute name and the
+ * type.
+ */
 function bindExists(node: FunctionCall, site: BindSite): Expression {
   mustHave(node, 1, site, 3);
   const [first, type] = node.arguments;

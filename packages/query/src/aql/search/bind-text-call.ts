@@ -38,7 +38,7 @@ export function bindTextCall(node: FunctionCall, site: BindSite): Expression | u
   }
 }
 
-/** Functions that take an analyzer, either as the last argument or at the given position. */
+/** For each function that takes an analyzer, the position of that argument. -1 means the last argument. */
 const analyzerPlaces: ReadonlyMap<string, number> = new Map([
   ['TOKENS', 1],
   ['TOKENS_FLAT', 1],

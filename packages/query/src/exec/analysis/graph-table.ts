@@ -2,15 +2,18 @@ import { PathReader, type CollectionInfo } from '@themisdb/storage';
 import type { Value } from '@themisdb/base';
 import type { Run } from '../operator.ts';
 
-/** A whole graph with vertices as dense numbers: edge `i` leads from `from[i]` to `to[i]`. */
+/**
+ * A whole graph whose vertices are numbered from 0. Edge `i` leads from vertex `from[i]` to vertex
+ * `to[i]`.
+ */
 export interface GraphTable {
-  /** `_id` by number. */
+  /** The `_id` of each vertex, indexed by vertex number. */
   readonly vertices: readonly string[];
   readonly from: Uint32Array;
   readonly to: Uint32Array;
 }
 
-// Covers two copies of the id (in the array and as a map key), and the map entry.
+// The estimated memory per vertex: two copies of its id (in the array and as a map key), and the map entry.
 const vertexBytes = 180;
 
 /** Loads the vertices and then the edges. Dangling edge endpoints also count as vertices. */

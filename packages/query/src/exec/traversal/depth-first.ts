@@ -10,7 +10,7 @@ interface Frame {
   readonly children: Map<Step, Children>;
   /** The number of steps to prefetch in the next read. */
   ahead: number;
-  /** Undefined for the starts. */
+  /** The page of children that `steps` came from. Undefined in the frame of the start vertices. */
   readonly from: Children | undefined;
 }
 

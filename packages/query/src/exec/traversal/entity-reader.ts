@@ -53,7 +53,7 @@ export class EntityReader {
     }
   }
 
-  /** Undefined if the id does not name an existing collection. */
+  /** Resolves an `_id` to its collection and uuid. Returns undefined if the collection does not exist. */
   place(id: string): EntityLocation | undefined {
     const place = findEntity(id, this.#catalog, this.#run.context.namespace);
     return place === undefined || 'unknown' in place ? undefined : place;

@@ -77,7 +77,7 @@ export class Expander {
     this.#run.memory.release(children.bytes);
   }
 
-  /** Called when the traversal has finished. */
+  /** Releases the memory charged for the visited vertices. Call this when the traversal has finished. */
   end(): void {
     this.#run.memory.release(this.#metBytes);
     this.#metBytes = 0;
@@ -111,7 +111,7 @@ export class Expander {
 
   async #allowed(candidates: readonly Step[][]): Promise<Step[][]> {
     const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
-    // The remaining steps keep their order.
+    // `allowed` is a subsequence of the candidates, so a single pass can split it into the original groups.
     let at = 0;
     return candidates.map((steps) => steps.filter((step) => step === allowed[at] && ++at > 0));
   }

@@ -22,7 +22,7 @@ export class IndexNeighbours implements Neighbours {
   readonly #run: Run;
   readonly #open = new Set<AsyncGenerator<Edge[], void>>();
 
-  /** `known` has the distinct permitted values of each attribute. */
+  /** @param known The distinct values that edges may have, for each attribute that the query constrains. */
   constructor(
     edges: readonly EdgePlan[],
     known: ReadonlyMap<KnownAttribute, readonly Value[]>,
@@ -55,7 +55,10 @@ export class IndexNeighbours implements Neighbours {
     await Promise.all(left.map((stream) => stream.return()));
   }
 
-  /** Adjacency lists only store the two endpoints of an edge. */
+  /**
+   * Returns the in-memory adjacency lists, if they can be used. They store only the two endpoints of an
+   * edge.
+   */
   async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
     if (side.index.paths.length > 1 || side.weightInEntry !== undefined) return [];
     return this.#run.transaction.edges(side.collection, { end: side.near, vertices });
@@ -180,7 +183,10 @@ class ListedEdge implements Edge {
 }
 
 interface ReadSide extends EdgeSide {
-  /** The values of each field after the near end: one range of the index for each combination. */
+  /**
+   * The permitted values of each index field after the first. One index range is read for each
+   * combination.
+   */
   readonly fields: readonly (readonly Value[])[];
 }
 

@@ -18,7 +18,8 @@ import { makeWalk } from './walk.ts';
 
 export function lowerTraversal(node: TraversalNode, lowering: LoweringTools): Operator {
   const { layout, catalog } = lowering;
-  // Computed from the outer row, before the variables of the traversal exist.
+  // Compile the start before the traversal's variables are declared, because it is computed from the
+  // outer row.
   const start = lowering.compile(node.start);
   const min = lowering.compile(node.min);
   const max = lowering.compile(node.max);

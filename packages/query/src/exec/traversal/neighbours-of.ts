@@ -15,7 +15,7 @@ export interface EdgeDeps {
   readonly known: ReadonlyMap<KnownAttribute, Evaluate>;
 }
 
-/** `row` must contain the query's parameters. */
+/** Creates the edge reader for a traversal. `row` must contain the query's parameters. */
 export async function neighboursOf(
   edges: readonly EdgePlan[],
   parts: EdgeDeps,

@@ -5,7 +5,7 @@ import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
 /** An edge as seen from one of its ends. */
 export interface Edge {
   readonly collection: CollectionInfo;
-  /** May be a getter, which a spread does not copy. */
+  /** The edge's uuid. It may be a getter, so do not copy an edge with the spread operator. */
   readonly uuid: Uuid;
   /** `_id` of the vertex at the other end. */
   readonly target: string;

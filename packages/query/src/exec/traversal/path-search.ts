@@ -99,7 +99,7 @@ async function* rowsOf(ends: PathEnds, outer: Row, deps: PathSearchDeps, run: Ru
   }
 }
 
-/** The last step of each path. */
+/** Yields the last step of each path that the search finds. */
 async function* pathsOf(
   ends: PathEnds,
   outer: Row,

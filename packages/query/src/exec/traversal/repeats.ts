@@ -10,7 +10,7 @@ export function repeatsVertex(step: Step): boolean {
 
 /** Whether the step's edge occurs earlier on its path. */
 export function repeatsEdge(step: Step): boolean {
-  // Comparing the ends first saves decoding most uuids.
+  // Compare the endpoints first, which avoids decoding most uuids.
   const { vertex, edge } = step;
   return repeats(
     step,
@@ -22,7 +22,10 @@ export function repeatsEdge(step: Step): boolean {
   );
 }
 
-/** All calls for one traversal must use the same `nameOf`. */
+/**
+ * Whether an earlier step on the path satisfies `isSame`. Path segments cache the results of `nameOf`,
+ * so all calls for one traversal must pass the same function.
+ */
 function repeats(
   step: Step,
   nameOf: (step: Step) => string,

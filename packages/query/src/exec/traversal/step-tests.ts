@@ -14,7 +14,7 @@ export interface StepTestCode {
   readonly part: 'edge' | 'vertex';
   readonly at: number | 'every' | 'last';
   readonly isType: boolean;
-  /** Register in which the condition finds the edge or vertex. */
+  /** The register from which the condition reads the edge or vertex under test. */
   readonly element: number;
   readonly test: Test;
 }
@@ -101,7 +101,10 @@ export class StepTests {
   }
 }
 
-/** Conditions on positions beyond the end of the path are evaluated with null. */
+/**
+ * Whether a path that is too short for the tested position passes the test. The missing edge or vertex
+ * counts as null.
+ */
 function holdsWithoutPart(
   tests: readonly StepTestCode[],
   step: Step,

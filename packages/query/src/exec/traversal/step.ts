@@ -6,7 +6,7 @@ import type { Edge } from './neighbours.ts';
 /** The state shared by all steps of one traversal. There is one traversal per outer row. */
 export interface Origin {
   readonly outer: Row;
-  /** A copy of the outer row, in which conditions find the edge or vertex under test. */
+  /** A copy of the outer row, used to evaluate conditions on the edge or vertex under test. */
   readonly scratch: Row;
   readonly min: number;
   readonly max: number;
@@ -26,7 +26,10 @@ export interface Step {
   readonly depth: number;
   /** The total weight of those edges. */
   readonly weight: number;
-  /** Null when the vertex does not exist, undefined until it was read: see `EntityReader`. */
+  /**
+   * The vertex's record. Undefined until `EntityReader` has read it, and null if the vertex does not
+   * exist.
+   */
   record: StoredRecord | null | undefined;
   /** The value of the PRUNE condition. The step is not expanded if it is truthy. */
   prune: Value;
@@ -35,14 +38,17 @@ export interface Step {
   stretch: PathSegment | undefined;
 }
 
-/** Summarizes `stretchSteps` steps of a path, so that a uniqueness check can skip a segment that lacks a name. */
+/**
+ * The set of vertices or edges in `stretchSteps` consecutive steps of a path. A uniqueness check skips
+ * the segment if the set does not contain the vertex or edge in question.
+ */
 export interface PathSegment {
   readonly names: ReadonlySet<string>;
   /** The last step before the segment. */
   readonly before: Step;
 }
 
-/** Bytes a step takes, roughly, without its documents. */
+/** The estimated size of a step in bytes, excluding its documents. */
 export const stepBytes = 240;
 
 export function startStep(origin: Origin, record: StoredRecord): Step {

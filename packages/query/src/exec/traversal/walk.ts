@@ -26,7 +26,7 @@ export interface WalkDeps extends ExpanderDeps, EdgeDeps {
   readonly catalog: Catalog;
 }
 
-/** FOR over the vertices reached from a start: one row for each path. */
+/** The operator for a graph traversal, which emits one row for each path from the start vertex. */
 export function makeWalk(deps: WalkDeps): Operator {
   return {
     nodeId: deps.nodeId,
@@ -53,7 +53,10 @@ async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): 
   }
 }
 
-/** Depth-first order treats all starts of a batch as siblings and reads them together. Other orders run per start. */
+/**
+ * Groups the start vertices that are traversed together. Depth-first order puts the whole batch in one
+ * group, to read their edges at once. Other orders traverse each start vertex separately.
+ */
 function groupsOf(starts: readonly Step[], { order }: WalkDeps): readonly (readonly Step[])[] {
   return order === 'dfs' ? [starts] : starts.map((start) => [start]);
 }

@@ -6,8 +6,8 @@ import type { Edge } from './neighbours.ts';
 import { warnOnce } from './warn-once.ts';
 
 /**
- * Returns an edge's weight from its index entry or its record. A weight that is no number raises a warning,
- * unless the query gives a default.
+ * Returns an edge's weight from its index entry or its record. A non-numeric weight raises a warning, unless
+ * the query specifies a default weight.
  *
  * @throws AQL_INVALID_ARGUMENT for a negative weight, because paths could then not be produced in order.
  */

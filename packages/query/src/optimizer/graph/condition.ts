@@ -31,7 +31,8 @@ export function stepTestOf(
 }
 
 /**
- * Extracts the conditions on every edge that are the same for all rows, so that a vertex-centric index can apply them.
+ * Extracts the conditions that apply to every edge and do not depend on the outer row. A vertex-centric
+ * index can evaluate these.
  */
 export function knownOf(tests: readonly StepTest[]): KnownAttribute[] {
   return tests
@@ -44,7 +45,10 @@ export function knownOf(tests: readonly StepTest[]): KnownAttribute[] {
 
 type Item = ReturnType<typeof reference>;
 
-/** `p.edges[*].a ALL == b`, `p.vertices[*].a NONE IN b`, `ALL x IN p.edges SATISFIES …`. */
+/**
+ * Matches a filter on every edge or vertex of a path, such as `p.edges[*].a ALL == b`, `p.vertices[*].a
+ * NONE IN b` or `ALL x IN p.edges SATISFIES …`.
+ */
 function onEvery(filter: Expression, path: string, item: Item): StepTest | undefined {
   const found =
     filter.type === 'ArrayComparison'
@@ -93,7 +97,10 @@ function ofSatisfies(node: Satisfies, path: string, item: Item): Every | undefin
   return { part, holds, isNone: quantifier === 'NONE' };
 }
 
-/** A chain of attributes of the element. */
+/**
+ * Rewrites the body of an expansion, such as `.a.b`, to read from `item`. Returns undefined unless the
+ * body is a plain attribute path.
+ */
 function withItem(body: Expression, item: Item): Expression | undefined {
   if (body.type === 'ExpansionItem') return item;
   if (body.type !== 'Member') return undefined;
@@ -101,7 +108,7 @@ function withItem(body: Expression, item: Item): Expression | undefined {
   return object && { ...body, object };
 }
 
-/** `p.edges` or `p.vertices`. */
+/** Matches `p.edges` or `p.vertices`, and returns which of the two it is. */
 function partOf(node: Expression, path: string): StepTest['part'] | undefined {
   if (node.type !== 'Member' || node.object.type !== 'Reference') return undefined;
   if (node.object.name !== path) return undefined;

@@ -10,7 +10,10 @@ import type {
 
 type Show = (expression: Expression) => string;
 
-/** `FOR v IN 1..2 OUTBOUND "people/ada" over knows: edge_from covering, depth first, …`. */
+/**
+ * Formats a traversal for EXPLAIN, as in `FOR v IN 1..2 OUTBOUND "people/ada" over knows: edge_from
+ * covering, depth first, …`.
+ */
 export function traversalText(node: TraversalNode, show: Show): string {
   const variables = variablesOf(node);
   const parts = [

@@ -3,7 +3,10 @@ import { sameSteps } from '../../plan/attribute-access.ts';
 import type { Rule } from '../rule.ts';
 import { sameAnalyzer } from '../search/text-condition.ts';
 
-/** Takes the term statistics for scores from a text index on the attribute, if there is one. */
+/**
+ * Reads the term statistics for relevance scores from a text index on the attribute, instead of scanning
+ * all texts.
+ */
 export const countWordsByIndex: Rule = {
   name: 'count-words-by-index',
   apply(pipeline, context) {

@@ -14,7 +14,7 @@ import { definitionsOf, expressionsOf, variablesOfPipeline } from '../../plan/va
 export const gatherFromShards: Rule = {
   name: 'gather-from-shards',
   apply(pipeline, context) {
-    // A correlated subquery would contact all shards for every outer row.
+    // Skip a subquery that runs repeatedly, because it would contact all shards for every outer row.
     if (context.shards === 1 || context.repeats > 1) return pipeline;
     const at = pipeline.findIndex((node) => !givesOneRow(node));
     const scan = pipeline[at];
@@ -34,7 +34,7 @@ interface Split {
 
 interface Found {
   readonly at: number;
-  /** The end of the nodes that process each row independently. */
+  /** The position after the last FILTER or LET that can run on the shards together with the scan. */
   readonly end: number;
   readonly scan: ScanNode;
 }
@@ -96,7 +96,7 @@ function givesOneRow(node: PlanNode): boolean {
 }
 
 function canRunOnShard(scan: ScanNode): boolean {
-  // A fragment would run on every shard.
+  // A routed or co-located scan needs only some shards, whereas a fragment would run on all of them.
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
@@ -112,7 +112,7 @@ function isEachMovable(node: PlanNode): boolean {
 }
 
 function canBeSplit(node: CollectNode, { access }: ScanNode): boolean {
-  // Groups in descending order may have replaced a SORT.
+  // A reverse index scan may have replaced a descending SORT. Merging partial groups would lose that order.
   const isReverse = node.method === 'sorted' && access.type === 'index' && access.reverse;
   return node.into === undefined && !isReverse && isEachMovable(node);
 }

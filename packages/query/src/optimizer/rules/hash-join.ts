@@ -24,7 +24,8 @@ export const hashJoin: Rule = {
       const joined = joinOf(node, filters, context);
       if (joined === undefined) continue;
       const outerRows = rowsBefore(out, i, context) * context.repeats;
-      // A table of all tenants would cost every shard, while a few outer rows cost only their own.
+      // Building the hash table would read every shard. For a few outer rows, routed lookups are
+      // cheaper, because each reads only one shard.
       if (node.routes?.some(isFixed) === false && outerRows < routedRowsMax) continue;
       if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
@@ -58,7 +59,7 @@ function joinOf(
     else if (isLocal(filter, scan.variable) && isMovable(filter)) local.push(filter);
     else rest.push(filter);
   }
-  // An access path that depends on an outer value through another filter cannot be the build side.
+  // The build side is read only once, so its access path must not depend on the outer row.
   if (keys.length === 0 || rest.some((filter) => scan.covered.includes(filter))) return undefined;
   const start: ScanNode = { ...scan, access: { type: 'full' }, covered: [] };
   const choices = accessChoices(start, local, context).filter(
@@ -120,5 +121,5 @@ function buildRows({ access, scan }: Joined, context: RuleContext): number {
   return estimateAccess(access.build, scan, context.statistics).rows;
 }
 
-// A larger table would approach the default memory limit.
+// The maximum number of rows in a hash table. A larger table would approach the default memory limit.
 const tableRowsMax = 1_500_000;

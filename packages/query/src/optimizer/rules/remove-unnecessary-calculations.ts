@@ -22,7 +22,10 @@ export const removeUnnecessaryCalculations: Rule = {
   },
 };
 
-/** `used` are the variables that later nodes read; every name is unique in the query. */
+/**
+ * Removes a node, or some of its outputs, if they are unused. `used` contains the variables that later
+ * nodes read.
+ */
 function withoutUnused(node: PlanNode, used: ReadonlySet<string>): PlanNode | undefined {
   switch (node.type) {
     case 'let':

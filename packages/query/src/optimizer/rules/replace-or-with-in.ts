@@ -71,7 +71,10 @@ function isSubject(node: Expression): boolean {
   return access !== undefined && access.steps.length > 0;
 }
 
-/** A constant or a parameter. */
+/**
+ * Whether an expression can be an element of the IN list, that is, whether it is a constant or a
+ * parameter.
+ */
 function isChoice(node: Expression): boolean {
   return isConstant(node) || (node.type === 'Reference' && node.name.startsWith('@'));
 }

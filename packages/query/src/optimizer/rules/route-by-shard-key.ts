@@ -22,7 +22,7 @@ interface Fact extends EqualBound {
   readonly subject: string;
 }
 
-/** `outer` holds for every row that enters the pipeline. */
+/** Adds routes to the scans of a pipeline. `outer` lists the facts that hold for every input row. */
 function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
   const factsBefore = (at: number): Fact[] => {
     // COLLECT ends the scope of earlier variables.
@@ -44,7 +44,10 @@ function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
   return out;
 }
 
-/** Whether a row that a later filter rejects may be left out before this node. */
+/**
+ * Whether a later filter may be applied before this node without changing the query's result or side
+ * effects.
+ */
 function letsFiltersPass(node: PlanNode): boolean {
   if (node.type === 'subquery') return !node.modifies;
   if (node.type === 'let') return isMovable(node.value);
@@ -69,7 +72,11 @@ function subjectOf(expression: Expression): string | undefined {
   return access && JSON.stringify([access.variable, ...access.steps]);
 }
 
-/** Returns the best route, and the best fixed one if that is another. `undefinedYet` cannot be evaluated. */
+/**
+ * Returns the best route for a scan. If that route varies by row, the best route that is fixed for the
+ * whole query is returned too. Routes must not use the variables in `undefinedYet`, which have no value
+ * when the scan starts.
+ */
 function routesOf(
   { collection, variable }: ScanNode,
   facts: readonly Fact[],
@@ -78,9 +85,10 @@ function routesOf(
   const routes: Route[] = [];
   for (const attribute of [collection.shardKey!, '_key', '_from', '_to']) {
     if (!determinesPrefix(collection, attribute)) continue;
-    // The rows of a time series are points, which do not have the key of their series.
+    // A time series scan returns points, which do not carry the `_key` of their series.
     if (attribute === '_key' && collection.model === 'timeseries') continue;
-    // The set grows while it is iterated, until it has everything that equals the attribute.
+    // Compute the transitive closure of the expressions that equal the attribute. The set grows during
+    // the loop.
     const equals = new Set([JSON.stringify([variable, attribute])]);
     for (const known of equals)
       for (const { subject, value, many } of facts) {

@@ -29,7 +29,7 @@ export function limitAfter(rest: readonly PlanNode[]): LimitNode | undefined {
   return undefined;
 }
 
-/** offset + count. */
+/** Returns the expression `offset + count`, the number of input rows that a LIMIT needs. */
 export function rowsWanted({ offset, count }: LimitNode): Expression {
   if (offset === undefined) return count;
   const { span } = count;

@@ -122,7 +122,10 @@ function isOrdered(
   return matched === steps.length;
 }
 
-/** Compares with scanning and sorting. A full index scan costs more than a full scan, but a LIMIT ends it early. */
+/**
+ * Whether the ordered index scan is cheaper than scanning and sorting. Reading a whole index costs more
+ * than a full scan, but a LIMIT ends it early.
+ */
 function isCheaper(
   scan: ScanNode,
   access: IndexAccess,

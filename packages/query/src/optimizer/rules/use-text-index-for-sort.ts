@@ -71,7 +71,7 @@ export const useTextIndexForSort: Rule = {
 /** Below this cost, scoring the rows directly is no slower than filtering the top hits of the text index. */
 const fewRowsCost = 1_000;
 
-/** Whether an index of another kind leaves only few rows to score. */
+/** Whether a non-text index narrows the scan to so few rows that scoring them directly is cheaper. */
 function hasFewRows(scan: ScanNode, between: Pipeline, context: RuleContext): boolean {
   if (scan.access.type !== 'full') return false;
   const filters = between.filter((node) => node.type === 'filter');
@@ -137,7 +137,7 @@ interface ScoredTerm extends SearchedAttribute {
   readonly boost: Expression;
 }
 
-/** The terms of a score, if one index covers all of them. */
+/** Returns the terms of a scoring call, provided that one index covers all of them. */
 function termsOf(
   score: ScoreCall,
   scan: ScanNode,
@@ -155,7 +155,7 @@ function termsOf(
   return terms;
 }
 
-/** `TextQuery.score` in `@themisdb/models`. */
+/** Builds the scoring part of a text index query (see `TextQuery.score` in `@themisdb/models`). */
 function scoreExpression(score: ScoreCall, terms: readonly ScoredTerm[]): Expression {
   const { span, name } = score;
   const [counts, ...settings] = score.arguments;

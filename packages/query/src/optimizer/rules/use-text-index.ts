@@ -35,7 +35,7 @@ export const useTextIndex: Rule = {
 
 interface Choice {
   readonly access: SearchAccess;
-  /** Filters that all hits pass. */
+  /** The filters that the index guarantees, which need no recheck. */
   readonly covered: readonly Expression[];
 }
 

@@ -36,7 +36,8 @@ export const useVectorIndex: Rule = {
     if (access === undefined || within === 'better') return pipeline;
     const wanted = rowsWanted(limit);
     const rest = between.filter((node) => !isMeasured(node, key!.expression));
-    // Conditions that the previous index guaranteed must now be checked on the hits.
+    // The vector index replaces the scan's previous index, so the conditions that it guaranteed become
+    // filters again.
     const again = scan.covered.map((condition): PlanNode => ({
       type: 'filter',
       id: context.id(),
@@ -58,7 +59,7 @@ function comparisonsOf(
   after: readonly PlanNode[],
   unknown: readonly string[],
 ): Expression | undefined {
-  // The index would compare ciphertext.
+  // A vector index cannot evaluate filters on an encrypted collection, because it would compare ciphertext.
   if (scan.collection.encryption !== undefined) return undefined;
   const comparisons = after.flatMap((node) => {
     if (node.type !== 'filter') return [];
@@ -83,7 +84,9 @@ function comparisonsOf(
   return comparisons[0] && list(comparisons[0].span, comparisons);
 }
 
-/** The comparison that a call of HAS_VALUE() implies for values other than arrays. */
+/**
+ * Converts a call of HAS_VALUE() to the plain comparison that it implies when the value is not an array.
+ */
 function elementComparison(node: Expression): Expression | undefined {
   if (node.type !== 'FunctionCall' || node.name !== 'HAS_VALUE') return undefined;
   const [value, operator, right, path] = node.arguments;

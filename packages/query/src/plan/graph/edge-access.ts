@@ -52,7 +52,7 @@ function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): E
   return { collection, near, far, skipLoops: false, ...best };
 }
 
-/** The longest run of known fields after the index's first field. */
+/** Returns the index fields after the first, up to the first field whose value is not known. */
 function knownFields(index: IndexInfo, known: readonly KnownAttribute[]): KnownAttribute[] {
   const fields: KnownAttribute[] = [];
   for (const { steps } of index.paths.slice(1)) {

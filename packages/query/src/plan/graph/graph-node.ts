@@ -32,11 +32,11 @@ export interface KnownAttribute {
 }
 
 export interface WeightPlan {
-  /** Undefined: every edge weighs `otherwise`. */
+  /** The attribute that holds an edge's weight. If undefined, every edge has the weight `otherwise`. */
   readonly attribute: string | undefined;
   /** The weight of edges whose attribute is not a number; never negative. */
   readonly otherwise: number;
-  /** Whether the query gives `otherwise`, and so expects such edges. */
+  /** Whether the query specified `otherwise`. If so, edges without a numeric weight raise no warning. */
   readonly isDefaultGiven: boolean;
 }
 
@@ -78,7 +78,7 @@ export interface TraversalNode {
 
 export interface PrunePlan {
   readonly condition: Expression;
-  /** Holds the value of the condition. */
+  /** The variable that receives the value of the condition, as in `PRUNE name = condition`. */
   readonly variable: string | undefined;
 }
 
@@ -89,7 +89,10 @@ export interface GraphOutput {
   readonly path: readonly PathPart[];
 }
 
-/** Attributes of a path. `weights` holds the sum up to each vertex, `weight` the whole sum. */
+/**
+ * The attributes of a path. `weights` holds the cumulative weight at each vertex, and `weight` the
+ * total.
+ */
 export type PathPart = 'vertices' | 'edges' | 'weights' | 'weight' | typeof depthPart;
 
 /** An internal path attribute for the number of edges. Queries cannot name it. */
@@ -116,10 +119,13 @@ export interface PathSearchNode {
   readonly graph: GraphPlan;
   /** Conditions on every edge. */
   readonly tests: readonly StepTest[];
-  /** SHORTEST_PATH gives the vertices one by one, each with the edge that leads to it. */
+  /**
+   * The vertex variable of SHORTEST_PATH, which emits one row per vertex, with the edge that leads to
+   * it.
+   */
   readonly vertex: string | undefined;
   readonly edge: string | undefined;
-  /** The other kinds give whole paths. */
+  /** The path variable of the other kinds of search, which emit one row per path. */
   readonly path: string | undefined;
   readonly output: GraphOutput;
 }

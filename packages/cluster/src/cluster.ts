@@ -22,7 +22,7 @@ export interface ClusterOptions {
   readonly nodes: ClusterNodes;
   /** The leadership of each shard, by shard number. */
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** Four characters that identify this run of the node; new with every start. */
+  /** Four characters that identify this run of the node. They are generated anew at every start. */
   readonly run: string;
   readonly leaderWaitMs: number;
   /** Whether the node was started to join an existing cluster, whose shards it has to learn. */
@@ -100,7 +100,7 @@ export class Cluster {
     return this.#follower?.directory ?? {};
   }
 
-  /** The calls of other nodes that concern the cluster itself. */
+  /** The handlers for cluster management RPCs from other nodes. */
   get service(): Pick<
     NodeService,
     'changeMembers' | 'awaitState' | 'leads' | 'peers' | 'peerDown'
@@ -115,7 +115,7 @@ export class Cluster {
     };
   }
 
-  /** Undefined if the database is not sharded. */
+  /** This node's manager instance, or undefined if the database is not sharded. */
   get manager(): Manager | undefined {
     return this.#manager;
   }
@@ -155,16 +155,17 @@ export class Cluster {
   }
 
   /**
-   * Whether this node is ready to serve requests, or why not. It must have the catalog and know the shards,
-   * reach the leader of some shard, and since its start have caught up wherever it votes and there is a leader.
-   * A lost shard concerns all nodes alike, so it makes none of them unready.
+   * Whether this node is ready to serve requests, and if not, why. A ready node has the catalog, knows
+   * the shards, and can reach the leader of at least one. In every shard where it votes and can reach the
+   * leader, it must also have caught up once since startup. A shard without a leader affects all nodes
+   * equally, so it does not make any of them unready.
    */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';
     // Ignore a shard that is still being added: no request reads it yet.
     const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
     const led = shards.filter((each) => this.#reachesLeader(each));
-    // Just after the start, a leader that exists may not have been heard yet.
+    // Just after startup, a shard may have a leader from which this node has not heard yet.
     const isStarting =
       this.#env.clock.monotonicMs() - this.#startedMs < this.leaderWaitMs && !this.#wasReady;
     if (led.length === 0 || (isStarting && led.length < shards.length)) return 'no-leader';

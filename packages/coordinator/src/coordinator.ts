@@ -66,7 +66,7 @@ import { SchemaCommitter } from './schema/schema-committer.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
-  /** The best guess of the shard map. The shards correct it. */
+  /** The initial shard map. It may be out of date, and is corrected from the shards' responses. */
   readonly map: ShardMap;
   /** The routes to the leaders of all shards. */
   readonly shards: ReadonlyMap<number, Shard>;
@@ -164,7 +164,7 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#snapshots.refreshMap();
   }
 
-  /** Includes one more shard from now on. */
+  /** Adds a shard to those that the coordinator uses. */
   addShard(shard: Shard): void {
     this.#shards.set(shard.id, shard);
     this.#changes.wakeAll();
@@ -203,8 +203,8 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   /**
-   * Makes every shard record its ring ranges in its log. Until then they follow from the initial number of
-   * shards, which a node that joins later does not know.
+   * Makes every shard record its ring ranges in its log. Until then, the ranges are derived from the initial
+   * number of shards, which is unknown to nodes that join later.
    */
   async recordOwners(): Promise<void> {
     if (this.#recordedOwners.size === this.#shards.size) return;
@@ -224,7 +224,10 @@ export class Coordinator implements Store, ChangeFeed {
     }
   }
 
-  /** See `RetryPriority`. Each step of a range move makes such a transaction start again. */
+  /**
+   * How long the oldest range-reading transaction has been retrying; see `RetryPriority`. Range moves
+   * consult this, because each of their steps forces such a transaction to restart.
+   */
   get repeatedScanMs(): number | undefined {
     return this.#context.retryPriority.repeatedScanMs;
   }
@@ -259,7 +262,8 @@ export class Coordinator implements Store, ChangeFeed {
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
     if (before !== undefined && !this.#isSelfContained) {
-      // Priority is local to a node, so transactions on two nodes need a random delay to separate.
+      // Retry priority applies only within a node, so use a random backoff to keep transactions on
+      // different nodes from conflicting again.
       const { timers, random } = this.#options.env;
       await timers.sleep(random.float() * backOffMsMax);
     }
@@ -355,7 +359,7 @@ export class Coordinator implements Store, ChangeFeed {
       try {
         return await readDistributedChanges(this.#context, view, request);
       } catch (error) {
-        // A pinned state was lost with its leader.
+        // A conflict here means that a pinned state was lost in a leader change, so retry.
         if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
       } finally {
         view.release();
@@ -365,7 +369,8 @@ export class Coordinator implements Store, ChangeFeed {
 
   async waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void> {
     const { version, n } = versionOfToken(token);
-    // A token inside a transaction has more changes after it.
+    // A resume token that points into the middle of a transaction is followed by more changes, so do
+    // not wait.
     if (n === Infinity) await this.#changes.wait(version, signal);
   }
 
@@ -376,13 +381,16 @@ export class Coordinator implements Store, ChangeFeed {
     return tokenOfVersion({ version, n: Infinity });
   }
 
-  /** A read of the feed asks all shards, so only a token from the future is out of reach. */
+  /**
+   * Reading the feed queries all shards, so this node can serve any resume token that is not in the
+   * future.
+   */
   hasReached(token: ResumeToken): boolean {
     const { version } = versionOfToken(token);
     return version <= this.lastCommit || !isFarAhead(version, this.#options.env.clock);
   }
 
-  /** At or above every version that this node has read or written. */
+  /** A timestamp at or above every version that this node has read or written. */
   get lastCommit(): Timestamp {
     const { lastCommit } = this.#first;
     return lastCommit > this.#lastSeen ? lastCommit : this.#lastSeen;
@@ -405,7 +413,7 @@ export class Coordinator implements Store, ChangeFeed {
     await Promise.all(this.#stores.map((store) => store.checkpoint()));
   }
 
-  /** The shards stay open. */
+  /** Closes the coordinator, but leaves the shards open. */
   close(): Promise<void> {
     this.#resolver.stop();
     this.#changes.wakeAll();
@@ -474,7 +482,10 @@ export class Coordinator implements Store, ChangeFeed {
     }
   }
 
-  /** Without shard 1 the local catalog is used, and the shards check the version of each definition. */
+  /**
+   * Returns the catalog as of a snapshot. If shard 1 is unavailable, falls back to the local catalog.
+   * That is safe, because each shard checks the versions of the definitions used.
+   */
   async #catalogAt(snapshot: ShardStates): Promise<CatalogView> {
     const state = snapshot.states.get(1);
     if (state === undefined) return this.catalog();
@@ -553,7 +564,7 @@ export class Coordinator implements Store, ChangeFeed {
     });
   }
 
-  /** Schema changes run on the leader of shard 1. */
+  /** Runs a schema change. This node must be the leader of shard 1. */
   async #change<Result>(change: (schema: SchemaChanges) => Promise<Result>): Promise<Result> {
     this.#first.context.pipeline.mustLead();
     return await change(this.#schema);

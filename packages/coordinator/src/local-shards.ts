@@ -8,7 +8,7 @@ import {
 } from '@themisdb/storage';
 import { Coordinator } from './coordinator.ts';
 
-/** Opens several shards on one engine and one log, each without replicas, and the store over them. */
+/** Opens several unreplicated shards that share one engine and one log, and a coordinator over them. */
 export async function openLocalShards(
   options: Omit<OpenStoreOptions, 'shard' | 'initialRanges'>,
   count: number,

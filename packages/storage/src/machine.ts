@@ -152,7 +152,7 @@ export class ShardMachine implements StateMachine {
   async #removeUnfinishedIndexes(): Promise<void> {
     const { views, env } = this.#context;
     for (const collection of views.current.catalog.all()) {
-      // `Migrations.recover` removes those of a migration.
+      // The unfinished indexes of a migration are removed by `Migrations.recover` instead.
       if (collection.state !== undefined) continue;
       for (const index of collection.indexes) {
         if (index.state === 'ready') continue;

@@ -133,7 +133,7 @@ class Verifier {
     for await (const batch of scan(shard, keys.owned(space.record, collection.id))) {
       this.#signal?.throwIfAborted();
       count += batch.length;
-      // A sum does not depend on the order.
+      // Sum the checksums, so that the result does not depend on the order of the records.
       for (const { key, value } of batch)
         this.#checksum = (this.#checksum + crc32c(value, 0, value.length, crc32c(key))) >>> 0;
       await this.#checkRecords(shard, { collection, indexes }, batch, expected);
@@ -222,7 +222,10 @@ class Verifier {
     }
   }
 
-  /** Every expected entry was looked up already, so equal numbers mean that there are no others. */
+  /**
+   * Checks that an index has no extra entries. Every expected entry has already been looked up, so it is
+   * enough to compare the counts.
+   */
   async #checkEntries(
     shard: Shard,
     { collection, index }: { readonly collection: CollectionInfo; readonly index: IndexInfo },
@@ -274,7 +277,7 @@ interface Wanted extends RawEntry {
   readonly what: string;
 }
 
-/** Same order as `wanted`, whose keys may be those of another shard. */
+/** Reads the wanted keys from a shard, in order. Each key is first given the prefix of that shard. */
 function read(
   { context, view }: Shard,
   wanted: readonly Wanted[],

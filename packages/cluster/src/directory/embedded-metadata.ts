@@ -7,8 +7,9 @@ import type { Leadership } from '../leadership/leadership.ts';
 const confirmMsMax = 5000;
 
 /**
- * Stores the cluster's metadata in the log of shard 1, and needs no other shard. Only the leader of shard 1
- * can use it; elsewhere both methods reject with NOT_LEADER. No RPC leads here, so other nodes cannot write.
+ * Stores the cluster's metadata in the log of shard 1, without depending on any other shard. Only the
+ * leader of shard 1 can use this store; on other nodes both methods reject with NOT_LEADER. The store is
+ * not exposed over RPC, so other nodes cannot write to it.
  */
 export class EmbeddedMetadata implements MetadataStore {
   readonly description = 'the embedded metadata store';
@@ -33,7 +34,7 @@ export class EmbeddedMetadata implements MetadataStore {
   put(key: string, value: string, expected: string | undefined): Promise<string | undefined> {
     const swap = async (term: number): Promise<string | undefined> => {
       if ((await this.get(key))?.revision !== expected) return undefined;
-      // Within one term this object is the only writer, so the comparison still holds.
+      // Within a term this object is the only writer, so the comparison is valid unless the term changed.
       if (this.#leadership.replica.status().term !== term) throw this.#leadership.notLeader();
       return String(await this.#records.put(key, value));
     };

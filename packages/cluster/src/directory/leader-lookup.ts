@@ -9,22 +9,29 @@ export interface LeaderLookupDeps {
 }
 
 const retryMs = 100;
-/** Every so many rounds all nodes are asked about an awaited shard, because the directory may be out of date. */
+/**
+ * When a request is waiting for a shard's leader, all nodes are polled once in this many rounds, because
+ * the directory's list of members may be out of date.
+ */
 const roundsPerBroadcast = 10;
-/** A shard that no request waits for is looked up in the rounds of an election, and afterwards only this often. */
+/**
+ * When no request is waiting for a shard's leader, its members are polled in each of this many rounds,
+ * which covers an election. After that, they are polled only once in this many rounds.
+ */
 const idleRounds = 30;
 
 /**
- * Finds the leaders of the shards of which this node has no replica. The directory and NOT_LEADER errors
- * normally name them. When such a hint has failed, this class asks the shard's members until one of them
- * leads, which also works while shard 1 is down. It has no timer while all leaders are known.
+ * Finds the leaders of the shards of which this node has no replica. Normally the shard directory or a
+ * NOT_LEADER error names the leader. When that hint turns out to be wrong, this class polls the shard's
+ * members until one of them reports that it leads. This works even while shard 1 is down. No timer runs
+ * while all leaders are known.
  */
 export class LeaderLookup {
   readonly #deps: LeaderLookupDeps;
   readonly #shards = new Map<number, Leadership>();
-  /** The shards without a known leader, and the round since which that is so. */
+  /** For each shard whose leader is unknown, the polling round in which it became unknown. */
   readonly #unknown = new Map<number, number>();
-  /** The nodes that have not responded yet, and are not asked again meanwhile. */
+  /** The nodes with an outstanding poll. They are not polled again until it completes. */
   readonly #asked = new Set<number>();
   #directory: ShardDirectory = {};
   #rounds = 0;
@@ -48,7 +55,7 @@ export class LeaderLookup {
     check();
   }
 
-  /** Takes the leaders that are new in this version of the directory. */
+  /** Updates the leader hint of each shard whose term has changed in this version of the directory. */
   follow(directory: ShardDirectory): void {
     for (const [shard, leadership] of this.#shards) {
       const entry = directory[shard];
@@ -58,7 +65,10 @@ export class LeaderLookup {
     this.#directory = directory;
   }
 
-  /** Looks for the successors of a node that is down, before a request has to wait for that. */
+  /**
+   * Starts looking for the new leaders of the shards that a failed node led, before a request needs
+   * them.
+   */
   forget(node: number): void {
     for (const leadership of this.#shards.values())
       if (!leadership.isMember && leadership.leader === node) leadership.setLeaderHint(undefined);
@@ -89,7 +99,10 @@ export class LeaderLookup {
     if (this.#unknown.size > 0) this.#schedule(retryMs);
   }
 
-  /** The nodes to ask in this round. All nodes asking all others would flood a large cluster at its start. */
+  /**
+   * Returns the nodes to poll for a shard in this round. The list is kept short, because a large cluster
+   * would be flooded at startup if every node polled all others.
+   */
   #sourcesOf(shard: number, age: number): readonly number[] {
     const entry = this.#directory[shard];
     if (this.#shards.get(shard)!.isAwaited)

@@ -22,7 +22,8 @@ const awaitMsMax = 500;
  *
  * Invariants:
  * 1. A node stores a state or a directory only if it comes from the log of shard 1.
- * 2. A node deletes a replica only if that log shows a membership which is newer than the replica and lacks it.
+ * 2. A node deletes its replica only if that log shows a membership that is newer than the replica and
+ *    does not include it.
  */
 export class LogFollower {
   readonly #deps: LogFollowerDeps;

@@ -13,10 +13,10 @@ const everyMs = 500;
 const askedMax = 3;
 
 /**
- * Keeps `ClusterNodes` informed about the members. After a long absence, a node may not know the current leader of
- * shard 1, and would refuse its messages. While it has no leader, it therefore fetches the member list from the
- * members that it knows, or from the nodes in `cluster.peers`. That list is only a hint, which is
- * dropped once the local replica has caught up.
+ * Keeps the member list in `ClusterNodes` up to date. After a long absence, a node may never have heard
+ * of the current leader of shard 1, and would refuse that leader's messages. While the node knows no
+ * leader, it therefore fetches the member list from the members that it does know, or from the nodes in
+ * `cluster.peers`. The fetched list is only a hint, and is dropped once the local replica has caught up.
  */
 export class PeerLookup {
   /** Whether the other nodes say that this one is not a member. */
@@ -69,7 +69,8 @@ export class PeerLookup {
     if (this.#hasLeader) return leadership.hasCaughtUp ? nodes.dropHints() : undefined;
     const { isMember } = leadership;
     const responses = await Promise.all(this.#sources().map((id) => this.#ask(id)));
-    // A node that was only introduced has no say once this one is a member.
+    // Discard the responses if this node's membership changed meanwhile. A member must not trust nodes
+    // that it knows only from an introduction.
     if (leadership.isMember !== isMember) return;
     if (this.#hasLeader || this.#isClosed || responses.length === 0) return;
     const { index } = this.peers;

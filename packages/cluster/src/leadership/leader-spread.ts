@@ -16,7 +16,10 @@ export interface Offer {
   readonly to: number;
 }
 
-/** Finding the successors of a shard is costly, so the search ends after this many if it has found one. */
+/**
+ * Finding the successors of a shard is costly, so the search stops after this many shards, provided that
+ * it has found a possible transfer.
+ */
 const comparedMax = 16;
 
 /**
@@ -112,9 +115,11 @@ export class LeaderSpread {
         nodeId,
         [...shards].map((each) => leaderOf(each, isUpToDate)),
       );
-    // A follower can catch up without a new version, so the balance is judged as if all had.
+    // A follower can catch up without changing the version, so assume here that all followers have
+    // caught up.
     if (offers(() => true).length === 0) this.#balancedAt = version();
-    // A stuttering node would get its shards back between two pauses, and delay their requests in each.
+    // Skip nodes that stall intermittently. They would otherwise regain leadership between stalls, and
+    // each stall would delay requests.
     return offers(
       ({ isActive, isUnsteady, state }) =>
         isActive === true && isUnsteady !== true && state === 'replicate',

@@ -173,7 +173,8 @@ export class Leadership {
 
   notLeader(): Error {
     const { nodeId } = this;
-    // A hint is not passed on, because two stale hints could point at each other.
+    // Name the leader only if the local replica knows it. Stale hints on two nodes could cause a
+    // redirect loop.
     const leader = this.#isMember ? this.#leader : undefined;
     const isUnknown = leader === undefined || leader === nodeId;
     const where = isUnknown ? 'an election is in progress' : `node ${leader} leads`;

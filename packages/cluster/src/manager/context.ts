@@ -20,7 +20,7 @@ export interface ManagerContext {
     'shardMap' | 'shardCount' | 'refreshMap' | 'recordOwners' | 'moveRange'
   >;
   readonly copy: StateCopy;
-  /** Absent in a cluster without certificates. */
+  /** Verifies the signed requests behind jobs. Absent in a cluster without certificates. */
   readonly orders?: JobAuthorizer | undefined;
   readonly guard?: ShardGuard | undefined;
   readonly keeper: StateKeeper;

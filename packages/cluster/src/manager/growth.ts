@@ -15,8 +15,8 @@ export const shardsMax = 1024;
 /** How long to wait for a node to come up. Operators often add a node right after starting it. */
 const startupWaitMs = 10_000;
 /**
- * The number of signed requests for new shards that are retained. A node that missed more needs a fresh
- * one for the newest shard.
+ * The number of signed add-shard requests that the cluster state retains. If a node has missed more than
+ * this, an operator must sign a new request for the newest shard.
  */
 const shardOrdersMax = 20;
 
@@ -46,7 +46,7 @@ export async function registerNode(
   const node = { ...known, ...given };
   await nodes.tryOut(node, async () => {
     await mustBeFit(context, node.id, wait);
-    // The new node has no list of peers, so the state names them all.
+    // The new node has no list of peers, so store the addresses of all nodes in the cluster state.
     const all = nodes.ids.map((id) => (id === node.id ? node : nodes.addressOf(id)!));
     await keeper.change((state) => ({ ...state, nodes: all }));
   });
@@ -54,8 +54,8 @@ export async function registerNode(
 }
 
 /**
- * Tells a node that is not a member yet where the members are, and returns its status if it responds.
- * @throws MEMBER_CHANGE_REFUSED if it is a database of its own.
+ * Sends the members' addresses to a node that has not joined yet. Returns the node's status if it responds.
+ * @throws MEMBER_CHANGE_REFUSED if the node already holds a separate database.
  */
 export async function greet(
   { nodes, shards }: ManagerContext,
@@ -187,7 +187,9 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
   return undefined;
 }
 
-/** Gives the shards of a node that has just died the time to elect new leaders, and returns the last survey. */
+/**
+ * Waits for the shards of a node that has just failed to elect new leaders, and returns the last survey.
+ */
 export async function awaitElections(
   context: ManagerContext,
   id: number,

@@ -61,8 +61,9 @@ export class Jobs {
   }
 
   /**
-   * Starts a job. @throws MOVE_REFUSED if another job is running, or a target shard has a replica on a
-   * node that is down or full.
+   * Starts a job.
+   * @throws MOVE_REFUSED if another job is running, or if a target shard has a replica on a node that is
+   * down or full.
    */
   async begin(
     type: Job['type'],

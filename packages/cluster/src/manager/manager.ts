@@ -141,7 +141,7 @@ export class Manager {
     });
     this.#lastSurvey = seen;
     await this.#directory.update(seen, shards.keys()).catch((error: unknown) => {
-      // The survey is useful in any case, and the next one tries again.
+      // The survey is still useful if the directory update fails, and the next survey retries the update.
       if (!isThemisError(error)) throw error;
     });
     return seen;

@@ -34,12 +34,15 @@ interface BegunMove {
   readonly move: Move;
   /** The members that were leaving when the move was planned. */
   readonly leaving: string;
-  /** Resolves at the end of the current slice of time. */
+  /** Resolves when the move's current time slice ends; see `sliceMs`. */
   readonly slice: Promise<void>;
   outcome?: 'done' | 'unfinished' | { readonly error: unknown };
 }
 
-/** A long move is awaited in slices, between which the manager checks that it can still succeed. */
+/**
+ * The manager waits for a long move in time slices of this length. After each slice, it checks that the
+ * move can still succeed.
+ */
 const sliceMs = 5000;
 const movesShownMax = 1000;
 const refusalsMax = 20;
@@ -57,7 +60,7 @@ export class Placer {
   readonly task: PeriodicTask;
   readonly #context: ManagerContext;
   readonly #steps = new Serial();
-  /** The time since which each unreachable member has been unreachable from this manager. */
+  /** For each member that this manager cannot reach, the time at which it became unreachable. */
   readonly #silentMs = new Map<number, number>();
   #term = 0;
   /** The moves that have begun, by shard. */
@@ -151,8 +154,9 @@ export class Placer {
   }
 
   /**
-   * Lets another manager run the request that removes this node. If leadership passed only at the last step, this
-   * node might be removed before it could forward the request, and would report a failure.
+   * Transfers the manager role before this node is removed, so that the new manager runs the removal. If
+   * leadership were transferred only in the last step, this node might be removed before it could forward
+   * the request, and would wrongly report a failure.
    * @throws NOT_LEADER, unless no other voter takes over.
    */
   async #handOver(): Promise<void> {
@@ -197,13 +201,17 @@ export class Placer {
     while (!copy.state.isPaused && (await this.#step(signal))) signal.throwIfAborted();
     for (const id of copy.state.isPaused ? [] : copy.state.lost) {
       if (!(await this.#responds(id))) continue;
-      // A node that rejoins automatically has no new signed request.
+      // A node that rejoins automatically has no new signed request, so its original admission must
+      // still be valid.
       await guard?.checkAdmitted(1, id);
       await keeper.change((state) => withJoining(state, id, undefined));
     }
   }
 
-  /** Also tells the node where the members are, which it forgets if it restarts before it has shard 1. */
+  /**
+   * Returns whether a joining node responds. The probe also resends the members' addresses, which the
+   * node loses if it restarts before it has received shard 1.
+   */
   async #responds(id: number): Promise<boolean> {
     try {
       return (await greet(this.#context, id)) !== undefined;
@@ -267,8 +275,8 @@ export class Placer {
   }
 
   /**
-   * Starts the moves that are possible, and waits until one of all has ended or used up a slice of time. Returns
-   * false if no move is running.
+   * Starts all moves that can start, and waits until any running move finishes or reaches the end of its
+   * time slice. Returns false if no move is running.
    */
   #step(signal: AbortSignal): Promise<boolean> {
     const { env, keeper, copy, survey } = this.#context;
@@ -318,7 +326,10 @@ export class Placer {
     this.#begun.set(move.shard, begun);
   }
 
-  /** Forgets the moves whose slice has ended, and returns the unfinished ones. @throws The error of a move. */
+  /**
+   * Stops tracking the moves whose time slice has ended, and returns those among them that are unfinished.
+   * @throws The error of a failed move.
+   */
   #collectEnded(): readonly BegunMove[] {
     const ended = [...this.#begun.values()].filter(({ outcome }) => outcome !== undefined);
     for (const { move, outcome } of ended) {
@@ -371,7 +382,7 @@ export class Placer {
   }
 }
 
-/** Whether a move that has begun is unfinished, and its shard and its target are still available. */
+/** Whether a started move is still unfinished, and both its shard and its target node are available. */
 function canContinue({ nodes, shards }: Placement, { shard, change }: Move): boolean {
   const { comes } = nodeChangeOf(change);
   const { learners, isLeaderless } = shards.find((each) => each.shard === shard)!;

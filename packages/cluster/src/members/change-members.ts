@@ -10,7 +10,7 @@ export interface ChangeMembersDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly nodes: ClusterNodes;
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** Absent in a cluster without certificates. */
+  /** Authorizes membership changes. Absent in a cluster without certificates. */
   readonly guard?: ShardGuard | undefined;
 }
 
@@ -88,7 +88,7 @@ export async function takeMemberChange(
   return emptyBytes;
 }
 
-/** Does nothing if the change is already in effect. */
+/** Applies a membership change to a shard, unless the change is already in effect. */
 async function changeMembersOf(
   replica: Replica,
   change: MemberChange,

@@ -2,9 +2,9 @@ import type { CallContext, ChannelHandlers, PeerIdentity } from '@themisdb/chann
 import { themisError } from '@themisdb/protocol';
 
 /**
- * Wraps handlers so that they serve only the peers that `mayCall` accepts. Other calls fail as if they had
- * not been sent, because a new member may call a node that has not yet applied its admission. Other
- * messages are dropped.
+ * Wraps handlers so that they serve only the peers that `mayCall` accepts. A call from any other peer
+ * fails as if it had never been sent, so that the peer can retry: it may be a new member whose admission
+ * this node has not applied yet. One-way messages from such peers are dropped.
  */
 export function admitting(
   { call, stream, duplex, message }: ChannelHandlers,

@@ -86,7 +86,10 @@ export interface NodeService {
 
 const loginsMsMax = 10_000;
 const hintMsMax = 1000;
-/** The operations that reveal data or act for a user. A node that is not a member cannot tell who may call them. */
+/**
+ * The operations that reveal data or act on behalf of a user. A node that is not a member refuses them,
+ * because it cannot tell which callers are authorized.
+ */
 const forMembersOnly: ReadonlySet<string> = new Set([
   'request',
   'logins',
@@ -99,19 +102,23 @@ const forMembersOnly: ReadonlySet<string> = new Set([
  * The channels between this node and the others, and the addresses of all nodes. Raft messages are
  * accepted from the start, forwarded requests once `service` is set.
  *
- * A certificate alone entitles a node to nothing. Only admitted nodes are served: the members of shard 1
- * according to the local replica, and, while that replica is out of date, those that a member has named
- * (see `PeerLookup`). Any certificate can introduce itself to a node that waits to join or was removed. Such a
- * node therefore only lets itself be surveyed and replicated to, and forgets the introduction when it joins.
+ * A valid certificate alone does not grant access. Only admitted nodes are served: the members of shard 1
+ * according to the local replica and, while that replica is out of date, the nodes that another member has
+ * reported (see `PeerLookup`). There is one exception: any node with a certificate can introduce itself to
+ * a node that is waiting to join or was removed. Such a non-member therefore accepts only status requests
+ * and replication, and discards the introduction when it joins.
  */
 export class ClusterNodes {
   readonly nodeId: number;
   readonly transport: ChannelTransport;
   /** Increases whenever the address or URL of a node may have changed. */
   addressesVersion = 0;
-  /** Set once the data is open. */
+  /** Serves the requests of other nodes. Set once this node's storage is open. */
   service: NodeService | undefined;
-  /** Set once the node has read its clock file. Until then peers get its wall clock alone. */
+  /**
+   * Set once the node has read its clock file. Until then, the node reports only its wall clock to
+   * peers.
+   */
   clock: Pick<ClusterClock, 'read' | 'confirm'> | undefined;
   readonly #options: ClusterNodesOptions;
   readonly #peers: Peers;
@@ -120,9 +127,9 @@ export class ClusterNodes {
   #configured: readonly NodeAddress[] = [];
   #registered: readonly NodeAddress[] = [];
   #hinted: readonly NodeAddress[] = [];
-  /** The hinted nodes that count as admitted. */
+  /** The nodes that another member has reported, and that are therefore treated as admitted. */
   #vouchedFor: ReadonlySet<number> = new Set();
-  /** Undefined while this node is not known to be a member. */
+  /** The ids of the cluster's members. Undefined while this node is not known to be one of them. */
   #members: ReadonlySet<number> | undefined;
   /** Whether the local replica of shard 1 says that this node is not a member. */
   #isOutside = false;
@@ -188,14 +195,17 @@ export class ClusterNodes {
     if (wasOutside && !this.#isOutside) this.dropHints();
   }
 
-  /** Connects to the nodes that a member has named, and serves them until `dropHints`. Nothing is stored. */
+  /**
+   * Connects to the nodes that another member has reported, and serves them until `dropHints` is called.
+   * The hints are not persisted.
+   */
   setHints(nodes: readonly NodeAddress[]): void {
     this.#hinted = nodes;
     this.#vouchedFor = new Set(nodes.map(({ id }) => id));
     this.#reconnect();
   }
 
-  /** Forgets the hints, except for the addresses of members that are known in no other way. */
+  /** Discards the hints, but keeps a hinted address if it is the only one known for a member. */
   dropHints(): void {
     if (this.#vouchedFor.size === 0) return;
     const known = new Set([...this.#registered, ...this.#configured].map(({ id }) => id));
@@ -259,7 +269,10 @@ export class ClusterNodes {
     return this.#addresses.get(id)?.url ?? (id === this.nodeId ? this.#ownUrl : undefined);
   }
 
-  /** Undefined for an unknown node, and for this one if it does not listen for others. */
+  /**
+   * Returns a node's address. The result is undefined for an unknown node, and for this node if it does
+   * not listen for peers.
+   */
   addressOf(id: number): NodeAddress | undefined {
     const { listen: address } = this.#options;
     const url = this.urlOf(id);
@@ -304,8 +317,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Tells a node that waits to join where the members are, so that it can receive shard 1.
-   * @throws MEMBER_CHANGE_REFUSED if the node is a database of its own.
+   * Sends the members' addresses to a node that is waiting to join, so that it can receive shard 1.
+   * @throws MEMBER_CHANGE_REFUSED if the node already holds a separate database.
    */
   async introduce(node: number, members: readonly NodeAddress[]): Promise<void> {
     await this.#ask(node, 'introduce', members);
@@ -315,7 +328,7 @@ export class ClusterNodes {
     return this.#ask(node, 'peers');
   }
 
-  /** Returns those of the shards that another node leads. */
+  /** Asks another node which of the given shards it leads. */
   shardsLedBy(node: number, shards: readonly number[]): Promise<readonly number[]> {
     return this.#ask(node, 'leads', shards);
   }
@@ -326,7 +339,10 @@ export class ClusterNodes {
     );
   }
 
-  /** Reads the clocks of any node. With `confirm`, it first ends its hold on retention. */
+  /**
+   * Reads the clocks of a node, local or remote. With `confirm`, that node first ends its retention
+   * hold; see `RetentionHold`.
+   */
   async clockAt(
     node: number,
     options: CallOptions & { readonly confirm?: boolean },
@@ -375,13 +391,14 @@ export class ClusterNodes {
   #mayCall({ nodeId, role, capabilities }: PeerIdentity, operation: string): boolean {
     const { env, limitsOf } = this.#options;
     if (role === 'router') {
-      // Only the certificate of a router has capabilities here.
+      // In a secured cluster, a peer proves that it is a router by the capabilities in its certificate.
       const isProven = limitsOf === undefined || capabilities !== undefined;
       if (isProven && (operation === 'routes' || operation === 'request')) return true;
     } else if (role === 'node') {
       if (this.#isOutside && forMembersOnly.has(operation)) return false;
       if (this.isAdmitted(nodeId) || operation === 'introduce') return true;
-      // A node that was evicted must find the present manager, which lets it rejoin.
+      // An evicted node may still ask for the member list, because it must find the current manager to
+      // rejoin.
       if (operation === 'peers' && this.#addresses.has(nodeId)) return true;
     }
     if (nodeId !== this.#lastRefused && operation === 'request')

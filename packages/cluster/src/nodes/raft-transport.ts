@@ -14,7 +14,10 @@ import {
 
 /** The maximum size of one frame. Larger batches are split. */
 const pieceBytesMax: number = 8 * 1024 * 1024;
-/** A frame with this much is sent at once. Cached entries keep their whole frame in memory. */
+/**
+ * A frame is sent as soon as it reaches this size. Frames are kept small because a cached log entry
+ * keeps its whole frame in memory.
+ */
 const sharedBytesMax: number = 64 * 1024;
 
 /** The batches that wait for the next frame to one peer. */
@@ -36,7 +39,7 @@ export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;
   readonly #outboxes = new Map<number, Outbox>();
   #receiver: RaftReceiver = noReceiver;
-  /** Counted since the node started. */
+  /** The number of Raft snapshots that this node has fetched since it started. */
   snapshotsFetched = 0;
   snapshotsServed = 0;
 
@@ -148,7 +151,10 @@ function* pieces(batch: RaftBatch): Generator<[RaftBatch, number]> {
 
 const shardBytes = 4;
 
-/** `[shard u32][length of id u8, 0 = none][id][1 and the key, or 0]`. */
+/**
+ * Encodes a snapshot request as `[shard u32][length of id u8, 0 = none][id]`, followed by the byte 1 and
+ * the key `after`, or by the byte 0 if there is no such key.
+ */
 export function encodeRequest({ shard, id, after }: SnapshotRequest): Uint8Array {
   const name = utf8Encode(id ?? '');
   const out = new Uint8Array(shardBytes + 2 + name.length + (after?.length ?? 0));

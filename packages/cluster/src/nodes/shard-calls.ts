@@ -8,7 +8,7 @@ import { themisError } from '@themisdb/protocol';
 export interface ShardService {
   call(shard: number, body: Uint8Array, context: CallContext): Promise<Uint8Array>;
   stream(shard: number, body: Uint8Array, context: CallContext): AsyncIterable<Uint8Array>;
-  /** The connection to that node broke. */
+  /** Called when the connection to a node breaks. */
   peerDown?(node: number): void;
 }
 
@@ -32,7 +32,7 @@ export const shardStream = 'shardStream';
 
 const shardBytes = 4;
 
-/** `[shard u32][body]` */
+/** Prefixes a request body with its shard number: `[shard u32][body]`. */
 export function toShard(shard: number, body: Uint8Array): Uint8Array {
   const out = new Uint8Array(shardBytes + body.length);
   new DataView(out.buffer).setUint32(0, shard);
@@ -40,7 +40,10 @@ export function toShard(shard: number, body: Uint8Array): Uint8Array {
   return out;
 }
 
-/** The handlers to serve on every channel; `service` throws while this node has none. */
+/**
+ * Returns the handlers to register on every channel. `service` throws while this node cannot serve shard
+ * calls.
+ */
 export function shardHandlers(
   service: () => ShardService,
 ): Required<Pick<ChannelHandlers, 'call' | 'stream'>> {

@@ -115,7 +115,7 @@ export interface NodeStatusSources {
   readonly knownShardsVersion?: string | undefined;
 }
 
-/** Stands for the current `shards_version`, whatever it is. */
+/** A wildcard that matches any `shards_version`, so that the response always omits the shards. */
 const anyVersion = '*';
 
 export function nodeStatus({

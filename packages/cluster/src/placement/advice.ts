@@ -3,7 +3,7 @@ import { shardName, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding'
 export interface Suggestion {
   readonly type: 'split' | 'merge';
   readonly from: number;
-  /** Undefined for a split, which goes to an empty or a new shard. */
+  /** The target shard. Undefined for a split, whose target is an empty or new shard. */
   readonly to: number | undefined;
   readonly reason: string;
 }
@@ -18,7 +18,10 @@ export interface Load {
   readonly hotRate: number;
 }
 
-/** A smaller shard is hot because of individual keys, which a split cannot separate. */
+/**
+ * A shard with fewer ring tokens than this is not split. Its load must come from a few hot keys, which a
+ * split would not spread.
+ */
 const splitTokensMin = tokensEnd / 256n;
 
 /**

@@ -1,17 +1,19 @@
 import { nodeChangeOf } from '../state/node-change.ts';
 import { afterMove, nextMove, type Move, type Placement } from './next-move.ts';
 
-/** The most replicas that one node sends, and receives, at the same time. */
+/** The maximum numbers of replicas that one node may send and receive concurrently. */
 export const sendsMax = 2;
 export const receivesMax = 8;
 
 /**
- * Returns the moves that can start beside those that are running. A shard has one move at a time, and its leader
- * sends the data. A change of shard 1 runs before all that have not started, because they may depend on it.
+ * Returns the moves that can start while the given moves are running. Each shard has at most one move at
+ * a time, and its leader sends the data. A membership change of shard 1 takes precedence over all moves
+ * that have not started, because they may depend on it.
  */
 export function movesToStart(placement: Placement, running: readonly Move[]): readonly Move[] {
   if (running.some(({ shard }) => shard === 1)) return [];
-  // This is judged by the replicas that exist, so that a node stays a member until its last one has moved.
+  // Plan shard 1 from the actual placement, ignoring running moves, so that a leaving node remains a
+  // member until its last replica has moved.
   const first = nextMove(placement);
   if (first?.shard === 1) return [first];
   const leaders = new Map(placement.shards.map(({ shard, leader }) => [shard, leader]));

@@ -1,4 +1,7 @@
-/** More voters would slow every commit of shard 1, so the other nodes hold it as learners. */
+/**
+ * The maximum number of voters in shard 1. More would slow down every commit, so the remaining nodes are
+ * learners.
+ */
 export const systemVotersMax = 5;
 
 /** Returns the initial members of shard 1 that do not vote. The manager later spreads the voters. */

@@ -32,7 +32,7 @@ export interface PlacedShard {
   readonly learners: readonly number[];
   readonly leader?: number;
   readonly owned?: readonly TokenRange[];
-  /** The members of a shard without a leader cannot change. */
+  /** Whether the shard has no leader, in which case its membership cannot be changed. */
   readonly isLeaderless?: boolean;
 }
 
@@ -242,7 +242,7 @@ function addMissing(
 
 function leave(nodes: Candidates, { voters, learners }: PlacedShard): MemberChange | undefined {
   const [nodeId] = nodes.movable(voters.filter((id) => nodes.mustGiveUp(id)));
-  // A shard that no node may hold keeps all its replicas.
+  // If no node is eligible to hold the shard, leave its replicas where they are.
   if (nodeId === undefined || nodes.all.every(({ id }) => nodes.mustGiveUp(id))) return undefined;
   if (voters.length > nodes.wanted) return { type: 'remove', nodeId };
   const by =
@@ -320,7 +320,8 @@ function placeSystemShard(
   const leaving = nodes.all.filter(({ id, isLeaving }) => isLeaving && holders.includes(id));
   const emptied = leaving.find(({ id }) => nodes.load(id) === 0);
   if (emptied !== undefined) return { type: 'remove', nodeId: emptied.id };
-  // Draining takes long, and meanwhile a dead voter would raise the quorum.
+  // Demote unreachable or surplus voters early. Draining takes a long time, during which a dead voter
+  // would still count towards the size of the quorum.
   const surplus = leaving.find(
     ({ id, isReachable }) =>
       voters.includes(id) && (!isReachable || voters.length > systemVotersMax),
@@ -328,7 +329,7 @@ function placeSystemShard(
   return surplus && voting.length >= wanted ? { type: 'demote', nodeId: surplus.id } : undefined;
 }
 
-/** Returns the voter of shard 1 that is best demoted, such that `managersMin` voters may still manage. */
+/** Chooses the voter of shard 1 to demote, keeping at least `managersMin` voters with the manager role. */
 function leastUseful(
   nodes: Candidates,
   voting: readonly PlacedNode[],
@@ -349,8 +350,8 @@ function mayManage(node: PlacedNode): boolean {
 }
 
 /**
- * Whether the node is outside a datacenter, rack or machine whose loss would leave the voters without a
- * majority.
+ * Whether too many voters share a datacenter, rack or machine, so that its loss would cost them their
+ * majority, and this node lies outside that failure domain.
  */
 function weakensMajority(
   node: PlacedNode,

@@ -9,7 +9,7 @@ import {
 import type { RangeMove } from '@themisdb/coordinator';
 import { moveRefused } from '../state/errors.ts';
 
-/** An imbalance of less than one part in this many of the ring is not worth a move. */
+/** An imbalance smaller than the ring size divided by this number is not worth a move. */
 const negligible = 10_000n;
 
 /**
@@ -114,7 +114,10 @@ export function movesToSplit(map: ShardMap, from: number, to: number): readonly 
   return moves;
 }
 
-/** Returns the last `size` tokens of a range, extended so that the cut divides no value of a shard key. */
+/**
+ * Returns the last `size` tokens of a range, extended so that entities with the same shard key value
+ * stay together.
+ */
 function lastPart({ start, end }: TokenRange, size: bigint): TokenRange {
   const cut = valueBoundary(end - size);
   return { start: cut > start ? cut : start, end };

@@ -6,7 +6,7 @@ import type { PlacedNode, PlacedShard } from './next-move.ts';
 import { moveRefused } from '../state/errors.ts';
 import { membersOf, type DirectoryEntry, type ShardDirectory } from '../state/shard-directory.ts';
 
-/** Long enough that a connected but busy node is not considered down. */
+/** How long a survey waits for each node. It is generous, so that a busy node is not considered down. */
 export const surveyTimeoutMs = 3000;
 
 export interface SurveyOptions {
@@ -28,7 +28,7 @@ export class Survey {
   readonly #directory: ShardDirectory;
   /** For each shard name, what each node reports about its replica. */
   #reports: ReadonlyMap<string, Reports> | undefined;
-  /** The value is undefined for a member that did not respond. */
+  /** The status of each member, or undefined if the member did not respond. */
   readonly statuses: ReadonlyMap<number, NodeStatus | undefined>;
 
   private constructor(
@@ -62,7 +62,10 @@ export class Survey {
     return new Survey(nodes, new Map(await Promise.all(asked)), directory);
   }
 
-  /** Two surveys with equal fingerprints show the same placement. Its size depends only on the number of nodes. */
+  /**
+   * A summary of the placement: surveys with equal fingerprints show the same placement. The length of a
+   * fingerprint depends only on the number of nodes.
+   */
   get fingerprint(): string {
     return [...this.statuses]
       .map(([id, status]) => [
@@ -113,9 +116,10 @@ export class Survey {
   }
 
   /**
-   * Returns what the leader of a shard reports, if it has one. A node could claim to lead any shard, and have
-   * its replicas deleted. So the claim counts only if one of the members in the directory has that node in
-   * its group, or if none of them reports a replica.
+   * Returns the directory entry that a shard's leader reports, or undefined if the shard has no leader. A
+   * compromised node could falsely claim to lead a shard, and so cause the real replicas to be deleted. A
+   * claim is therefore accepted only if a member listed in the directory confirms that the node belongs to
+   * the group, or if none of the listed members reports a replica.
    */
   entryOf(shard: number): DirectoryEntry | undefined {
     const reports = this.#reportsOn(shard);
@@ -127,7 +131,7 @@ export class Survey {
     const claims = [...reports]
       .filter(([node, { role }]) => role === 'leader' && isCredible(node))
       .sort(([, a], [, b]) => b.term - a.term);
-    // The manager leads shard 1 itself.
+    // The manager is the leader of shard 1, so for that shard it trusts its own report.
     const claim = claims.find(([node]) => shard === 1 && node === this.#nodes.nodeId) ?? claims[0];
     if (claim === undefined) return undefined;
     const [leader, { members, term, next_replica: nextReplica }] = claim;

@@ -1,14 +1,14 @@
 /**
- * Makes and reads the ids of transactions and cursors, which live on one node only. An id begins with
- * the node and four characters that identify the run of that node, such as `n2-x7Qa`. So every node
- * knows where to forward a request that names one, and the owner can tell whether it was lost in a
- * restart.
+ * Generates and parses the ids of transactions and cursors, each of which exists on only one node. An id
+ * begins with the node's number and four characters that identify the node's current run, for example
+ * `n2-x7Qa`. Any node can therefore forward a request to the owner of an id, and the owner can tell
+ * whether the transaction or cursor was lost in a restart.
  */
 export class OwnedIds {
   readonly #node: number;
   readonly #run: string;
 
-  /** `run` is four characters of base64url, new with every start. */
+  /** `run` consists of four base64url characters, and must be generated anew at every start. */
   constructor(node: number, run: string) {
     this.#node = node;
     this.#run = run;
@@ -29,7 +29,7 @@ export class OwnedIds {
 
 export type Owner =
   | { readonly type: 'here' }
-  /** It belonged to an earlier run of this node. */
+  /** The id was issued by this node before its last restart. */
   | { readonly type: 'lost' }
   | { readonly type: 'node'; readonly node: number }
   /** The id was not made by `OwnedIds`. */

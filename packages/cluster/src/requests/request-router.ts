@@ -87,10 +87,11 @@ export class RequestRouter {
   }
 
   /**
-   * Runs a request that reads and writes through the coordinator, on the leader of `shard`. That saves RPCs, but
-   * any node could run it, and its transactions check leadership themselves. Retries like `atLeader`.
+   * Runs a request that reads and writes through the coordinator, on the leader of `shard`. The choice of
+   * node only saves RPCs: any node could run the request, because its transactions perform their own
+   * leadership checks. Failed attempts are retried as in `atLeader`.
    *
-   * @param shard Undefined runs the request on this node.
+   * @param shard If undefined, the request runs on this node.
    */
   async nearShard<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
@@ -261,9 +262,11 @@ export class RequestRouter {
     error: Error,
   ): Promise<Response> {
     const unknown = hasCode(error, 'UNKNOWN_OUTCOME') ? error : unknownOutcome(error);
-    // A commit that outlives its request still locks the key, so the lookup would block.
+    // Skip the lookup after the deadline. A commit that is still running locks the idempotency key, so
+    // the lookup would block.
     if (request.remainingMs() <= 0) throw unknown;
-    // The commit may be on its way to the leader of a shard even after its owner has died.
+    // Even if the transaction's node has failed, its commit may still be in flight to a shard leader,
+    // and must be fenced off.
     const isEnded = hasCode(error, 'TRANSACTION_NOT_FOUND');
     return (isEnded ? owned.findStoredResponse(error) : owned.fence()).catch((failure: unknown) => {
       const isSettled =
@@ -282,7 +285,7 @@ export class RequestRouter {
   }
 }
 
-/** The node that should run a request, and how it does so. Without a leadership, that is this node. */
+/** Determines where and how a request runs. If `leadership` is absent, the request runs on this node. */
 interface Target<Response> {
   readonly leadership: Leadership | undefined;
   readonly run: () => Promise<Response>;

@@ -18,14 +18,14 @@ import { pinLost } from './remote-state.ts';
 type Participant = ReturnType<typeof participantOf>;
 
 /**
- * This node's replica of a shard, with the leadership checks that the store cannot make alone. A deposed
- * leader does not know that it was deposed. So every result that is not proven by a committed log entry
- * is confirmed by ReadIndex, in the term in which it was computed.
+ * Wraps this node's replica of a shard with the leadership checks that the store cannot perform itself. A
+ * deposed leader may not know that it has been deposed. Therefore every result that is not backed by a
+ * committed log entry is confirmed with ReadIndex, in the term in which it was computed.
  */
 export class LeaderShard implements Shard {
   /** The number of point reads and commits served. Snapshots of all shards are not counted. */
   requests = 0;
-  /** The number of calls of any kind that began or ended a step of a transaction. */
+  /** The number of transaction steps of any kind that this replica has served. */
   calls = 0;
   /** The number of leadership checks. Concurrent checks share a ReadIndex round. */
   leadershipChecks = 0;
@@ -116,7 +116,7 @@ export class LeaderShard implements Shard {
     return this.#participant.decide(id, decision);
   }
 
-  /** A newer leader may have a write set that this one does not find. */
+  /** If the write set is not found, leadership is checked, because a newer leader may have prepared it. */
   async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
     this.calls++;
     const term = await this.#begin();
@@ -138,7 +138,8 @@ export class LeaderShard implements Shard {
     const { replica, isMember } = this.#leadership;
     if (!isMember) throw this.#leadership.notLeader();
     if (replica.isAlone) return;
-    // The token may come from another shard, so this one need never reach it.
+    // The commit token may come from another shard, and this shard's last commit may never reach it. So
+    // use a strong read instead of waiting for the token.
     if (maxLagMs === 0 || replica.store.lastCommit < after) {
       this.leadershipChecks++;
       return await replica.awaitReadable({ type: 'strong' }, this.#options);

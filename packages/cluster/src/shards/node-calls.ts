@@ -12,9 +12,9 @@ import {
 } from './shard-rpc.ts';
 import * as c from './codecs.ts';
 
-/** A larger request gets an RPC of its own. */
+/** A request larger than this is sent in its own RPC instead of being batched. */
 const batchedBytesMax: number = 64 * 1024;
-/** The time for which releases of pinned states are collected. */
+/** Releases of pinned states are batched for this long before they are sent. */
 const releaseDelayMs = 50;
 
 interface Call {
@@ -57,7 +57,10 @@ export class NodeCalls {
     return c.decode(methods[method][1], response);
   }
 
-  /** Releases a state or a cursor soon. If the message is lost, the other node lets it expire. */
+  /**
+   * Schedules the release of a pinned state or cursor on another node. If the message is lost, the state
+   * or cursor eventually expires there.
+   */
   release(node: number, id: number): void {
     const waiting = this.#unreleased.get(node);
     if (waiting !== undefined) return void waiting.push(id);

@@ -164,7 +164,8 @@ export class ShardClient implements Shard {
       this.#outage = undefined;
       try {
         if (node === leadership.nodeId) return await locally(this.#local);
-        // A leader that is removed during the call may never respond, so a retry needs time of its own.
+        // A leader that is removed during the call may never respond, so reserve half of the time for a
+        // retry.
         const leftMs = endMs - clock.monotonicMs();
         const callMs = Math.max(isOnce ? leftMs : leftMs / 2, callMsMin);
         return fromRemote(
@@ -172,7 +173,8 @@ export class ShardClient implements Shard {
           node,
         );
       } catch (error) {
-        // This NO_LEADER is about the primary shard of a transaction in doubt.
+        // This NO_LEADER error concerns another shard, the primary of an in-doubt transaction, so do
+        // not retry.
         if (hasCode(error, 'NO_LEADER') && error.details['shard'] !== undefined) throw error;
         const hadNoEffect = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
         if (!hadNoEffect && isOnce && mayHaveTakenEffect(error)) throw unknownOutcome(error);

@@ -195,7 +195,10 @@ export const methods: {
 
 const methodNames = Object.keys(methods) as Method[];
 
-/** The chunks of the result streams. In `measure`, an empty list means that the shard is still working. */
+/**
+ * The codecs for the chunks of each result stream. In `measure`, an empty list means that the shard is
+ * still working.
+ */
 export const chunks: {
   readonly scan: c.Codec<readonly KvEntry[]>;
   readonly search: c.Codec<readonly RecordHit[]>;

@@ -21,7 +21,7 @@ import * as c from './codecs.ts';
 
 /** A state or cursor that is unused for this long is released, because its owner may have crashed. */
 const idleMsMax = 10 * 60_000;
-/** The same limit after the connection to its owner broke. */
+/** The shorter idle limit that applies once the connection to the owner has broken. */
 const orphanMsMax = 30_000;
 /** A page ends after this many chunks or bytes. A small result fits into one page, together with its end. */
 const pageChunksMax = 4;
@@ -50,14 +50,15 @@ type Handlers = {
 export class ShardServer implements ShardService {
   readonly #shards: ReadonlyMap<number, Shard>;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  /** In the order of their last use. */
+  /** The states and cursors held for other nodes, least recently used first. */
   readonly #held = new Map<number, Held>();
   #lastId: number;
 
   constructor(shards: ReadonlyMap<number, Shard>, env: Pick<Env, 'clock' | 'timers' | 'random'>) {
     this.#shards = shards;
     this.#env = env;
-    // Other nodes may still hold ids from before a restart, which must not name another state now.
+    // Start from a random id, so that ids which other nodes still hold from before a restart are not
+    // reused.
     const random24 = (): number => Math.floor(env.random.float() * 2 ** 24);
     this.#lastId = random24() * 2 ** 28 + random24();
   }

@@ -24,8 +24,8 @@ export interface ClusterState {
   /** The initial voters of the newest shard, kept until they have all opened that shard. */
   readonly initialVoters?: readonly number[] | undefined;
   /**
-   * The next replica id of shard 1 when the newest shard was added. A node with this id or a higher one has
-   * joined since, and is no initial voter even if it reuses the number of one.
+   * The next replica id of shard 1 at the time when the newest shard was added. A node whose replica id is
+   * at least this value joined later. It is not an initial voter, even if it reuses the node id of one.
    */
   readonly foundedBefore?: number | undefined;
   /** Nodes that an operator has added, until they are members and have opened all shards. */
@@ -37,9 +37,12 @@ export interface ClusterState {
    * again.
    */
   readonly lost: readonly number[];
-  /** In a secured cluster: the signed request that removed each of the other leaving nodes. */
+  /** In a secured cluster, the signed request that removed each node that is `leaving` but not `lost`. */
   readonly dismissals?: Readonly<Record<number, string | undefined>> | undefined;
-  /** In a secured cluster: the signed requests that added nodes and, below, the most recent shards. */
+  /**
+   * In a secured cluster, the signed request that added each node. `shardOrders` holds those that added
+   * the most recent shards.
+   */
   readonly admissions?: Readonly<Record<number, string | undefined>> | undefined;
   readonly shardOrders?: Readonly<Record<number, string>> | undefined;
   readonly isPaused: boolean;

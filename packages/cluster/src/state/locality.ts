@@ -18,7 +18,7 @@ export function domainsOf(
   return [datacenter, `${datacenter}\n${rack}`, machine ?? `\n${id}`];
 }
 
-/** Sharing a machine is worst, followed by sharing a datacenter, then a rack. */
+/** The penalties for sharing a datacenter, a rack and a machine. Sharing a machine is the worst case. */
 const weights = [100, 1, 10_000];
 
 /** Scores how likely two nodes are to fail together. Scores are only meaningful relative to each other. */

@@ -1,6 +1,6 @@
 /**
  * The members and the leader of each shard, by shard number, as the shard's leader last reported them to the
- * manager. For routing the directory is a hint, because a shard's own log says who its members are.
+ * manager. The directory is only a routing hint; the authority on a shard's membership is its own log.
  */
 export type ShardDirectory = Readonly<Record<number, DirectoryEntry | undefined>>;
 

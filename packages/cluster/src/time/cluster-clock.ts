@@ -39,7 +39,10 @@ export interface ClusterClockOptions {
 }
 
 const sampleEveryMs = 1000;
-/** The node leads nothing before its first sample, so it asks more often until then. */
+/**
+ * The sampling interval until the first sample arrives. It is short, because the node cannot lead any
+ * shard before then.
+ */
 const firstSampleEveryMs = 100;
 const samplesMax = 6;
 const saveEveryMs = 60_000;
@@ -73,7 +76,10 @@ export class ClusterClock implements Clock, ClusterTime {
   #originMs: number | undefined;
   #isAlone = true;
   #isTied = false;
-  /** Whether this node has no history of its own, and has yet to learn whether its peers hold retention. */
+  /**
+   * Whether this node has no saved clock state, and has not yet learned whether its peers have a
+   * retention hold.
+   */
   #isNew: boolean;
   #savedMs = Number.NEGATIVE_INFINITY;
   #logged = { isOffset: false, isHeld: false };
@@ -221,7 +227,10 @@ export class ClusterClock implements Clock, ClusterTime {
     }
   }
 
-  /** A node that joins during a hold must not delete what the others keep. */
+  /**
+   * Adopts the peers' retention hold, so that a newly joined node does not delete data that they still
+   * retain.
+   */
   #adoptHold(peers: readonly ClockReading[]): void {
     this.#isNew = false;
     const held = peers.filter(({ holdRemainingMs }) => holdRemainingMs > 0);
@@ -232,7 +241,8 @@ export class ClusterClock implements Clock, ClusterTime {
 
   #review(): void {
     const [nowMs, monotonicMs] = [this.nowMs(), this.monotonicMs()];
-    // After a tie the time may be too early. If it were trusted, its correction would look like a forward jump.
+    // When the clocks are tied, cluster time may be too early. Do not trust it, or its later correction
+    // would look like a forward jump.
     const isDoubtful = this.#isTied && nowMs < (this.#hold.trustedMs(monotonicMs) ?? Infinity);
     if (this.isSet && !isDoubtful && this.#hold.remainingMs(nowMs, monotonicMs) === 0)
       this.#hold.trust(nowMs, monotonicMs);
@@ -266,7 +276,7 @@ export class ClusterClock implements Clock, ClusterTime {
     return this.#saves.run(async () => disk && this.#hold.save(disk, this.monotonicMs()));
   }
 
-  /** A failed save only prolongs the hold after the next start. */
+  /** Saves the hold, and only logs a failure, whose sole effect is a longer hold after the next start. */
   async #saveOrLog(): Promise<void> {
     try {
       await this.#save();

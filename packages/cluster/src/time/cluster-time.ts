@@ -19,10 +19,10 @@ export const disagreementMs = 60_000;
 /**
  * Computes cluster time: the lower median of the peers' wall clocks and this node's own.
  *
- * If the number of clocks is even and the middle two disagree, either half may be wrong. The current cluster time is
- * then kept, clamped to those two clocks. With one of three servers down, a peer whose clock is behind therefore
- * cannot set this node back. If there is no current time, the earlier clock wins, because a time that is too early
- * deletes no data.
+ * If the number of clocks is even and the middle two disagree, either half may be wrong. The current
+ * cluster time is then kept, clamped to the interval between those two clocks. So if one of three servers
+ * is down, a remaining peer whose clock is behind cannot set this node's time back. If there is no current
+ * time yet, the earlier clock wins, because a time that is too early cannot cause data to be deleted.
  *
  * Invariant: while fewer than half of the clocks are wrong, the result lies between two correct clocks. If
  * exactly half are wrong, it is not ahead of all correct clocks unless `currentOriginMs` was.

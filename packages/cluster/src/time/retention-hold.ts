@@ -9,7 +9,10 @@ interface Stored {
   readonly heldMs: number;
 }
 
-/** A jump is trusted after an uptime of its length divided by this number: 30 hours for 30 days. */
+/**
+ * A forward jump is trusted once the node has been up for the length of the jump divided by this number.
+ * For example, a jump of 30 days is trusted after 30 hours.
+ */
 const jumpPerHeld = 24;
 
 /**

@@ -57,7 +57,7 @@ export class Resolver {
       };
       for (const entry of prepared.all) {
         const primary = this.#options.shards.get(entry.primaryShard);
-        // Followers have waiting readers too.
+        // Do this on followers too, because readers there may also be waiting for the transaction.
         entry.setPrimaryAvailable(primary?.outage === undefined);
         if (primary !== undefined && (pipeline.isLeading || primary.outage === undefined))
           visit(`${shard} prepared ${entry.id}`, () => this.#end(shard, entry, pipeline.isLeading));
@@ -78,7 +78,7 @@ export class Resolver {
       await resolve();
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      // A shard has no leader, or a new one. The next round tries again.
+      // A shard has no leader, or its leader has changed. The next round tries again.
       const fields = { transaction: name, reason: error.message };
       this.#options.env.log.write(
         'debug',
@@ -90,7 +90,10 @@ export class Resolver {
     }
   }
 
-  /** A follower only finds out whether the primary shard is available. */
+  /**
+   * Commits or aborts a prepared write set according to its outcome. On a follower, this only checks
+   * whether the primary shard is available.
+   */
   async #end(shard: number, { id, primaryShard }: Prepared, isLeading: boolean): Promise<void> {
     const { shards } = this.#options;
     const outcome = await shards.get(primaryShard)!.outcome(id);

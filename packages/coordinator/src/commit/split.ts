@@ -76,7 +76,8 @@ export function splitByShard(
   }
   const { fixed } = view;
   if (fixed === undefined) {
-    // States that were pinned one by one are not a snapshot, so their reads count at any isolation level.
+    // States pinned at different times do not form a snapshot, so reads from several shards must be
+    // validated at every isolation level.
     if (state.reads !== undefined || view.reads.size > 1)
       for (const [shard, reads] of view.reads) at(shard).reads = listsOf(reads);
     return drafts;
@@ -95,7 +96,10 @@ export function splitByShard(
   return drafts;
 }
 
-/** A collection is created on shard 1 alone, so the first write to another shard brings its definition. */
+/**
+ * Adds the collection definitions that a shard may lack. A collection is created only on shard 1, so the
+ * first write to any other shard must include its definition.
+ */
 function addDefinitions(
   view: DistributedView,
   draft: Draft,

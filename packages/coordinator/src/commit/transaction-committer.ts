@@ -15,14 +15,17 @@ export interface TransactionCommitterDeps {
 /** Commits the buffered writes of a transaction by the cheapest protocol that covers its shards. */
 export class TransactionCommitter {
   readonly #deps: TransactionCommitterDeps;
-  /** The collections whose definition each shard is known to have. A shard never loses one. */
+  /**
+   * For each shard, the collections whose definition it is known to have. Entries never become stale,
+   * because shards do not discard definitions.
+   */
   readonly #defined = new Map<number, Set<number>>();
 
   constructor(deps: TransactionCommitterDeps) {
     this.#deps = deps;
   }
 
-  /** Returns the version. The errors are those of `TwoPhaseCommit.commit`. */
+  /** Commits the transaction and returns its version. Throws the same errors as `TwoPhaseCommit.commit`. */
   async commit(state: TransactionState): Promise<Timestamp> {
     const view = viewOf(state.snapshot());
     view.mustBeIntact();
@@ -36,7 +39,10 @@ export class TransactionCommitter {
     }
   }
 
-  /** Whether the transaction's keys already are those of its only shard, and this node leads that shard. */
+  /**
+   * Whether the transaction can commit without rewriting its keys. This requires that shard 1 owns all
+   * data and that this node leads it.
+   */
   #isInPlace({ fixed, reads }: DistributedView): boolean {
     const { shards } = (fixed ?? this.#deps.snapshots).map;
     const isOnFirst = shards.length === 1 && shards[0] === virtualShard;
@@ -59,7 +65,8 @@ export class TransactionCommitter {
 
   async #byShard(view: DistributedView, state: TransactionState): Promise<Timestamp> {
     const { first, twoPhaseCommit } = this.#deps;
-    // The timestamp of shard 1 puts the version above the creation of every collection that is used.
+    // Including the last commit of shard 1 makes the version later than the creation of every
+    // collection used.
     const after = highest([view.timestamp, state.after, first.lastCommit]);
     const hasDefinition = (shard: number, id: number): boolean =>
       this.#defined.get(shard)?.has(id) === true;

@@ -10,7 +10,10 @@ export interface TwoPhaseCommitDeps {
   readonly shards: ReadonlyMap<number, Shard>;
 }
 
-/** The delay for which decisions are collected before they are deleted. It is below the resolver's interval. */
+/**
+ * Completed decisions are batched for this long before they are deleted. The delay is shorter than the
+ * interval of `Resolver`.
+ */
 const forgetDelayMs = 100;
 
 /**
@@ -31,15 +34,15 @@ const forgetDelayMs = 100;
  * validates its reads at that version. Validating earlier would allow write skew, and validating at a lower
  * timestamp would let a later overwrite get a lower version.
  *
- * A crash of the coordinator:
+ * If the coordinator crashes:
  *
  * - Before step 3: the registration expires, and `Resolver` aborts the prepared write sets.
  * - After step 3: `Resolver` finds the decision and completes steps 4 and 5.
  *
- * A change of leader:
+ * If a shard's leader changes:
  *
- * - On the primary before step 3: the registration is lost, so the transaction aborts. During step 3 the
- *   new leader has the entry or not, and the client gets UNKNOWN_OUTCOME.
+ * - On the primary before step 3: the registration is lost, so the transaction aborts. During step 3, the
+ *   new leader may or may not have the entry, and the client gets UNKNOWN_OUTCOME.
  * - On another shard: the new leader has the prepared write set in its log, and holds the same locks.
  *
  * Invariants:
@@ -135,7 +138,10 @@ export class TwoPhaseCommit {
         .catch((error: unknown) => this.#logUnresolved(id, error));
   }
 
-  /** Deletes decisions in batches, because one command for each would cost as much as the decision. */
+  /**
+   * Deletes decisions in batches, because a separate command per deletion would cost as much as logging
+   * the decision did.
+   */
   #forget(primary: number, id: string): void {
     const collected = this.#completed.get(primary);
     if (collected !== undefined) return void collected.push(id);
@@ -176,7 +182,10 @@ async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Re
   );
 }
 
-/** The outcome of a prepare may be unknown, but without a decision the transaction has not committed. */
+/**
+ * Converts an error from the prepare phase into a definite failure. Even if the outcome of a prepare is
+ * unknown, the transaction cannot commit without a decision.
+ */
 function notCommitted(error: unknown): unknown {
   if (!hasCode(error, 'UNKNOWN_OUTCOME')) return error;
   return themisError('WRITE_CONFLICT', {

@@ -117,7 +117,7 @@ export class RangeMover {
     this.#width = (this.#width ?? 2n) / 2n || 1n;
   }
 
-  /** Releases `source`. */
+  /** Makes one attempt at a step, and releases `source` afterwards. */
   async #tryStep(
     source: ShardSnapshot,
     { from, to, range }: RangeMove,
@@ -201,7 +201,7 @@ export class RangeMover {
       // The sealer rewrites points in the background, so their keys may differ from those just read.
       if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
     };
-    // There are three ranges for each collection, most of them empty, and each costs a round trip.
+    // Each collection has three key ranges. Most are empty, but scanning one still costs a round trip.
     const empty = await emptyCollections(source, keys, catalog);
     const waiting = keyRangesOf(keys, catalog, range).filter(
       ({ gte }) => !(spaceOf(gte) === space.record && empty.has(ownerOf(gte))),
@@ -316,7 +316,11 @@ async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<Catal
   });
 }
 
-/** @param withNamed Whether the target has missed changes of graphs and analyzers, as it owned no tokens. */
+/**
+ * Encodes the definitions that the target shard needs.
+ * @param withNamed Whether to include graphs and analyzers. A target that owned no tokens has missed
+ * changes to them.
+ */
 function definitionsOf(
   { content: { entries, named } }: CatalogView,
   withNamed: boolean,

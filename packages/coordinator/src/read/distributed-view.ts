@@ -43,9 +43,12 @@ import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
 const keysMax = 10_000;
-/** The most values that a writing transaction caches, so that a write does not repeat its read. */
+/**
+ * The maximum number of values that a read-write transaction caches, so that writing a key does not have
+ * to read it again.
+ */
 const cachedValuesMax = 2048;
-/** The most times that one read follows its data to another shard. */
+/** The maximum number of times that a read is rerouted because its data has moved to another shard. */
 const reroutesMax = 10;
 
 export interface DistributedViewDeps {
@@ -70,7 +73,7 @@ interface JoinedShard {
 }
 
 /**
- * The data that one transaction sees. It costs only the shards that the transaction touches.
+ * The data that one transaction sees. Only the shards that the transaction touches are contacted.
  *
  * **Point reads.** The first read of a shard pins that shard's current state, and later reads use the same
  * state. The view records the keys and ranges that it reads, and tracks T, the highest timestamp of a
@@ -79,14 +82,16 @@ interface JoinedShard {
  * - One shard: its state is a consistent snapshot, and needs only one leadership check (ReadIndex). The
  *   first read of a read-only transaction includes that check, and a follower may serve it.
  * - Several shards: after the last read, each leader checks that the read set is unchanged and unlocked,
- *   promises to commit nothing more at or below T, and confirms its leadership. A commit implies this.
+ *   promises to commit nothing more at or below T, and confirms its leadership. A commit performs the same
+ *   checks, so it needs no separate validation.
  *
  * **Snapshot reads.** A scan of several shards, a read as of an earlier time, `pin()`, and the third attempt
  * of a read-only transaction take a snapshot at or above T from `SnapshotProvider`. Earlier reads are
  * validated at its timestamp, and later reads need no validation.
  *
- * The shard map and the catalog of this node are hints. Each shard checks that it owns the keys and has the
- * planned version of each definition. Nothing is persisted: a pin that is lost with its leader is a conflict.
+ * This node's shard map and catalog are only hints. Each shard checks that it owns the keys, and that its
+ * definitions have the versions with which the transaction was planned. Nothing is persisted: if a pinned
+ * state is lost in a leader change, the transaction fails with a conflict.
  *
  * Invariants:
  *
@@ -113,7 +118,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #snapshot: ClusterSnapshot | undefined;
   #upgrading: Promise<ShardStates> | undefined;
   #isReleased = false;
-  /** The first conflict that a read has met. A caller may have reported it as the error of one item. */
+  /**
+   * The first conflict that any read encountered. It is kept so that the commit fails even if a batch
+   * operation reported it only as the error of one item.
+   */
   #conflict: unknown;
 
   constructor(deps: DistributedViewDeps, options: TransactionOptions, catalog: CatalogView) {
@@ -122,7 +130,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.catalog = catalog;
   }
 
-  /** Reads from `snapshot` from now on, and takes over the caller's hold on it. */
+  /** Directs all further reads to `snapshot`. The view becomes responsible for releasing it. */
   adopt(snapshot: ClusterSnapshot): ShardStates {
     this.#snapshot = snapshot;
     this.#raise(snapshot.timestamp);
@@ -143,7 +151,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#fixed;
   }
 
-  /** The recorded reads by shard. Without `fixed` they are complete. */
+  /** The reads recorded so far, by shard. While `fixed` is undefined, they include every read. */
   get reads(): ReadonlyMap<number, ReadSet> {
     return this.#reads;
   }
@@ -209,7 +217,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /**
-   * Returns states that own all of `ringRanges`: that of one shard if possible, or else a snapshot.
+   * Returns states that together own all of `ringRanges`: the state of a single shard if possible, and
+   * otherwise a snapshot of all shards.
    * @param read The key range that the caller will read on each owner.
    */
   async cover(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
@@ -245,8 +254,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   refreshCatalog(hasWrites: boolean): void {
     const newest = this.#deps.catalog();
     if (newest.version === this.catalog.version) return;
-    // A definition that is newer than a pinned state would only conflict there. Buffered writes lack its
-    // index entries and checks, and the commit must name the definition that they were made with.
+    // Once a state is pinned, switching to a newer definition would only cause a conflict on that shard.
+    // The same holds for buffered writes: they lack the index entries and checks of the newer
+    // definition, so
+    // the commit must name the definition with which they were made.
     const isPinned = hasWrites || this.#fixed !== undefined || this.#joined.size > 0;
     const ids = isPinned ? this.catalog.all().map(({ id }) => id) : [...this.schema.keys()];
     const versionIn = (catalog: CatalogView, id: number): unknown =>
@@ -255,7 +266,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
       this.catalog = newest;
   }
 
-  /** Refreshes the hint that made a shard reject a call, so that the next attempt can succeed. */
+  /**
+   * Refreshes the stale shard map or catalog that made a shard reject a call, so that a retry can
+   * succeed.
+   */
   async recover(error: unknown): Promise<void> {
     if (hasCode(error, 'WRITE_CONFLICT')) this.#conflict ??= error;
     const stale = staleHintOf(error);
@@ -263,7 +277,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (stale === 'catalog') await this.#deps.syncCatalog();
   }
 
-  /** @throws WRITE_CONFLICT if a read has failed with one, so that the transaction must not commit. */
+  /**
+   * @throws WRITE_CONFLICT if an earlier read failed with a conflict, in which case the transaction must
+   * not commit.
+   */
   mustBeIntact(): void {
     if (this.#conflict !== undefined) throw this.#conflict;
   }
@@ -294,7 +311,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     throw error;
   }
 
-  /** The map names a shard whose pinned state does not own the data. Either of the two is out of date. */
+  /**
+   * Handles the case in which the shard map names a shard whose pinned state does not own the data.
+   * Either the map or the pinned state is out of date.
+   */
   async #pinIsOutdated(): Promise<Error> {
     const { snapshots } = this.#deps;
     const before = snapshots.map;
@@ -337,7 +357,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const joined = this.#joined.get(shard);
     let values: Values;
     if (joined === undefined) {
-      // A claim only leads to a record, which is likely to be on another shard.
+      // Reading a unique index claim is followed by reading its record, which is probably on another shard.
       const isLast = isAlone && spaceOf(keys[0]!) !== space.placed;
       this.#recordKeys(shard, texts);
       ({ values } = await this.#join(shard, { keys, ringRanges: [] }, isLast));
@@ -357,7 +377,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
-    // A state that was pinned before the ranges moved still holds them.
+    // Prefer an already pinned state. It still contains the ranges even if they have moved since.
     const pinned = [...this.#joined].find(
       ([, { state }]) => state !== undefined && coversRanges(state.owned, ringRanges),
     );
@@ -374,7 +394,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return ShardStates.of(shard, state);
   }
 
-  /** Pins the state of a shard. `isLast`: the transaction is unlikely to need another shard. */
+  /**
+   * Pins the state of a shard. `isLast` indicates that the transaction is unlikely to need another
+   * shard.
+   */
   #join(
     shard: number,
     { keys, ringRanges }: Pick<ReadRequest, 'keys' | 'ringRanges'>,
@@ -413,8 +436,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /**
-   * Whether more reads of a shard are likely to follow the first. If not, one RPC, which concurrent reads share,
-   * is cheaper than forwarding the request.
+   * Whether the first read of a shard is likely to be followed by more reads of the same shard. If it is
+   * not, a single RPC, which concurrent reads can share, is cheaper than forwarding the whole request.
    */
   #leadsToSameShard([key]: readonly Uint8Array[]): boolean {
     if (key === undefined || spaceOf(key) !== space.record) return true;
@@ -422,7 +445,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return (info?.shardKey ?? info?.colocatedIn) !== undefined;
   }
 
-  /** A transaction that may write reads without a leadership check, because its commit implies one. */
+  /**
+   * Returns the freshness that a read requires. Read-write transactions skip the leadership check on
+   * reads, because their commit confirms leadership anyway.
+   */
   #freshness(): Freshness | undefined {
     const { readOnly, maxLagMs, after = 0n, attempt = 1 } = this.#options;
     if (readOnly !== true) return undefined;

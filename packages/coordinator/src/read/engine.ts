@@ -82,7 +82,7 @@ function overlap(a: TokenRange, b: TokenRange): readonly TokenRange[] {
   return start < end ? [{ start, end }] : [];
 }
 
-/** Passes the items on, and refreshes a stale catalog or shard map before it reports an error. */
+/** Yields the items unchanged. After an error, refreshes a stale catalog or shard map before rethrowing. */
 export async function* recovering<Item>(
   view: DistributedView,
   items: AsyncIterable<Item>,
@@ -129,7 +129,7 @@ async function count(view: DistributedView, key: Uint8Array): Promise<Uint8Array
   return encodeCount(counts.reduce((sum, [, value]) => sum + decodeCount(value), 0));
 }
 
-/** The version of a collection combines its versions on all shards. */
+/** Returns the version of a collection, which combines its versions on all shards. */
 export async function collectionVersionOnShards(
   snapshot: KvSnapshot,
   collectionId: number,
@@ -158,7 +158,10 @@ export async function scanCached(
     });
 }
 
-/** A shard that has given away all its tokens still has the changes that were made on it. */
+/**
+ * Returns the shards that a merged scan must read. A scan of the change feed includes shards that own no
+ * tokens any more, because they keep their earlier changes.
+ */
 function shardsToMerge(
   { map, states, outages }: ShardStates,
   gte: Uint8Array,
@@ -168,7 +171,10 @@ function shardsToMerge(
   return ownersOf(map, ringRanges);
 }
 
-/** Index entries are ordered by value on each shard, and changes by version. */
+/**
+ * Merges the scans of several shards. This is needed for index entries, which each shard orders by
+ * value, and for changes, which it orders by version.
+ */
 function merged(
   states: ShardStates,
   shards: readonly number[],
@@ -185,7 +191,10 @@ function merged(
     : mergeSorted(sources, (a, b) => sign * compareBytes(a.key, b.key));
 }
 
-/** Records, history and points are ordered by ring token, as the shards are. */
+/**
+ * Scans the shards one after another. No merge is needed for records, history and points, because they
+ * are ordered by ring token, like the shards themselves.
+ */
 async function* concatenated(
   states: ShardStates,
   ringRanges: readonly TokenRange[],
@@ -198,14 +207,15 @@ async function* concatenated(
   const sources = parts.map(async function* ({ shard, ...range }) {
     yield* withVirtualKeys(states.at(shard).scan(range, options));
   });
-  // A full scan starts all shards at once, so that each node gets one RPC. A scan with a limit may need few.
+  // A full scan starts on all shards at once, so that each node gets one RPC. A scan with a limit
+  // starts them one by one, because it may need only a few.
   const started: Promise<IteratorResult<KvEntry[], void>>[] = [];
   try {
     for (const [n, source] of sources.entries()) {
       if (n === started.length) {
         const end = options.limit === undefined ? sources.length : 2 * n + 1;
         for (const next of sources.slice(n, end)) started.push(next.next());
-        // An error is reported when its shard is reached.
+        // Suppress unhandled rejections. A shard's error is thrown when the scan reaches that shard.
         for (const first of started.slice(n)) first.catch(() => undefined);
       }
       const first = await started[n]!;

@@ -25,7 +25,7 @@ export interface FragmentsDeps {
  * pinned the shard's state, so only its results cross the network.
  */
 export class Fragments implements FragmentHost {
-  /** The query engine provides it. */
+  /** The function that executes fragments. It is set by the query engine. */
   runner: FragmentRunner | undefined;
   readonly #deps: FragmentsDeps;
 

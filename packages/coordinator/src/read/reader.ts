@@ -42,7 +42,10 @@ export interface DistributedReaderDeps {
  */
 export class DistributedReader implements IndexReader {
   readonly #deps: DistributedReaderDeps;
-  /** Empty indexes, which score and measure the entities that the transaction has changed. */
+  /**
+   * An empty instance of each index, used to score and measure the entities that the transaction has
+   * changed.
+   */
   readonly #empty = new WeakMap<IndexInfo, InMemoryIndex>();
 
   constructor(parts: DistributedReaderDeps) {
@@ -142,7 +145,7 @@ export class DistributedReader implements IndexReader {
   }
 
   #scored(index: IndexInfo, request: SearchRequest, changes: readonly EntityChange[]): RankedHit[] {
-    // This also runs without changes, because it rejects an invalid request.
+    // Prepare the search even if there are no changes, because doing so validates the request.
     const search = this.#emptyOf(index).search(request, noSlots);
     return changes.flatMap(({ uuid, after }) => {
       const score = after && search.score(after);

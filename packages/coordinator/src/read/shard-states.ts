@@ -7,7 +7,7 @@ export class ShardStates {
   readonly map: ShardMap;
   /** The states of the shards that had a leader. */
   readonly states: ReadonlyMap<number, ShardSnapshot>;
-  /** The NO_LEADER error of each shard that had none. Only reads that need such a shard fail. */
+  /** The NO_LEADER error of each shard without a leader. Only reads that need such a shard fail. */
   readonly outages: ReadonlyMap<number, Error>;
 
   constructor(

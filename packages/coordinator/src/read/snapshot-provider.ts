@@ -68,8 +68,9 @@ interface Waiter {
  *    state at that timestamp.
  *
  * Neither round waits for the locks of ordinary transactions; see `PinnedState`. Requests that arrive
- * during a snapshot share the next one. A shard that stayed without a leader is left out until it has one
- * again. The protocol persists nothing but the read timestamp limit, so a crash only fails the waiting reads.
+ * while a snapshot is being taken share the next snapshot. A shard that fails to elect a leader in time is
+ * left out of snapshots until it has a leader again. The protocol persists nothing except the read
+ * timestamp limit, so the only effect of a crash is that the waiting reads fail.
  *
  * Invariants:
  *
@@ -103,7 +104,7 @@ export class SnapshotProvider {
       if (last.outages.size === 0) return last.hold();
     const { clock } = this.#deps.env;
     if (!isFarAhead(atLeast, clock)) return this.#next(atLeast);
-    // A client can send any timestamp, which must not move the clocks of all shards.
+    // The timestamp comes from a client and may be arbitrary, so it must not advance the shards' clocks.
     const snapshot = await this.#next(0n);
     if (snapshot.timestamp >= atLeast) return snapshot;
     snapshot.release();
@@ -132,7 +133,7 @@ export class SnapshotProvider {
 
   async #run(): Promise<void> {
     this.#isRunning = true;
-    // Requests of the same turn of the event loop share the first snapshot too.
+    // Wait one microtask, so that requests made at the same time share the first snapshot too.
     await Promise.resolve();
     while (this.#waiters.length > 0) {
       const waiters = this.#waiters;
@@ -148,7 +149,10 @@ export class SnapshotProvider {
     this.#isRunning = false;
   }
 
-  /** A kept snapshot makes every leader retain its recent writes, so it is released soon. */
+  /**
+   * Caches a snapshot for reuse, but only briefly, because it forces every leader to retain its recent
+   * writes.
+   */
   #keep(snapshot: ClusterSnapshot | undefined): void {
     this.#lastTimer?.cancel();
     this.#last?.release();

@@ -27,12 +27,13 @@ const retryMs = 20;
  * Commits schema changes. It runs on the leader of shard 1, whose own replica is the primary shard, so a
  * deposed leader with an outdated catalog cannot commit one.
  *
- * A new collection is committed on shard 1 alone, and reaches another shard with the first write or range
- * move. So is the co-location of a namespace, which reaches other shards in those definitions. Every other
- * change is one transaction whose write sets cover the whole ring.
+ * The creation of a collection is committed only on shard 1. Other shards receive the definition with the
+ * first write or range move. Co-locating a namespace is also committed only on shard 1, and reaches other
+ * shards as part of the collection definitions. Every other schema change is a single transaction whose
+ * write sets cover the whole ring.
  *
- * Invariant: a shard that owns ring tokens has the current definition of a collection or none. With none,
- * the collection is at version 1 and empty on that shard.
+ * Invariant: a shard that owns ring tokens has either the current definition of a collection or no
+ * definition at all. In the latter case, the collection is at version 1 and is empty on that shard.
  */
 export class SchemaCommitter {
   readonly #deps: SchemaCommitterDeps;
@@ -66,7 +67,10 @@ export class SchemaCommitter {
     }
   }
 
-  /** A prepared change locks its collections, so none is prepared while it would have to wait for a shard. */
+  /**
+   * Checks that the shards are available before any of them prepares. A prepared schema change locks its
+   * collections, so it must not be left waiting for an unavailable shard.
+   */
   async #mustBeAvailable(ids: readonly number[]): Promise<void> {
     const shards = ids.map((id) => this.#deps.shards.get(id)!);
     for (const { outage } of shards) if (outage !== undefined) throw outage;

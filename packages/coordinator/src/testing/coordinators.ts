@@ -14,13 +14,13 @@ export const commitCalls = [
   'abort',
 ] as const;
 
-/** Carries a call to a shard, or does not. */
+/** A fake transport, which may deliver a call to a shard, delay it or drop it. */
 export type Carry = (
   call: { readonly shard: number; readonly name: keyof Shard },
   run: () => Promise<unknown>,
 ) => Promise<unknown>;
 
-/** The same shard, whose calls are carried by `carry`. */
+/** Wraps a shard so that its calls go through the transport `carry`. */
 export function carried(shard: Shard, carry: Carry): Shard {
   return new Proxy(shard, {
     get(target, name: keyof Shard) {
@@ -32,7 +32,7 @@ export function carried(shard: Shard, carry: Carry): Shard {
   });
 }
 
-/** One more node that runs transactions over the same shards, and reaches them by `carry`. */
+/** Opens an additional coordinator over the same shards, which it reaches through the transport `carry`. */
 export function openCoordinator(
   env: Env,
   stores: ReadonlyMap<number, Store>,
@@ -44,7 +44,7 @@ export function openCoordinator(
   return Promise.resolve(new Coordinator({ env, map: equalArcs(stores.size), shards, stores }));
 }
 
-/** The same over replicated shards, on the node with that number. */
+/** Like `openCoordinator`, but over replicated shards and on the given node. */
 export function openOverGroups(
   groups: readonly ShardGroup[],
   node: number,

@@ -20,9 +20,10 @@ import { openOverGroups, type Carry } from './coordinators.ts';
 import { checkTransfers } from './logged-transfers.ts';
 import { checkSettled } from './settled.ts';
 
-// Strategy: a range goes from one shard to the other while clients run transactions over both. Each call of the mover
-// has up to three steps: it is sent, something is in the log but not committed, and it is done but not answered. The
-// same run is repeated for every step, and there the victims die. Another mover then completes the move. Invariants:
+// Strategy: a range moves from one shard to the other while clients run transactions on both. Each call
+// that the mover makes passes up to three crash points: the call is sent, its entry is logged but not
+// committed, and it has completed but not responded. The run is repeated once per crash point, and the
+// victims are killed at that point. A second mover then completes the move. Invariants:
 // 1. Each token has one owner at every version, and each copy equals its source (`checkTransfers`).
 // 2. No lock outlives its transaction, and nothing is left behind (`checkSettled`).
 // 3. The transactions are serializable in the order of their versions (`checkHistory`).
@@ -36,9 +37,12 @@ export const victims = [
 export interface KillOptions {
   readonly seed: number;
   readonly dying: readonly (typeof victims)[number][];
-  /** How much of what a dead leader had not committed the next one has. */
+  /** How many of a killed leader's uncommitted entries its successor has. */
   readonly keeps: 'all' | 'none';
-  /** The token of an entity that the clients use, or all that its shard has. */
+  /**
+   * What to move: the ring token of one entity that the clients use, or all tokens of that entity's
+   * shard.
+   */
   readonly moves: 'one token' | 'all';
 }
 
@@ -67,7 +71,10 @@ export async function killAtEveryStep(options: KillOptions): Promise<void> {
   expect(steps).toEqual(expect.arrayContaining(stepsOfAMove));
 }
 
-/** Returns the name of the fatal step; undefined if the move has fewer. */
+/**
+ * Runs one move, and returns the name of the step at which the victims were killed. Returns undefined if
+ * the move finished before that step.
+ */
 async function runMove(
   env: SimEnv,
   options: KillOptions,
@@ -92,7 +99,7 @@ async function runMove(
   const isOver = (): boolean => isMoved;
   const clients = [store, other].map(async (node, number) => {
     const prng = env.prng.fork();
-    // They slow down, as there may be seconds to wait for a dead mover.
+    // The clients back off exponentially, because recovery from a killed mover can take seconds.
     for (let i = 0; i < 3 || !isOver(); i++) {
       await attempt(node, workplace, { name: `${number}-${i}`, prng, timers, attempts });
       await timers.sleep(prng.float() * 2 ** i);
@@ -114,7 +121,10 @@ async function runMove(
   return killer.fatalStep;
 }
 
-/** Gives the move something of each kind to take along: a record, its past, index entries, claims and answers. */
+/**
+ * Writes every kind of data that a move must transfer: a record, its history, index entries, claims and
+ * idempotency records.
+ */
 async function writeHistory(
   store: Coordinator,
   { collection, marks }: Workplace,
@@ -132,7 +142,7 @@ async function writeHistory(
   return attempts;
 }
 
-/** False where a change of leader has interrupted it. */
+/** Runs a move, and returns false if a leader change interrupted it. */
 async function tryMove(store: Coordinator, move: RangeMove): Promise<boolean> {
   try {
     for await (const _ of store.moveRange(move));
@@ -145,7 +155,7 @@ async function tryMove(store: Coordinator, move: RangeMove): Promise<boolean> {
 
 type KillerOptions = KillOptions & { readonly move: RangeMove; readonly fatal: number };
 
-/** Carries the calls of a mover, counts their steps, and kills at one of them. */
+/** A transport for the mover's calls that counts their steps, and kills the victims at a chosen step. */
 class Killer {
   readonly #groups: readonly ShardGroup[];
   readonly #options: KillerOptions;

@@ -22,7 +22,10 @@ import {
 import type { ShardGroup } from '@themisdb/storage/testing';
 import { placingToken } from './settled.ts';
 
-/** A command by which a shard gave or took a range, with what stood under its tokens before and after it. */
+/**
+ * One shard's side of a range transfer, with the data stored under the range before and after the
+ * command.
+ */
 interface Side extends Ownership {
   readonly shard: number;
   readonly transaction: ReturnType<typeof transactionOf>;
@@ -34,8 +37,8 @@ interface Side extends Ownership {
 type Content = Map<KeyText, KeyText>;
 
 /**
- * Replays the logs of all shards, and checks every transfer in them in the order of versions: both shards have done
- * it, each token has one owner afterwards, and the copy equals the source byte by byte. Returns the last map.
+ * Replays the logs of all shards and checks every transfer in version order: both shards applied it, each
+ * token has exactly one owner afterwards, and the copy is identical to the source. Returns the final map.
  */
 export function checkTransfers(groups: readonly ShardGroup[]): ShardMap {
   const sides = groups.flatMap(sidesIn).sort((a, b) => (a.timestamp < b.timestamp ? -1 : 1));
@@ -54,7 +57,7 @@ export function checkTransfers(groups: readonly ShardGroup[]): ShardMap {
         owned.map((range) => ({ ...range, shard, epoch: 1 })),
       ),
     ];
-    // A map refuses gaps and overlaps.
+    // The `ShardMap` constructor rejects gaps and overlaps.
     map = new ShardMap(
       ranges.sort((a, b) => (a.start < b.start ? -1 : 1)),
       map.version + 1,

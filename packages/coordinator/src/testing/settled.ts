@@ -6,8 +6,9 @@ import type { ShardGroup } from '@themisdb/storage/testing';
 import type { Coordinator } from '../coordinator.ts';
 
 /**
- * Checks every replica once all is calm: it holds no lock and no decision, its indexes, claims and counts fit its
- * records, each token has one owner, and nothing stands where its token is not owned.
+ * Checks every replica after all activity has ended. No locks or commit decisions may remain; indexes,
+ * claims and counts must match the records; each token must have exactly one owner; and no shard may store
+ * data for a token that it does not own.
  */
 export async function checkSettled(
   groups: readonly ShardGroup[],
@@ -37,7 +38,10 @@ export async function checkSettled(
     }
 }
 
-/** The token that says on which shard any stored key belongs. Expiries of answers are ordered by time, and have none. */
+/**
+ * Returns the ring token that determines the shard of a stored key. The expiry entries of idempotency
+ * records are ordered by time, and have no token.
+ */
 export function placingToken(key: Uint8Array): bigint | undefined {
   return spaceOf(key) === space.dedup && key[5] === 3 ? undefined : tokenOfKey(key);
 }

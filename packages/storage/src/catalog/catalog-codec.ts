@@ -118,7 +118,7 @@ function indexFromValue(
   );
 }
 
-/** A copy with only defined attributes, as engine values. */
+/** Returns a deep copy without undefined attributes, so that it can be stored as a `Value`. */
 function plain(value: unknown): Value {
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== 'object' || value === null) return value as Value;

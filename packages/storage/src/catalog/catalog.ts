@@ -16,7 +16,10 @@ export interface CatalogEntry {
   /** The timestamp of the last truncation. The collection cannot be read as of an earlier time. */
   readonly historyStart: Timestamp;
   readonly isDropped: boolean;
-  /** The timestamp at which it replaced a rewritten collection. Earlier changes only copied rows. */
+  /**
+   * The timestamp at which this collection replaced the original in a table rewrite. Earlier changes to
+   * it were only the copying of rows.
+   */
   readonly publishedAt?: Timestamp | undefined;
 }
 
@@ -24,7 +27,10 @@ export interface CatalogEntry {
 export interface NamedEntries {
   readonly graphs: readonly GraphInfo[];
   readonly analyzers: readonly AnalyzerInfo[];
-  /** Only shard 1 keeps this list current. The others learn the placement from each collection. */
+  /**
+   * Only shard 1 keeps this set current. Other shards learn of co-location from each collection's
+   * definition.
+   */
   readonly colocated: ReadonlySet<string>;
 }
 
@@ -147,7 +153,7 @@ export class CatalogView implements Catalog {
     return new CatalogView(version, this.#entries.values(), this.#named, this.owned);
   }
 
-  /** Adds or replaces entries, each of which counts as a version. */
+  /** Returns a copy with the entries added or replaced. The version increases by one for each entry. */
   with(changed: CatalogEntry | readonly CatalogEntry[]): CatalogView {
     const added = [changed].flat();
     const entries = [...this.#entries.values(), ...added];
@@ -159,7 +165,10 @@ export class CatalogView implements Catalog {
     return new CatalogView(this.version + 1, this.#entries.values(), named, this.owned);
   }
 
-  /** Keeps the version, because the collections are unchanged and cached plans remain valid. */
+  /**
+   * Returns a copy with different owned ranges. The version stays the same, because the collections are
+   * unchanged and cached plans remain valid.
+   */
   withOwned(owned: OwnedRanges): CatalogView {
     return new CatalogView(this.version, this.#entries.values(), this.#named, owned);
   }

@@ -158,7 +158,10 @@ export function defineIndex(
 const indexesMax = 128;
 const indexedExpressionsMax = 16;
 
-/** A write updates all indexes of its collection without a pause. @throws LIMIT_EXCEEDED */
+/**
+ * Limits the number of indexes, because a write updates all of them without yielding to the event loop.
+ * @throws LIMIT_EXCEEDED
+ */
 export function checkIndexCount(collection: string, indexes: readonly IndexInfo[]): void {
   const expressions = indexes
     .flatMap(({ fields, storedValues }) => [...fields, ...storedValues])

@@ -3,7 +3,7 @@ import type { AttributePath, CollectionSpec, IndexInfo } from '../contract/catal
 
 type Declared = Pick<CollectionSpec, 'encryption'>;
 
-/** How an attribute can be searched if it is encrypted; undefined if it is not. */
+/** Returns how an encrypted attribute can be searched, or undefined if the attribute is not encrypted. */
 export function encryptionOf(
   { encryption }: Declared,
   attribute: string,

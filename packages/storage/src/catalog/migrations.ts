@@ -1,7 +1,8 @@
 // Atomic changes of a collection that has rows: ALTER TABLE with a table lock and, if needed, a rewrite.
 //
 // 1. Lock. One step marks the collection, and the targets of its new foreign keys, as `locked`, and adds its
-//    new indexes as `building`. Their versions rise, so open writers conflict and new ones wait. Readers go on.
+//    new indexes as `building`. Their schema versions increase, so open writers conflict and new writers
+//    wait. Readers are not blocked.
 // 2. Prepare. Either the new indexes are built and the rows are checked in place, or the rows are copied into
 //    a new `hidden` collection that has the new definition.
 // 3. Publish. One step installs the new definition, or drops the collection and reveals its copy. It also
@@ -50,7 +51,7 @@ type Step = Extract<SchemaStep, { type: 'collection' }>;
 /** The version of each definition that a migration depends on, by collection id. */
 type Held = Map<number, number>;
 
-/** Runs the migrations of one catalog. Those of unrelated collections may overlap. */
+/** Runs the migrations of one catalog. Migrations of unrelated collections may run concurrently. */
 export class Migrations {
   readonly #deps: MigrationsDeps;
   readonly #running = new Set<Held>();
@@ -197,7 +198,10 @@ export class Migrations {
     return indexes.sort((a, b) => a.id - b.id);
   }
 
-  /** Returns step 3. @throws COLLECTION_EXISTS, INVALID_GRAPH, FOREIGN_KEY_VIOLATION */
+  /**
+   * Builds the schema step that publishes the migration (step 3).
+   * @throws COLLECTION_EXISTS, INVALID_GRAPH, FOREIGN_KEY_VIOLATION
+   */
   #publication(
     old: CollectionInfo,
     target: CollectionInfo,
@@ -295,7 +299,7 @@ export function isKnownToHold(
   );
 }
 
-/** Returns a foreign key that follows its target to a new name, and to new names of its columns. */
+/** Returns a copy of a foreign key that uses the new names of its target collection and column. */
 export function withRenamedTarget(
   key: ForeignKeySpec,
   from: string,
@@ -339,7 +343,10 @@ function mustBeRenamable(
   }
 }
 
-/** M2. @throws WRITE_CONFLICT */
+/**
+ * Enforces invariant M2.
+ * @throws WRITE_CONFLICT if the collection is being migrated.
+ */
 export function mustNotBeMigrating(collection: CollectionInfo | undefined): void {
   if (collection?.state !== undefined) throw beingChanged(collection);
 }

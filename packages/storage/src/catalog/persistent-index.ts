@@ -70,7 +70,10 @@ function definePersistent(spec: IndexSpec): IndexDefinition {
   return { fields, storedValues, unique, sparse, deduplicate, params: makeObject() };
 }
 
-/** One tuple per element. An attribute that is not an array has no elements, so it has no entries. */
+/**
+ * Returns one tuple per array element. If the attribute is not an array, the document gets no index
+ * entries.
+ */
 function expandedTuples(
   { paths, sparse }: IndexInfo,
   reads: readonly Read[],

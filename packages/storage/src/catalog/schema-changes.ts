@@ -94,7 +94,7 @@ export class SchemaChanges {
     change: AlterableSpec,
   ): Promise<CollectionInfo> {
     await this.#alter(collection.id, ({ info, ...rest }) => {
-      // A keyring derived from an outdated one would lose a key.
+      // Reject a keyring that was derived from an outdated definition, because storing it could lose a key.
       if (change.encryption !== undefined && info.schemaVersion !== collection.schemaVersion) {
         const message = `the collection ${info.name} was changed while its keys were; try again`;
         throw themisError('WRITE_CONFLICT', { message });
@@ -336,7 +336,7 @@ export class SchemaChanges {
           message: `namespace "${namespace}" has no analyzer "${name}"`,
         });
       const analyzers = this.#catalog.named.analyzers.filter((other) => other !== analyzer);
-      // Any query of the namespace may name the analyzer.
+      // Any query in the namespace may use the analyzer, so increment the version of all its collections.
       const names = this.#catalog.collections(namespace).map((each) => each.name);
       const related = this.#related(namespace, names);
       await this.#commit({ type: 'analyzers', analyzers, related });
@@ -396,7 +396,8 @@ export class SchemaChanges {
     const { id, namespace } = given.info;
     const before = this.#catalog.entry(id);
     const entry = before === undefined ? given : nextVersion(given, before);
-    // A foreign key constrains deletes from its target, so the target's version rises with it.
+    // A foreign key constrains deletes from its target collection, so changing the key also increments
+    // the target's version.
     const [old, now] = [before, entry].map((each) =>
       each?.isDropped === false ? (each.info.foreignKeys ?? []) : [],
     );

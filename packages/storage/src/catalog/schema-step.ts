@@ -34,7 +34,10 @@ export type SchemaStep =
       readonly colocated: ReadonlySet<string>;
       readonly related?: undefined;
     }
-  /** Drops a namespace. `related` are its collections; the named entries are those that remain. */
+  /**
+   * Drops a namespace. `related` lists its collections, and the `NamedEntries` fields hold what remains
+   * after the drop.
+   */
   | ({ readonly type: 'namespace'; readonly related: readonly CatalogEntry[] } & NamedEntries);
 
 /** The data of one collection that a schema change deletes. */
@@ -45,7 +48,10 @@ export type Clearing = Pick<
 
 const kind = { collection: 1, graphs: 2, analyzers: 3, namespace: 4, colocated: 5 } as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
-/** Ids of indexes start at 1. */
+/**
+ * Denotes the whole collection in an encoded list of index ids. No index has this id, because ids start
+ * at 1.
+ */
 const wholeCollection = 0;
 
 export function encodeStep(step: SchemaStep): Uint8Array {

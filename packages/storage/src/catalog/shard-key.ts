@@ -23,8 +23,8 @@ export function determinesPrefix(
 }
 
 /**
- * Returns the prefix of the entities that have this value, for an attribute that `determinesPrefix`.
- * Undefined if no entity can have the value.
+ * Returns the shard key prefix of the entities in which an attribute has the given value, or undefined if
+ * no entity can have that value. `determinesPrefix` must be true for the attribute.
  */
 export function prefixOfAttribute(name: string, value: Value): string | undefined {
   if (!name.startsWith('_')) return prefixOfValue(value);
@@ -33,8 +33,8 @@ export function prefixOfAttribute(name: string, value: Value): string | undefine
 }
 
 /**
- * Returns the ring range of the entities whose first indexed values are `equal`: none if no entity can have
- * them, and undefined if they can be anywhere.
+ * Returns the ring ranges that can hold entities whose leading indexed values match `equal`. The result is
+ * empty if no entity can have those values, and undefined if the entities can be anywhere on the ring.
  */
 export function ringRangesOfEntries(
   { fields, routingField, colocatedIn }: IndexInfo,
@@ -57,7 +57,10 @@ export function mustPrefix({ name, shardKey }: CollectionInfo, document: ValueOb
   });
 }
 
-/** Returns `key`. @throws INVALID_SHARD_KEY if it has another prefix. */
+/**
+ * Returns `key` unchanged.
+ * @throws INVALID_SHARD_KEY if the key does not start with the expected shard key prefix.
+ */
 export function mustHavePrefix(
   { name, shardKey }: CollectionInfo,
   key: string,
@@ -87,7 +90,10 @@ export function mustKeepShardKey(
   });
 }
 
-/** @throws INVALID_EDGE if an end that places the edge has another prefix than the edge's `key`. */
+/**
+ * @throws INVALID_EDGE if `_from` (or, in a disjoint collection, `_to`) has a different shard key prefix
+ * from the edge's own `key`.
+ */
 export function checkEnds(collection: CollectionInfo, edge: ValueObject, key: string): void {
   const prefix = prefixOfKey(key);
   for (const end of ['_from', '_to']) {

@@ -38,13 +38,13 @@ export function findChange(
 
 type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };
 
-/** A page ends with the change whose document brings it to this many encoded bytes. */
+/** A page of changes ends once its encoded documents reach this total size. */
 const pageBytesMax = 2 * 1024 * 1024;
 
 /**
  * Builds a page of changes with their documents. If the documents are large, the page ends early.
  *
- * @param end The end of the page if it holds all of `found`.
+ * @param end The position at which the page ends if all of `found` fits.
  */
 export async function changesPage(
   source: DocumentSource,

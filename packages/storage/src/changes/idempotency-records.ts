@@ -49,8 +49,9 @@ export function idempotencySuffix(key: string): Uint8Array {
 }
 
 /**
- * A key that ends in `@` and either a uuid or a ring token is stored with that entity, or at that token. The
- * write and its idempotency record are then on the same shard, which avoids two-phase commit.
+ * Returns the ring token of an idempotency key. If the key ends in `@` followed by a uuid or a ring token,
+ * its record is stored with that entity or at that token. The write and its idempotency record are then on
+ * the same shard, which avoids two-phase commit.
  */
 function tokenOfName(name: Uint8Array): bigint {
   if (name[name.length - uuidLength - 1] === atSign)

@@ -14,15 +14,23 @@ export interface CollectionSpec {
   /** Declared columns; only for model `relational`. Without them, rows may have any attributes. */
   readonly columns?: readonly ColumnSpec[] | undefined;
   readonly foreignKeys?: readonly ForeignKeySpec[] | undefined;
-  /** The attribute with the vectors; required for model `vector`, refused for others. */
+  /** Declares the vector attribute. Required for the model `vector`, and rejected for other models. */
   readonly vector?: VectorSpec | undefined;
   /** How long points are kept, for model `timeseries`: an ISO 8601 duration. Default: forever. */
   readonly retention?: string | undefined;
-  /** Which attributes are encrypted before they are stored. Only its keyring changes later. */
+  /**
+   * The attributes that are encrypted before they are stored. After creation, only the keyring can
+   * change.
+   */
   readonly encryption?: EncryptionSpec | undefined;
-  /** The attribute whose value places an entity; see `EntityPlacement`. It cannot be changed. */
+  /**
+   * The attribute whose value determines an entity's shard; see `EntityPlacement`. It cannot be changed.
+   */
   readonly shardKey?: string | undefined;
-  /** For edges with a shard key: whether `_to` must have the edge's prefix, as `_from` must. */
+  /**
+   * For edges with a shard key: whether `_to` must have the same shard key prefix as the edge. `_from`
+   * always must.
+   */
   readonly disjoint?: boolean | undefined;
 }
 
@@ -55,13 +63,16 @@ export type AlterableSpec = Pick<
 
 /** A change of a collection's definition that may depend on its rows. See `Migrations`. */
 export interface Migration {
-  /** The definition afterwards. Another name requires `rewrites`. */
+  /** The new definition. Changing the collection's name requires `rewrites`. */
   readonly spec: CollectionSpec;
-  /** All indexes afterwards, including those that the definition implies. */
+  /**
+   * All indexes that the collection has after the migration, including those that the definition
+   * implies.
+   */
   readonly indexes: readonly IndexSpec[];
-  /** The name afterwards of each column that keeps its values, by its name before. */
+  /** Maps the old name of each column that keeps its values to its new name. */
   readonly keptColumns: ReadonlyMap<string, string>;
-  /** The old names of the columns whose values may be different or gone afterwards. */
+  /** The old names of the columns whose values the migration may change or remove. */
   readonly changedColumns: ReadonlySet<string>;
   /** Whether the rows move into a new collection, which `prepare` fills. */
   readonly rewrites: boolean;
@@ -82,7 +93,10 @@ export interface VectorSpec {
 export interface SchemaSpec {
   /** A JSON Schema (2020-12 subset; unsupported keywords are refused with INVALID_SCHEMA). */
   readonly rule: ValueObject;
-  /** none: off; new: inserts only; moderate: also updates of documents that were valid; strict: all. */
+  /**
+   * Which writes are validated: `none` validates nothing, `new` only inserts, `moderate` also updates of
+   * documents that were valid, and `strict` all writes.
+   */
   readonly level: 'none' | 'new' | 'moderate' | 'strict';
   readonly message?: string | undefined;
 }
@@ -96,7 +110,10 @@ export interface ColumnSpec {
   /** Whether to create a unique index on this column. */
   readonly unique?: boolean | undefined;
   readonly default?: Value | undefined;
-  /** For `decimal`: the total number of digits, and those after the point. Default: any number of each. */
+  /**
+   * For `decimal` columns, the total number of digits. `scale` counts those after the decimal point. By
+   * default both are unlimited.
+   */
   readonly precision?: number | undefined;
   readonly scale?: number | undefined;
   /** An AQL expression that computes the default of each row, such as `NOW()`. */
@@ -106,16 +123,22 @@ export interface ColumnSpec {
 }
 
 export interface ForeignKeySpec {
-  /** One column of this collection, holding the `_key` (or value of `references.column`). */
+  /**
+   * The column of this collection that holds the target's `_key`, or the value of its
+   * `references.column`.
+   */
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string | undefined };
   readonly onDelete?: 'restrict' | 'cascade' | 'set null' | undefined;
-  /** Whether the key also compares the shard keys of both collections, so that one shard can check it. */
+  /**
+   * Whether the foreign key also requires both rows to have the same shard key value, so that it can be
+   * checked on a single shard.
+   */
   readonly includesShardKey?: boolean | undefined;
 }
 
 export interface CollectionInfo {
-  /** u32, never reused. */
+  /** An unsigned 32-bit id that is never reused. */
   readonly id: number;
   readonly namespace: string;
   readonly name: string;
@@ -128,10 +151,13 @@ export interface CollectionInfo {
   readonly encryption?: EncryptionSpec | undefined;
   readonly shardKey?: string | undefined;
   readonly disjoint?: boolean | undefined;
-  /** Equals `namespace` if that is co-located; see `EntityPlacement`. It never changes. */
+  /**
+   * The name of the namespace if it is co-located, and otherwise undefined; see `EntityPlacement`. The
+   * value never changes.
+   */
   readonly colocatedIn?: string | undefined;
   readonly indexes: readonly IndexInfo[];
-  /** For `uuidOfKey`. */
+  /** The UUID namespace in which `uuidOfKey` derives an entity's uuid from its `_key`. */
   readonly uuidNamespace: Uint8Array;
   /** Incremented by every change to this entry. Part of the plan cache key. */
   readonly schemaVersion: number;
@@ -156,18 +182,21 @@ export interface IndexSpec {
   readonly sparse?: boolean | undefined;
   /** Attribute paths kept in the index entry, for covering reads. */
   readonly storedValues?: readonly string[] | undefined;
-  /** With array expansion: whether equal elements of one entity make one entry. Default true. */
+  /**
+   * For an index that expands an array, whether equal elements of one entity produce a single entry.
+   * Default true.
+   */
   readonly deduplicate?: boolean | undefined;
   /** Settings specific to the kind of index. */
   readonly params?: ValueObject | undefined;
 }
 
 export interface IndexInfo extends IndexDefinition {
-  /** u32, never reused. */
+  /** An unsigned 32-bit id that is never reused. */
   readonly id: number;
   readonly collectionId: number;
   readonly name: string;
-  /** May be a kind that this build does not know, so check it before reading entries. */
+  /** The index kind. It may be unknown to this build, so check it before reading entries. */
   readonly type: string;
   /** `fields` parsed: one list of steps per field. */
   readonly paths: readonly AttributePath[];
@@ -182,7 +211,7 @@ export interface IndexInfo extends IndexDefinition {
   readonly claimsId: number;
   /** The position of the first field whose value determines the entity's shard key prefix, if there is one. */
   readonly routingField?: number | undefined;
-  /** As in the index's collection. */
+  /** A copy of the collection's `colocatedIn`. */
   readonly colocatedIn?: string | undefined;
   /** Queries use only `ready` indexes. Writes maintain indexes in both states. */
   readonly state: 'building' | 'ready';
@@ -190,17 +219,23 @@ export interface IndexInfo extends IndexDefinition {
 
 export interface AttributePath {
   readonly steps: readonly string[];
-  /** Number of steps before the `[*]`, or undefined: `tags[*].name` has steps [tags, name], 1. */
+  /**
+   * The number of steps before the `[*]`, if there is one. For example, `tags[*].name` has the steps
+   * `tags` and `name`, and `expandAfter` is 1.
+   */
   readonly expandAfter?: number | undefined;
   /**
-   * Set, with empty `steps`, if an index holds the sort key of an expression instead of an attribute. That
-   * includes a column of wide decimals, whose strings do not sort as numbers.
+   * The expression whose sort key is indexed instead of an attribute, in which case `steps` is empty.
+   * High-precision decimal columns are also indexed this way, because their strings do not sort numerically.
    */
   readonly expression?: string | undefined;
 }
 
 export interface IndexStatistics {
-  /** Estimated entries, and distinct keys divided by entries (1 = unique). */
+  /**
+   * The estimated number of entries. `selectivity` is the number of distinct keys divided by the number
+   * of entries, so it is 1 for a unique index.
+   */
   readonly entries: number;
   readonly selectivity: number;
   /** The status of an in-memory index on this replica. */
@@ -225,7 +260,7 @@ export interface InMemoryStatistics {
 /** A named graph: edge collections that belong together, each with the collections it connects. */
 export interface GraphSpec {
   readonly name: string;
-  /** At least one; no edge collection twice. */
+  /** There must be at least one definition, and no edge collection may appear twice. */
   readonly edgeDefinitions: readonly EdgeDefinition[];
   /** Vertex collections that belong to the graph although no edge collection names them. */
   readonly orphanCollections?: readonly string[] | undefined;

@@ -8,7 +8,7 @@ import type { Timestamp } from './transaction.ts';
  * a membership change), and the store only advances its applied index.
  */
 export interface CommandLog {
-  /** The index the next entry gets, while the store leads. */
+  /** The index that the next entry will get. Meaningful only while this replica is the leader. */
   readonly nextIndex: number;
   /**
    * Appends entries starting at `nextIndex`. The call is synchronous, so `nextIndex` cannot change
@@ -58,7 +58,7 @@ export interface StateMachine {
   readonly applied: AppliedPosition;
   /** The membership at `applied`; undefined when none was ever stored. */
   readonly membership: Uint8Array | undefined;
-  /** Call this once, before anything else. */
+  /** Connects the store to its log. Must be called once, before any other method. */
   attach(log: CommandLog): void;
   /**
    * Starts accepting commits as the leader of `term`. All earlier entries must have been applied.

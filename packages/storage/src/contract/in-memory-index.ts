@@ -38,7 +38,7 @@ export interface InMemoryIndex {
   search(request: SearchRequest, visible: SlotSet): IndexSearch;
   /**
    * Computes statistics over the visible slots, such as the document frequency of a word. They must be
-   * additive, because storage adds those of other shards, and `measureOf` for the transaction's own
+   * additive, because storage sums them across shards and adds `measureOf` for the transaction's own
    * writes. Each `yield` is a point at which the caller may pause.
    */
   measure?(query: Value, visible: SlotSet): Generator<void, readonly number[], void>;
@@ -85,12 +85,18 @@ export interface SearchRequest {
   readonly where?: readonly Comparison[] | undefined;
 }
 
-/** Compares an attribute, given by its steps, with a value as AQL does. */
+/**
+ * A comparison of an attribute with a value, under AQL semantics. The attribute is given as a list of
+ * path steps.
+ */
 export type Comparison = readonly [
   steps: readonly string[],
   operator: '==' | '<' | '<=' | '>' | '>=' | 'IN',
   value: Value,
-  /** Whether an element of an array at or along the steps may satisfy the comparison instead. */
+  /**
+   * Whether the comparison also matches if the path leads to or through an array, and any element
+   * satisfies it.
+   */
   ofElements: boolean,
 ];
 
@@ -98,7 +104,10 @@ export interface SlotHit {
   readonly slot: number;
   /** Higher is better. */
   readonly score: number;
-  /** In an approximate search: what the exact score probably reaches. It only sizes the first read. */
+  /**
+   * In an approximate search, a likely lower bound of the exact score. It is used only to choose how
+   * many records to read first.
+   */
   readonly likely?: number;
 }
 

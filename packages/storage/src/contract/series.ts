@@ -18,8 +18,8 @@ export interface SeriesWrite {
   /** One value per time. */
   readonly values: readonly Value[];
   /**
-   * Whether the points were read from a store, so that neither the checks of client input nor the retention
-   * apply. Their times must ascend. The value NaN removes a point.
+   * Whether the points were copied from a store. If so, they bypass input validation and the retention
+   * period, their times must be in ascending order, and the value NaN removes a point.
    */
   readonly isVerbatim?: boolean | undefined;
 }
@@ -29,8 +29,8 @@ export interface SeriesWritten {
   /** The input positions of points that were skipped because they are older than the retention period. */
   readonly tooOld: readonly { readonly series: number; readonly point: number }[];
   /**
-   * The input positions of points that replaced another point: an earlier one of the same call, or a stored one whose
-   * time is equal only after rounding.
+   * The input positions of points that replaced another point. The replaced point either came earlier in
+   * the same call, or was already stored and has the same time only because of rounding.
    */
   readonly merged: readonly { readonly series: number; readonly point: number }[];
 }

@@ -11,8 +11,8 @@ export type FragmentRunner = (
 ) => AsyncGenerator<Value, void>;
 
 /**
- * The token ranges of a shard, in ascending order. A shard that has never given nor taken a range remembers none: it
- * has those with which the database was created.
+ * The token ranges that a shard owns, in ascending order. They are stored only after the shard has taken
+ * part in a range move. Until then, the shard owns the ranges assigned when the database was created.
  */
 export type OwnedRanges = readonly TokenRange[];
 

@@ -40,7 +40,8 @@ export interface Store {
   beginSnapshot(options?: TransactionOptions): Promise<Transaction>;
   /**
    * Waits until `catalog()` includes all schema changes acknowledged before the call. Returns undefined
-   * if it always does. @throws NO_LEADER if shard 1 is unavailable.
+   * if this store's catalog is always current.
+   * @throws NO_LEADER if shard 1 is unavailable.
    */
   syncCatalog(): Promise<void> | undefined;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
@@ -74,7 +75,7 @@ export interface Store {
    */
   dropNamespace(namespace: string): Promise<void>;
   /**
-   * Sets whether a namespace is co-located. Does nothing if it has this setting.
+   * Sets whether a namespace is co-located. Does nothing if the namespace already has that setting.
    * @throws INVALID_NAME, or COLLECTION_EXISTS if the namespace has collections.
    */
   setColocated(namespace: string, isColocated: boolean): Promise<void>;
@@ -108,11 +109,12 @@ export interface Store {
 
   /**
    * Returns an encoder for `Transaction.insertRows`, or undefined if documents must be decoded for
-   * validation (edges, rules, unique or checking indexes). Use `insertMany` in that case.
+   * validation, because the collection holds edges, has rules, or has an index that is unique or checks
+   * documents. Use `insertMany` in that case.
    */
   rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined;
 
-  /** For the planner; cheap, possibly stale. */
+  /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
   approximateCount(collection: CollectionInfo): number;
   indexStatistics(index: IndexInfo): IndexStatistics;
   /** Estimates the number of hits in an in-memory index. Returns undefined if there is no estimate. */
@@ -150,9 +152,15 @@ export interface ChangeFeed {
 }
 
 export interface ChangesRequest {
-  /** Exclusive; `now`: only changes to come. Default: the oldest that are kept. */
+  /**
+   * Returns only changes after this resume token, or only future changes for `now`. By default, reading
+   * starts at the oldest retained change.
+   */
   readonly after?: ResumeToken | undefined;
-  /** Inclusive; a token of `changesEnd`. Default: the end. */
+  /**
+   * Returns only changes up to and including this token, which must come from `changesEnd`. By default
+   * there is no upper bound.
+   */
   readonly upTo?: ResumeToken | undefined;
   readonly limit: number;
   readonly namespace?: string | undefined;
@@ -196,7 +204,10 @@ export interface StoreStats {
  * them inside the transaction. Throwing rejects that one write.
  */
 export interface CollectionRules {
-  /** Validates and completes (defaults) a document to be written. Pure, but for the time and random numbers. */
+  /**
+   * Validates a document that is about to be written, and fills in its defaults. Apart from using the
+   * time and random numbers, this must be a pure function.
+   */
   prepare?(
     document: ValueObject,
     context: {
@@ -205,8 +216,8 @@ export interface CollectionRules {
     },
   ): ValueObject;
   /**
-   * Encrypts attributes of a document that is about to be stored. Index entries are made of the result. Pure, but for
-   * random numbers.
+   * Encrypts attributes of a document that is about to be stored. Index entries are derived from the
+   * result. Apart from using random numbers, this must be a pure function.
    */
   encrypt?(document: ValueObject, uuid: Uuid): ValueObject;
   /** Reverses `encrypt`, so that an update can be applied to the plaintext. */

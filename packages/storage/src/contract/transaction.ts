@@ -26,7 +26,10 @@ export interface TransactionOptions {
   readonly maxLagMs?: number | undefined;
   /** A commit token. Reads see all commits up to it, and the version of a commit is above it. */
   readonly after?: Timestamp | undefined;
-  /** Whether reads from a snapshot of several shards are validated too, which rules out causal reverse. */
+  /**
+   * Whether reads from a snapshot of several shards are also validated. This prevents the "causal
+   * reverse" anomaly, in which a reader sees a commit but misses an earlier one.
+   */
   readonly isStrict?: boolean | undefined;
   /** The monotonic time at which the request arrived. A snapshot taken since then is fresh enough. */
   readonly arrivedMs?: number | undefined;
@@ -48,8 +51,9 @@ export interface TransactionOptions {
    */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
   /**
-   * Called before the first read, if that is likely to be of the only shard and this node has no replica of it.
-   * It may throw, so that the request is forwarded whole instead of sending one RPC for each read.
+   * Called before the first read if the transaction is likely to use only one shard, and this node has no
+   * replica of that shard. The callback may throw, so that the whole request is forwarded instead of
+   * costing one RPC per read.
    */
   readonly beforeRemoteRead?: ((shard: number) => void) | undefined;
 }
@@ -63,8 +67,8 @@ export interface PriorityLock {
 }
 
 /**
- * Hybrid logical timestamp: 48 bits of milliseconds, 16 bits of counter. As text (`_rev`, ETag) 16
- * lower-case hexadecimal digits, which sort like the number.
+ * A hybrid logical timestamp, with 48 bits of milliseconds and a 16-bit counter. Its text form, used in
+ * `_rev` and ETags, has 16 lower-case hexadecimal digits and sorts in the same order as the number.
  */
 export type Timestamp = bigint;
 
@@ -79,7 +83,10 @@ export interface StoredRecord {
   readonly byteLength: number;
   /** The document with all system attributes, decoded on first use and kept unless it is very large. */
   document(): ValueObject;
-  /** One attribute without decoding the rest; null when absent. Knows the derived attributes. */
+  /**
+   * Reads one attribute without decoding the rest of the document, or returns null if it is absent.
+   * Derived attributes such as `_id` can be read too.
+   */
   read(path: AttributePath): Value;
   /**
    * Several attributes in one pass: sets `target[offset + i]` to the value of `reader.paths[i]`.
@@ -137,7 +144,7 @@ export type WriteCheck = (current: StoredRecord | undefined) => void;
 export interface WriteOptions {
   /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
-  /** The current version must be this one, else PRECONDITION_FAILED. */
+  /** If set, the write fails with PRECONDITION_FAILED unless the entity currently has this version. */
   readonly ifVersion?: Timestamp | undefined;
   /** Runs before all other checks of the write. */
   readonly check?: WriteCheck | undefined;
@@ -147,7 +154,10 @@ export interface WriteOptions {
   readonly mergeObjects?: boolean | undefined;
   /** update: ignore the patch, and store the same content again without validating it. */
   readonly isUnchanged?: boolean | undefined;
-  /** The record as this transaction just read it (from a scan, say): saves reading it again. */
+  /**
+   * The record, if this transaction has just read it, for example in a scan. Passing it saves another
+   * read.
+   */
   readonly current?: StoredRecord | undefined;
 }
 
@@ -202,7 +212,7 @@ export interface Transaction {
   readonly writes: number;
 
   get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined>;
-  /** Same length and order as `uuids`. */
+  /** Returns the records in the same order as `uuids`. */
   getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
@@ -246,7 +256,7 @@ export interface Transaction {
    * transactions, because a fragment's reads are not validated.
    */
   runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]>;
-  /** Exact within this snapshot. */
+  /** Returns the exact number of entities that the transaction sees in a collection. */
   count(collection: CollectionInfo): Promise<number>;
   /**
    * Returns a cache key for the collection's contents: transactions that get equal versions see equal
@@ -263,7 +273,10 @@ export interface Transaction {
     document: ValueObject,
     options?: InsertOptions,
   ): Promise<WriteResult>;
-  /** Many inserts with one round of reads; results or errors in input order. */
+  /**
+   * Inserts many documents with a single round of reads. Returns a result or an error for each, in input
+   * order.
+   */
   insertMany(
     collection: CollectionInfo,
     documents: readonly ValueObject[],
@@ -324,8 +337,8 @@ export interface Transaction {
     suffices: (totals: PointTotals) => boolean,
   ): AsyncIterableIterator<PointsOrTotals>;
   /**
-   * Removes points, each named by an object with its time and the tags of its series; results or errors in
-   * input order. To remove a series with all its points, `remove` it.
+   * Removes points, each identified by an object with its time and the tags of its series. Returns a result
+   * or an error for each, in input order. To remove a whole series with its points, use `remove`.
    */
   removePoints(
     collection: CollectionInfo,
@@ -354,7 +367,7 @@ export interface Transaction {
    * @throws WRITE_CONFLICT if an earlier read has changed.
    */
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined;
-  /** Switches to this node's newest catalog, if it agrees on all collections used so far. */
+  /** Switches to this node's newest catalog, provided that no collection used so far has changed in it. */
   refreshCatalog(): void;
 
   /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */
@@ -383,7 +396,7 @@ export interface RowEncoder {
   tryAddJson(text: Uint8Array, start: number, end: number): boolean;
   /** @throws INVALID_KEY, LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE */
   addDocument(document: ValueObject): void;
-  /** The rows added since the last call. */
+  /** Returns the rows added since the previous call. */
   take(): EncodedRows;
 }
 
@@ -393,7 +406,10 @@ export interface RowEncoderOptions {
   readonly attributesMax?: number | undefined;
 }
 
-/** May be inserted more than once: after a conflict, say. */
+/**
+ * A batch of encoded rows. It can be inserted more than once, for example when retrying after a
+ * conflict.
+ */
 export interface EncodedRows {
   readonly collection: CollectionInfo;
   readonly count: number;

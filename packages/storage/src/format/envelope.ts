@@ -10,7 +10,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * |---|---|---|
  * | 0 | 1 | format, 1 |
  * | 1 | 1 | flags: 1 = tombstone (no body) |
- * | 2 | 4 | crc32c of all bytes after it, started with format × 256 + flags |
+ * | 2 | 4 | crc32c of all following bytes, seeded with format × 256 + flags |
  * | 6 | 8 | commit timestamp |
  * | 14 | … | body: the document as a msgpack map |
  */
@@ -43,7 +43,7 @@ function seal(
   sealStamped(target, at, flags, bodyBytes);
 }
 
-/** Requires the timestamp to be written already. */
+/** Completes the header of an envelope whose timestamp has already been written. */
 function sealStamped(target: Uint8Array, at: number, flags: number, bodyBytes: number): void {
   target[at] = format;
   target[at + 1] = flags;
@@ -73,7 +73,7 @@ export function isTombstone(envelope: Uint8Array): boolean {
   return (envelope[1]! & flagTombstone) !== 0;
 }
 
-/** The version in an envelope, or in the one that starts at `at`. */
+/** Returns the version stored in the envelope that starts at offset `at`. */
 export function timestampOf(envelope: Uint8Array, at = 0): Timestamp {
   return getU64(envelope, at + 6);
 }
@@ -86,7 +86,7 @@ export function checksumOf(envelope: Uint8Array, at: number): number {
 const hexDigits = '0123456789abcdef';
 const revisionCodes = Array.from({ length: 16 }, () => 0);
 
-/** The timestamp as `formatTimestamp` writes it, without a bigint in between. */
+/** Returns the envelope's version in the format of `formatTimestamp`, without allocating a bigint. */
 export function revisionOf(e: Uint8Array, at = 0): string {
   for (let i = 0; i < 8; i++) {
     const byte = e[at + 6 + i]!;

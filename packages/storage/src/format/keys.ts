@@ -83,7 +83,10 @@ export const metaName = {
   readLimit: 'h',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
-  /** `x` + name: the cluster's metadata (`log/metadata-records.ts`). `x` alone: when it last changed. */
+  /**
+   * `x` + name: a cluster metadata record (`log/metadata-records.ts`). The key `x` alone holds the time
+   * of the last change.
+   */
   metadata: 'x',
   /** `w` + version u64: the history keys that arrived with a range move (`mvcc/moved-history.ts`). */
   movedHistory: 'w',
@@ -166,7 +169,10 @@ export class KeySpace {
     return key;
   }
 
-  /** The key of the claim for an entry of a unique index. `isLocal`: it is placed near the entry's owner. */
+  /**
+   * Returns the key of the claim for an entry of a unique index. If `isLocal` is set, the claim is
+   * placed on the same shard as the entry's entity.
+   */
   claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
     const end = entryKey.length - ownerBytes;
     return this.claimOfTuple(claimsId, entryKey, end, isLocal ? getU64(entryKey, end) : undefined);
@@ -174,7 +180,7 @@ export class KeySpace {
 
   /**
    * The key of the claim for the values in `entryKey`, between the index id and `end`.
-   * @param near A ring token of the shard key value in whose range the claim is placed.
+   * @param near If given, the claim is placed in the ring range of the shard key value that has this token.
    */
   claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
     assert(entryKey[4] === space.index, 'a claim goes with an index entry');
@@ -187,7 +193,7 @@ export class KeySpace {
     return key;
   }
 
-  /** The argument is the result of `idempotencySuffix`. */
+  /** Returns the key of an idempotency record. `suffix` is the result of `idempotencySuffix`. */
   idempotencyRecord(suffix: Uint8Array): Uint8Array {
     const key = this.#start(space.dedup, 1 + suffix.length);
     key[prefixBytes] = idempotencyTag.idempotencyRecord;
@@ -284,7 +290,7 @@ export function isMeta(key: Uint8Array, name: string): boolean {
   return key[4] === space.meta && key[prefixBytes] === name.charCodeAt(0);
 }
 
-/** The id of a key in meta space whose name has one. */
+/** Returns the id at the end of a meta key, for names that are followed by an id. */
 export function idAtEnd(key: Uint8Array): number {
   assert(key[4] === space.meta && key.length === prefixBytes + 5, 'the name has no id');
   return getU32(key, key.length - 4);
@@ -306,7 +312,7 @@ export function keyBytes(text: KeyText): Uint8Array {
   return key;
 }
 
-/** Keys [gte, lt), as texts. */
+/** The half-open key range [gte, lt), with bounds in `KeyText` form. */
 export interface TextRange {
   readonly gte: KeyText;
   readonly lt: KeyText;

@@ -25,9 +25,9 @@ export function readOwned(from: ByteReader): OwnedRanges {
 /** The stored record of the ring tokens that a shard owns. */
 export interface Ownership {
   readonly owned: OwnedRanges;
-  /** The range that moved last, from which followers learn which keys changed. */
+  /** The range that was moved most recently. Followers use it to find out which keys changed. */
   readonly moved: TokenRange;
-  /** Whether it gave that range to a shard that owned nothing; see `Transfer`. */
+  /** Whether the shard gave that range to a shard that owned no tokens before; see `Transfer`. */
   readonly addsOwner?: boolean | undefined;
 }
 

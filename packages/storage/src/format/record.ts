@@ -41,14 +41,17 @@ abstract class EncodedRecord implements StoredRecord {
   abstract get byteLength(): number;
   /** `version` as text. */
   abstract revision(): string;
-  /** Undefined where the version never changes. */
+  /**
+   * Returns the current version of a buffered record, which changes at commit. Undefined for a committed
+   * record, whose version never changes.
+   */
   abstract finalVersion(): Timestamp | undefined;
   /** Returns the buffer that holds the document from `bodyStart` on, after verifying its checksum. */
   abstract checkedBytes(): Uint8Array;
   abstract readonly bodyStart: number;
 
   document(): ValueObject {
-    // The version of a buffered record becomes final with the commit.
+    // A buffered record gets its final version at commit, which invalidates the cached document.
     const isKept = this.#document !== undefined && this.#documentVersion === this.finalVersion();
     return isKept ? this.#document! : this.#decode();
   }
@@ -92,7 +95,7 @@ abstract class EncodedRecord implements StoredRecord {
     out['_rev'] = this.revision();
     out['_urn'] = this.#urn();
     decodeMapInto(out, this.checkedBytes(), this.bodyStart);
-    // A batch of large records would otherwise hold all their documents at once.
+    // Do not cache large documents, or a batch of large records would keep all of them in memory at once.
     if (this.byteLength > keptBytesMax) return out;
     this.#document = out;
     this.#documentVersion = this.finalVersion();
@@ -114,7 +117,7 @@ export class CommittedRecord extends EncodedRecord {
   #version: Timestamp | undefined;
   #checked: boolean;
 
-  /** `isChecked`: the checksum was verified before. */
+  /** `isChecked` indicates that the checksum has already been verified. */
   constructor(
     collection: CollectionInfo,
     keySource: Uint8Array,

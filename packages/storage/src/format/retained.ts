@@ -44,7 +44,7 @@ export function decodeRetained(bytes: Uint8Array | undefined): Retained {
     historyStart: timestampOf(high!, low!),
     historyIndex: historyIndex!,
     trimmedIndex: trimmedIndex!,
-    // Older stores did not write it, and had one shard.
+    // Older stores lack this field, but they had only one shard and so do not need it.
     trimmedVersion: timestampOf(trimmedHigh, trimmedLow),
   };
 }

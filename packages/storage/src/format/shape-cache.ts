@@ -3,8 +3,9 @@ import type { Uuid } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
 import type { CollectionInfo } from '../contract/catalog.ts';
 
-// Large records with coordinates stay decoded, so that every read of one version returns the same
-// objects. The geo functions cache each prepared shape by those objects, so it is freed with them.
+// Caches the decoded documents of large records that contain coordinates, so that every read of a version
+// returns the same objects. The geo functions use those objects as weak keys for their prepared shapes, so
+// a prepared shape is freed when its document leaves this cache.
 
 /** Smaller records are decoded and prepared in a fraction of a millisecond. */
 export const cachedBytesMin = 4096;
@@ -20,7 +21,7 @@ export interface RecordIdentity {
   readonly bytes: number;
 }
 
-/** By the checksum of the record. */
+/** The cached documents, keyed by the checksum of their record. */
 const documents = new LRUCache<number, { readonly name: string; readonly document: ValueObject }>({
   maxSize: memoryBytesMax,
 });

@@ -24,8 +24,9 @@ export function msOfTimestamp(timestamp: Timestamp): number {
 export const readLimitLeadMs = 3000;
 
 /**
- * Whether a timestamp leads cluster time by more than correct clocks can explain. From a client, such a
- * timestamp must not move a clock. It may still be a real version, if the time was wrong before.
+ * Whether a timestamp is further ahead of cluster time than correct clocks can explain. If a client sends
+ * such a timestamp, it must not advance any clock. It may nevertheless be a real version, issued while the
+ * time was wrong.
  */
 export function isFarAhead(
   readTimestamp: Timestamp,
@@ -48,7 +49,7 @@ export function formatTimestamp(timestamp: Timestamp): string {
   return timestamp.toString(16).padStart(16, '0');
 }
 
-/** Undefined unless `text` is what `formatTimestamp` writes. */
+/** Parses the output of `formatTimestamp`. Returns undefined for any other text. */
 export function tryTimestamp(text: string): Timestamp | undefined {
   return /^[0-9a-f]{16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
@@ -60,9 +61,9 @@ export function timestampBytes(timestamp: bigint): Uint8Array {
 }
 
 /**
- * A hybrid logical clock (Kulkarni et al. 2014). It follows cluster time but never goes backwards: a
- * counter advances while that stalls or jumps back. After a restart, pass it the earlier
- * timestamps through `observe`.
+ * A hybrid logical clock (Kulkarni et al. 2014). It follows cluster time but never goes backwards: while
+ * cluster time stalls or jumps back, a counter advances instead. After a restart, pass the timestamps
+ * issued earlier to `observe`.
  *
  * In a sharded database, each shard issues only timestamps congruent to its number modulo 1024, so no
  * two transactions have the same version.
@@ -72,13 +73,13 @@ export class HybridClock {
   readonly #shard: () => number | undefined;
   #last: Timestamp = 0n;
 
-  /** @param shard Returns the number of the shard while other shards commit too. */
+  /** @param shard Returns this shard's number, or undefined if no other shard issues timestamps. */
   constructor(clock: Clock, shard: () => number | undefined = () => undefined) {
     this.#clock = clock;
     this.#shard = shard;
   }
 
-  /** Greater than every timestamp given or observed so far. */
+  /** Returns a timestamp greater than all that were issued or observed so far. */
   next(): Timestamp {
     const wall = timestampOfMs(this.#clock.nowMs());
     this.#last = wall > this.#last ? wall : this.#last + 1n;

@@ -62,7 +62,7 @@ export class EntryEncoder {
     return entries.length < 2 ? entries : withoutTwins(entries, this.index);
   }
 
-  /** The claim that goes with the entry of this key. */
+  /** Returns the claim that belongs to the index entry with the given key. */
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
     const { claimsId, routingField, colocatedIn } = this.index;
@@ -105,7 +105,10 @@ export class EntryEncoder {
   }
 }
 
-/** The limits on the entries of one document in an array index, each of which repeats the other fields. */
+/**
+ * Limits the number and total size of one document's entries in an array index. Each entry repeats the
+ * other indexed fields, so the entries can be much larger than the document.
+ */
 const entriesMax = 65_536;
 const entriesBytesMax = 16 * 1024 * 1024;
 

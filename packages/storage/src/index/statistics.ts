@@ -13,7 +13,7 @@ import type { IndexInfo, IndexStatistics } from '../contract/catalog.ts';
 export class IndexStatisticsCache {
   readonly #sketches = new Map<number, Sketch>();
 
-  /** A commit put (1), replaced (0) or removed (-1) an entry. */
+  /** Records that a commit added (`change` is 1), replaced (0) or removed (-1) an entry. */
   note(indexId: number, key: Uint8Array, isUnique: boolean, change: number): void {
     if (change === 0) return;
     const sketch = this.#sketch(indexId);
@@ -26,7 +26,7 @@ export class IndexStatisticsCache {
     if (!isUnique) sketch.add(hashOf(key, ownedPrefixBytes, key.length - ownerBytes));
   }
 
-  /** A commit put the entry with the key `bytes[start, end)` of an index that is not unique. */
+  /** Records that a commit added an entry with the key `bytes[start, end)` to a non-unique index. */
   notePut(indexId: number, bytes: Uint8Array, start: number, end: number): void {
     const sketch = this.#sketch(indexId);
     sketch.entries++;

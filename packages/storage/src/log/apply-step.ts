@@ -15,7 +15,7 @@ import { ReplicatedEffects } from './replicated-effects.ts';
 /** Collects the engine writes of one `apply` call, and the updates to memory that follow them. */
 export class ApplyStep {
   readonly operations: KvWrite[] = [];
-  /** Commits of this replica among the entries. */
+  /** The commits in this batch that this replica proposed. */
   readonly own: Proposed[] = [];
   applied: AppliedPosition;
   catalog: CatalogView;
@@ -44,7 +44,8 @@ export class ApplyStep {
     const own = proposals.take(entry);
     if (own === undefined) this.#addBytes(entry, parts);
     else this.#addOwn(own, parts);
-    // A command whose last part is missing is read again from its first part after a restart.
+    // Do not advance the applied index in the middle of a multi-part command, so that replay after a
+    // restart begins at its first part.
     if (parts.isOpen) return;
     const { index, term } = entry;
     this.applied = { index, term, timestamp: this.applied.timestamp };
@@ -70,7 +71,10 @@ export class ApplyStep {
     for (const each of this.own) each.built.applied?.(each);
   }
 
-  /** Each insert writes the count of its collection, and the engine needs only the last of a batch. */
+  /**
+   * Keeps only the last write of each collection's count. Every insert writes the count, but the engine
+   * needs only the final value in a batch.
+   */
   #dropOverwrittenCounts(): void {
     const { operations } = this;
     const counted = new Set<number>();

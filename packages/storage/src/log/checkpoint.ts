@@ -86,7 +86,10 @@ export class Checkpointer {
     this.flushedIndex = index;
   }
 
-  /** A rejected collection does not stop the checkpoint, which must still free space in the log. */
+  /**
+   * Runs garbage collection. If that is rejected, the checkpoint continues, because it must still free
+   * space in the log.
+   */
   async #collect(): Promise<void> {
     const { pipeline } = this.#context;
     try {

@@ -3,15 +3,16 @@ import { assert, concatBytes } from '@themisdb/base';
 /**
  * The first byte of a log entry gives its form:
  *
- * - 5: a whole command (it is the first byte of the command's own format);
- * - 2, 3, 4: first, middle and last part of a command longer than one entry may be; the part follows.
+ * - 5: a whole command. This byte is also the first byte of the command's own encoding.
+ * - 2, 3, 4: the first, a middle or the last part of a command that is too large for one entry. The bytes
+ *   of the part follow.
  *
  * A command's index is that of its last entry. An incomplete command was never acknowledged, so its
  * parts are discarded when any other entry follows.
  */
 export const entryForm = { command: 5, firstPart: 2, middlePart: 3, lastPart: 4 } as const;
 
-/** The most bytes of a command that one entry holds. Readers of entries need not know it. */
+/** The default maximum number of command bytes in one log entry. Decoding does not depend on this value. */
 export const partBytesDefault: number = 32 * 1024 * 1024;
 
 /** How many entries a command of this length takes. */

@@ -57,7 +57,7 @@ export class LocalLog implements CommandLog {
     return this.#wal.reserve(bytes);
   }
 
-  /** Nothing to do: every call of the store reports the failure. */
+  /** Does nothing, because the store itself reports its failure on every later call. */
   failed(): void {}
 
   release(index: number): Promise<void> {

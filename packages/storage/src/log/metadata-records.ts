@@ -18,7 +18,7 @@ export class MetadataRecords {
     this.#context = context;
   }
 
-  /** Reads what this replica has applied. The timestamp is that of the write. */
+  /** Reads a record as last applied by this replica, with the timestamp at which it was written. */
   async get(
     name: string,
   ): Promise<{ readonly text: string; readonly timestamp: Timestamp } | undefined> {

@@ -204,7 +204,7 @@ export class CommitPipeline implements Proposer {
     this.#log.write('error', 'the store stopped after a fatal error', { error: String(cause) });
     this.#visibilityWaits.end(this.#failedError());
     for (const each of this.#waiting.splice(0)) each.reject(this.#failedError());
-    // Another leader may still commit them, or the next start may apply them.
+    // Proposed commits have an unknown outcome: another leader may commit them, or recovery may apply them.
     for (const each of this.#proposals.cutAfter(0)) each.reject(stoppedBefore());
     this.#wakeIdlers();
     this.#commandLog?.failed(cause);

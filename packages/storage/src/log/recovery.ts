@@ -25,7 +25,7 @@ export interface Recovered {
   readonly ids: NextIds;
   readonly retained: Retained;
   readonly statistics: IndexStatisticsCache;
-  /** Encoded by the log; absent where none was ever stored. */
+  /** The membership, as encoded by the log. Undefined if none was ever stored. */
   readonly membership: Uint8Array | undefined;
   /** See `ReadTimestampLimit`. */
   readonly readLimit: Timestamp;

@@ -7,7 +7,7 @@ import { ownerOf, space, spaceOf } from '../format/keys.ts';
  * replica. Tracking starts only with the first request for a version, or with `start`.
  */
 export class CollectionVersions {
-  /** The index from which on changes are known. */
+  /** The log index at which tracking started. */
   #since: number | undefined;
   readonly #changed = new Map<number, number>();
 

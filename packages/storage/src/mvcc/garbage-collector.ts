@@ -59,8 +59,8 @@ export class GarbageCollector {
 
   async #collectHistory(): Promise<void> {
     const cutoff = this.#ago(this.#context.retention.historyMs);
-    // Moved versions are the oldest and go first. Once its successor is deleted, an older version would
-    // appear current at later timestamps.
+    // Delete moved versions first, because they are the oldest. If a newer version were deleted first, the
+    // older one would appear to be current at later timestamps.
     if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
     for (;;) {
       const step = await this.#tooOldHistory(cutoff);

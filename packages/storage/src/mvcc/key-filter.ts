@@ -23,7 +23,7 @@ export class KeyFilter {
     this.addAt(key, 0, key.length);
   }
 
-  /** The key at `bytes[start, end)`. */
+  /** Adds the key `bytes[start, end)`. */
   addAt(bytes: Uint8Array, start: number, end: number): void {
     const hash = hashOf(bytes, start, end);
     let layer = this.#layers[this.#layers.length - 1];
@@ -109,7 +109,7 @@ export class KeyFilters {
     this.#filters.delete(nameOf(of, id));
   }
 
-  /** The filter that knows all keys of this collection or index; call `shrink` after adding to it. */
+  /** Returns the filter of a collection or index, if it has one. Call `shrink` after adding keys to it. */
   filterOf(of: number, id: number): KeyFilter | undefined {
     return this.#filters.get(nameOf(of, id));
   }
@@ -133,7 +133,7 @@ export class KeyFilters {
     if (filter.bytes > this.#bytesMax) this.#filters.delete(name);
   }
 
-  /** True: no snapshot has this key. False: it must be looked up. */
+  /** Returns true if no snapshot contains the key. If the result is false, the key must be looked up. */
   isSurelyAbsent(key: Uint8Array): boolean {
     const filter = this.#filters.get(nameOf(spaceOf(key), ownerOf(key)));
     return filter !== undefined && !filter.mayHave(key);

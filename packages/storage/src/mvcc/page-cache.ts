@@ -29,7 +29,7 @@ export class PageCache {
   #bytes = 0;
   #scans = 0;
 
-  /** `limit`: in bytes, or a budget that is shared with the caches of other stores. */
+  /** `limit` is either a number of bytes or a budget shared with the caches of other stores. */
   constructor(limit: number | MemoryBudget) {
     this.#budget = typeof limit === 'number' ? new MemoryBudget(limit) : limit;
     this.#budget.join(this);
@@ -39,7 +39,7 @@ export class PageCache {
     return this.#bytes;
   }
 
-  /** Rows to read at once so that they take about a mebibyte; undefined before anything was read. */
+  /** Returns how many rows make up a read of about 1 MiB, or undefined if the row size is not known yet. */
   rowsAtOnce(collectionId: number): number | undefined {
     const rowBytes = this.#rowBytes.get(collectionId);
     return rowBytes && Math.min(rowsMax, Math.max(1, Math.floor(readBytes / rowBytes)));
@@ -56,7 +56,7 @@ export class PageCache {
     return collectionBytes <= this.#budget.bytesFor(this) * 0.8;
   }
 
-  /** The page that holds `key` and shows the state at `index`. */
+  /** Returns the page that contains `key` and is valid at log index `index`, if any. */
   find(collectionId: number, key: Uint8Array, index: number): RecordPage | undefined {
     const cached = this.#collections.get(collectionId);
     if (cached === undefined) return undefined;
@@ -66,7 +66,7 @@ export class PageCache {
     return isHit ? page : undefined;
   }
 
-  /** The start of the next page after `key` that shows the state at `index`. */
+  /** Returns the start of the next page after `key` that is valid at log index `index`. */
   nextStart(collectionId: number, key: Uint8Array, index: number): Uint8Array | undefined {
     const pages = this.#collections.get(collectionId)?.pages ?? [];
     for (let i = lastFrom(pages, key) + 1; i < pages.length; i++)

@@ -108,7 +108,7 @@ export class ReadViews {
     view.release();
   }
 
-  /** Call this right before the engine is written to, so that the current view does not see it. */
+  /** Call this right before writing to the engine, so that the current view does not see the write. */
   freeze(): void {
     this.#isFrozen = true;
     if (this.#current.isHeld) this.#current.snapshot();
@@ -166,7 +166,7 @@ export interface TransactionView {
   readonly timestamp: Timestamp;
   readonly catalog: CatalogView;
   snapshot(): KvSnapshot;
-  /** See `Transaction.validate`. A view of one shard needs none of these three methods. */
+  /** See `Transaction.validate`. Single-shard views omit this method and the next two. */
   validate?(): Promise<void> | undefined;
   pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
   refreshCatalog?(hasWrites: boolean): void;

@@ -36,13 +36,13 @@ const unstrippedKeysMax = 500;
  */
 export class RecentWrites {
   readonly #keysMax: number;
-  /** Oldest first, from `#head` on. */
+  /** The retained commits, oldest first. Entries before `#head` have been dropped. */
   #commits: Commit[] = [];
   #head = 0;
   #size = 0;
   readonly #latest = new Map<KeyText, number>();
   readonly #sorted = new SortedTexts<number>();
-  /** Commits before these positions of `#commits` are in `#latest` and `#sorted`. */
+  /** The positions in `#commits` up to which commits have been added to `#latest` and to `#sorted`. */
   #mappedUpTo = 0;
   #sortedUpTo = 0;
   /** The few entries of `#commits` that have `WrittenKeys`. They are not indexed in `#latest`. */
@@ -57,7 +57,7 @@ export class RecentWrites {
     this.#keysMax = keysMax;
   }
 
-  /** Keys remembered, the same key counted once per commit. */
+  /** The number of retained keys. A key is counted once for each commit that wrote it. */
   get size(): number {
     return this.#size;
   }

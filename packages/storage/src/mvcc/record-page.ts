@@ -39,7 +39,7 @@ export class RecordPage {
     return this.#starts.length - 1;
   }
 
-  /** Rows with keys from `from` on. */
+  /** Returns the records whose keys are at or after `from`. */
   records(collection: CollectionInfo, from: Uint8Array): CommittedRecord[] {
     const out: CommittedRecord[] = [];
     const bytes = this.#bytes;

@@ -100,7 +100,7 @@ export class SortedTexts<V> {
 
   #split(c: number): void {
     const { keys, values } = this.#chunks[c]!;
-    // Ascending inserts are common: then a full left half wastes no room.
+    // Ascending inserts are common, so leave the left half nearly full when splitting the last chunk.
     const keep = c === this.#chunks.length - 1 ? chunkMax - 16 : keys.length >> 1;
     const right = { keys: keys.splice(keep), values: values.splice(keep) };
     this.#chunks.splice(c + 1, 0, right);

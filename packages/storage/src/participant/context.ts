@@ -11,6 +11,6 @@ export interface ParticipantContext extends ShardContext {
   readonly catalogs: CatalogHistory;
   readonly ids: StoredIds;
   readonly recentStates: RecentStates;
-  /** The ring ranges that the shard owns until its log says otherwise. */
+  /** The ring ranges that the shard owns until a change of ownership is logged. */
   readonly initialRanges: OwnedRanges;
 }

@@ -110,7 +110,7 @@ export class PinnedState {
   }
 
   /**
-   * Waits until the state is complete for a read; undefined if it already is.
+   * Waits for the in-doubt transactions that affect a read. Returns undefined if there are none.
    * @throws WRITE_CONFLICT, NO_LEADER
    */
   settle(target: ReadTarget, schema: SchemaVersions): Promise<void> | undefined {

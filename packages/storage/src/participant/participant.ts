@@ -51,7 +51,8 @@ const changeWaitMs = 2000;
 /**
  * This node's replica of a shard, as a coordinator calls it. See `Shard` for the operations.
  *
- * The class trusts the replica's own belief that it leads. `LeaderShard` in `@themisdb/cluster` adds the
+ * This class does not verify that the replica is still the leader. `LeaderShard` in `@themisdb/cluster`
+ * adds the
  * leadership checks (ReadIndex) that reads need.
  */
 export class Participant implements Shard {
@@ -61,7 +62,10 @@ export class Participant implements Shard {
   readonly #changes: ChangeLog;
   readonly #readLimit: ReadTimestampLimit;
   readonly #pending: PendingTransactions;
-  /** The definitions of a schema change that is waiting for locks. They admit no new prepare. */
+  /**
+   * The collections of a schema change that is waiting for locks. New prepares that use them are
+   * refused.
+   */
   #changing: SchemaVersions | undefined;
 
   constructor(context: ParticipantContext, changes: ChangeLog) {
@@ -118,7 +122,8 @@ export class Participant implements Shard {
     const context = this.#context;
     if (freshness === undefined) this.#mustLead();
     else context.pipeline.mustBeAlive();
-    // Any of these may be acknowledged already. Those prepared later are concurrent with this read.
+    // Any transaction that is prepared now may already have been acknowledged to its client.
+    // Transactions prepared later are concurrent with this read.
     const atArrival = context.prepared.all;
     if (atArrival.length > 0) {
       const isBlocking = (entry: Prepared): boolean =>
@@ -161,12 +166,14 @@ export class Participant implements Shard {
   async latest(): Promise<Timestamp> {
     const { prepared, views, recentStates, collectionVersions } = this.#context;
     this.#mustLead();
-    // Other locks are awaited by the reads that they affect.
+    // Wait only for metadata changes and for transactions that are ending. Each read later waits for
+    // the other locks that affect it.
     if (!prepared.isEmpty)
       await this.#ended(prepared.all.filter((entry) => entry.changesMetadata || isEnding(entry)));
     this.#mustLead();
     recentStates.record();
-    // The snapshot may lie before the current state by the time its reader asks for a version.
+    // Start tracking now, because more commands may be applied before a reader of the snapshot asks for
+    // a collection version.
     collectionVersions.start(views.current.index);
     return views.current.timestamp;
   }
@@ -184,7 +191,8 @@ export class Participant implements Shard {
       throw themisError('SNAPSHOT_TOO_OLD', {
         message: `shard ${this.id} no longer has its state at ${formatTimestamp(readTimestamp)}; take a new snapshot`,
       });
-    // The read timestamp is at or above every decision of the shards that took part in the first round.
+    // The read timestamp covers all decisions of the shards that took part in the first round. So only
+    // a transaction whose primary shard was absent can have been acknowledged above it.
     const pinned = new PinnedState(this.#context, state, readTimestamp, ({ primaryShard }) =>
       absent.includes(primaryShard),
     );
@@ -209,7 +217,8 @@ export class Participant implements Shard {
     try {
       return await this.#submit(writeSet, commitProposal(this.#context, writeSet));
     } catch (error) {
-      // An immediate retry would meet the same lock. A one-phase commit holds none, so it may wait.
+      // An immediate retry would hit the same lock. A one-phase commit holds no locks, so waiting
+      // cannot deadlock.
       if (hasCode(error, 'WRITE_CONFLICT')) await this.#awaitLocksOn(writeSet);
       throw error;
     }
@@ -250,7 +259,8 @@ export class Participant implements Shard {
   }
 
   async decide(id: string, { others, own }: DecideRequest): Promise<Timestamp> {
-    // A participant that asked while the transaction was not pending has been told that it aborted.
+    // A transaction that is no longer pending must not commit, because a participant may have been told
+    // that it aborted.
     if (!this.#pending.begin(id)) throw notDecided();
     try {
       const deciding = { id, others };
@@ -348,8 +358,9 @@ function changesMetadata(entry: Prepared): boolean {
 }
 
 /**
- * Whether the outcome of a transaction is being logged, which takes one round of this shard alone. A client may
- * have been told of the commit already, and a state pinned before it would conflict with the client's own writes.
+ * Whether this shard is logging the outcome of a transaction. Waiting for that is cheap, because it takes
+ * one replication round on this shard only. The client may already have been told of the commit, and a
+ * state pinned before the commit is applied would conflict with that client's own writes.
  */
 function isEnding(entry: Prepared): boolean {
   return entry.ending !== undefined;

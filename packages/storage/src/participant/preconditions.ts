@@ -49,8 +49,9 @@ export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): vo
 }
 
 /**
- * A shard that owns ring tokens has the current definition of a collection or none. With none, the
- * collection is at version 1 and empty on this shard.
+ * Checks the versions of the definitions that the caller used. A shard that owns ring tokens has either
+ * the current definition of a collection or no definition at all. In the latter case, the collection is at
+ * version 1 and is empty on this shard.
  *
  * @throws WRITE_CONFLICT if a definition differs from the version in `schema`.
  */

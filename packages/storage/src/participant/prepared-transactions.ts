@@ -18,7 +18,7 @@ import type { AppliedCommand } from './recent-states.ts';
 import { isAwaited, isLockedOut } from './rules.ts';
 import { decodeWriteSet, indexOfEntry, type ShardWriteSet } from './write-set.ts';
 
-/** The effect of a prepared transaction that has committed on this replica as the leader. */
+/** The writes of a prepared transaction that this replica committed while it was the leader. */
 export type CommittedWrites = Pick<AppliedCommand, 'version' | 'operations' | 'counts'>;
 
 /** A write set that is prepared on this shard. It holds its locks until it commits or aborts. */
@@ -28,11 +28,14 @@ export class Prepared {
   /** The version of the transaction will be at or above this timestamp. */
   readonly prepareTimestamp: Timestamp;
   readonly bytes: Uint8Array;
-  /** False once its last command is built. From then on its writes are validated like any commit. */
+  /**
+   * Whether the locks are still held. They are released once the commit or abort command is built, after
+   * which later commits are validated against the writes as usual.
+   */
   isLocking = true;
-  /** The proposal that commits or aborts it, while that is in flight. Concurrent callers share it. */
+  /** The in-flight proposal that commits or aborts the transaction, if any. Concurrent callers share it. */
   ending: Promise<unknown> | undefined;
-  /** Set when it has ended. `unknown` means that it ended through another leader's command. */
+  /** Set when the transaction has ended. `unknown` means that another leader's command ended it. */
   result: CommittedWrites | 'aborted' | 'unknown' | undefined;
   #outage: Error | undefined;
   readonly #waiters = new Set<(error?: Error) => void>();
@@ -54,7 +57,7 @@ export class Prepared {
     return (this.#writeSet ??= decodeWriteSet(this.bytes));
   }
 
-  /** Whether it changes a definition or the ownership of a ring range. */
+  /** Whether the write set changes a definition or the ownership of a ring range. */
   get changesMetadata(): boolean {
     return this.writeSet.schemaStep !== undefined || this.writeSet.transfer !== undefined;
   }
@@ -103,7 +106,10 @@ export class Prepared {
   }
 }
 
-/** Much longer than a large commit takes, or the recovery of one whose coordinator has died. */
+/**
+ * The maximum wait for an in-doubt transaction. It is much longer than a large commit takes, even
+ * including recovery from a coordinator crash.
+ */
 const inDoubtMsMax = 20_000;
 
 export interface HeldLocks {
@@ -212,7 +218,7 @@ export class PreparedTransactions {
       if (index !== undefined) collections.add(index.collectionId);
     }
     for (const { recordKey } of writeSet.points) collections.add(ownerOf(recordKey));
-    // The definitions must stay as they are, or the write set could not be applied.
+    // Also lock the definitions, because the write set could not be applied if they changed.
     for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
     for (const [name] of writeSet.idempotencyRecords)
       texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));

@@ -62,7 +62,10 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   return { effects, missing };
 }
 
-/** A range move also brings newer definitions, because a shard without tokens misses schema changes. */
+/**
+ * Returns the definitions in a write set that this shard lacks. For a range move, these include newer
+ * versions of known definitions, because a shard without tokens misses schema changes.
+ */
 function missingDefinitions(catalog: CatalogView, writeSet: ShardWriteSet): readonly SchemaStep[] {
   return writeSet.definitions.map(decodeStep).filter((step) => {
     if (step.type !== 'collection') return true;
@@ -173,7 +176,7 @@ export function prepareProposal(
       });
     const { missing } = validateWriteSet(context, writeSet);
     const command = new CommandWriter(timestamp, sizeHint);
-    // The definitions are committed elsewhere, so they stay even if this transaction aborts.
+    // The definitions were already committed on shard 1, so they are kept even if this transaction aborts.
     const definitions = new SchemaWriter(context).addDefinitions(command, missing);
     const entry = new Prepared({ ...given, bytes, prepareTimestamp: timestamp }, writeSet);
     command.put(keys.transaction('prepared', entry.id), encodePrepared(entry));
@@ -183,7 +186,10 @@ export function prepareProposal(
   return { sizeHint, build };
 }
 
-/** Applies a prepared write set at `version` and releases its locks. Without a version it aborts. */
+/**
+ * Applies a prepared write set at `version` and releases its locks. If no version is given, aborts the
+ * write set instead.
+ */
 export function endProposal(
   context: ParticipantContext,
   entry: Prepared,

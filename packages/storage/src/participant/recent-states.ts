@@ -19,7 +19,10 @@ export interface AppliedCommand {
   readonly changesCatalog: boolean;
 }
 
-/** A key whose value at the read timestamp differs from the view. Undefined means that it was absent. */
+/**
+ * A key whose value at the read timestamp differs from its value in the view. An undefined value means
+ * that the key is absent.
+ */
 export interface Patch {
   readonly text: KeyText;
   readonly key: Uint8Array;
@@ -52,9 +55,9 @@ const segmentOperations = 5000;
 
 /**
  * Reconstructs the states of the last few seconds. The read timestamp of a snapshot is chosen after its
- * first round, and the shard may have applied more commands by the second. So the leader keeps a view
- * at intervals, with the commands that followed it. It does so only for five seconds after a first round;
- * point reads and writes alone cost nothing here.
+ * first round, and the shard may have applied more commands by the second round. The leader therefore pins
+ * a view at intervals, and keeps the commands that follow each view. It does so only for five seconds
+ * after a first round, so a workload of point reads and writes has no overhead.
  */
 export class RecentStates {
   readonly #views: ReadViews;

@@ -190,7 +190,10 @@ function textRangeOf(prefix: Uint8Array): TextRange {
   return { gte: keyText(gte), lt: keyText(lt) };
 }
 
-/** A key that is never stored. It stands for the addition of a definition in read sets and write sets. */
+/**
+ * Returns a virtual key that represents the addition of a definition in read sets and write sets. It is
+ * never stored.
+ */
 export function definitionsKey(keys: KeySpace): KeyText {
   return keyText(keys.meta(metaName.collection));
 }

@@ -26,7 +26,7 @@ export interface Shard {
   readonly isLocal: boolean;
   /** True if this node has no replica of the shard. */
   readonly isRemote?: boolean | undefined;
-  /** The NO_LEADER error of the last call, until a leader is known again. */
+  /** The NO_LEADER error of the last call. It is cleared once a leader is known again. */
   readonly outage?: Error | undefined;
 
   /**
@@ -48,7 +48,10 @@ export interface Shard {
    * @throws SNAPSHOT_TOO_OLD if that state can no longer be reconstructed.
    */
   open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot>;
-  /** Returns the timestamp of the last change, once that is above `after` or after two seconds. */
+  /**
+   * Waits until the shard has a change later than `after`, for at most two seconds, and returns the
+   * timestamp of its last change.
+   */
   changed(after: Timestamp): Promise<Timestamp>;
 
   /** Commits a transaction that involves no other shard, in one phase. @throws WRITE_CONFLICT */
@@ -79,11 +82,14 @@ export interface ReadRequest {
   readonly ringRanges: readonly TokenRange[];
   readonly schema: SchemaVersions;
   /**
-   * If given, the state is known to be this fresh and needs no later leadership check. Any replica may
-   * then serve the read.
+   * If given, the read returns a state with at least this freshness, which needs no later leadership check.
+   * Any replica may then serve the read.
    */
   readonly freshness?: Freshness | undefined;
-  /** Whether a conflict would reach the client, which makes a short wait for other commits worthwhile. */
+  /**
+   * Whether a conflict would be reported to the client instead of being retried. If so, the read waits
+   * briefly for transactions that are about to end.
+   */
   readonly isInteractive?: boolean | undefined;
 }
 
@@ -131,12 +137,15 @@ export interface SnapshotHead {
  * touches, and rejects with WRITE_CONFLICT if the state turns out to lack an acknowledged write.
  */
 export interface ShardSnapshot extends SnapshotHead {
-  /** Returns the same state, whose reads first check these versions. The map may grow later. */
+  /**
+   * Returns a wrapper of this state that checks the given definition versions before each read. The
+   * caller may add to the map later.
+   */
   withSchema(schema: SchemaVersions): ShardSnapshot;
   /** Returns the values in the order of `keys`. */
   get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]>;
-  /** Scans a whole collection through the page cache. Only states on this node offer it. */
+  /** Scans a whole collection through the page cache. Available only if the state is on this node. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
   /** Like `Transaction.search`, for the index with this id. */
   search(index: number, request: SearchRequest): AsyncGenerator<readonly RecordHit[], void>;
@@ -151,7 +160,7 @@ export interface ShardSnapshot extends SnapshotHead {
    * @throws WRITE_CONFLICT if it has lost the leadership since.
    */
   confirm(): Promise<void>;
-  /** Unpins the state, also for the results of `withSchema`. Idempotent. */
+  /** Unpins the state, including all wrappers returned by `withSchema`. Idempotent. */
   release(): void;
 }
 

@@ -114,7 +114,7 @@ export class StateReader implements ShardSnapshot {
     }
   }
 
-  /** Cached pages show the view, so they are usable only if the collection has no patches. */
+  /** Cached pages reflect only the view, so they can be used only if no patches apply to the collection. */
   async scanPages(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined> {
     await this.#pinned.settle({ collection: collection.id }, this.#schema);
     const { view } = this.#pinned.state;

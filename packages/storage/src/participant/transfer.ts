@@ -203,7 +203,8 @@ export function locksOfTransfer(
   { keys, pipeline }: Pick<ParticipantContext, 'keys' | 'pipeline'>,
   transfer: Transfer,
 ): Locks {
-  // The ownership key excludes other transfers, and schema changes, whose new data would be left behind.
+  // Locking the ownership key blocks other transfers. It also blocks schema changes, whose new data
+  // would be left behind on the source shard.
   const ranges = writtenBy(keys, pipeline.catalog, transfer);
   return { keys: [keyText(keys.meta(metaName.ownedRanges))], ranges };
 }
@@ -265,10 +266,7 @@ export function buildTransfer(
   };
 }
 
-/**
- * @throws WRITE_CONFLICT if the shard's ranges changed since the transfer was built. `now` is undefined
- * if they never have.
- */
+/** @throws WRITE_CONFLICT if the shard's ranges have changed since the transfer was built. */
 export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
   if (ownsStill(before, now)) return;
   throw themisError('WRITE_CONFLICT', {
@@ -281,7 +279,8 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
  * @throws WRITE_CONFLICT, so that the mover reads the step again.
  */
 export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
-  // A node could otherwise forge the cluster state in shard 1.
+  // Reject metadata keys, or a compromised node could use a range move to forge the cluster state in
+  // shard 1.
   if (operations.some((operation) => operation.type === 'put' && isMetadataKey(operation.key)))
     throw themisError('MOVE_REFUSED', {
       message: "a range move cannot write the cluster's metadata",

@@ -55,9 +55,9 @@ export interface ShardWriteSet {
   readonly ringRanges: readonly TokenRange[];
   /** The version of the commit must be above this timestamp. */
   readonly after: Timestamp;
-  /** An encoded `SchemaStep`. Such a write set writes nothing else. */
+  /** An encoded `SchemaStep`. If it is present, the write set contains no other writes. */
   readonly schemaStep?: Uint8Array | undefined;
-  /** An encoded `Transfer` of a ring range. Such a write set writes nothing else. */
+  /** An encoded `Transfer` of a ring range. If it is present, the write set contains no other writes. */
   readonly transfer?: Uint8Array | undefined;
 }
 

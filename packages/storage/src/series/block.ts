@@ -14,7 +14,7 @@ import { readValues, writeValues } from './value-column.ts';
 const kind = { points: 1, removed: 2, summarized: 3 } as const;
 const headerBytes = 5;
 
-/** A block has points, or removed points, but not both. */
+/** Encodes a block without a summary. The points must be either all live or all removed. */
 export function encodeBlock(points: Points): Uint8Array {
   return encode(points, undefined);
 }

@@ -51,7 +51,10 @@ function unusualTimeOf(given: Value): number {
 
 const secondsEnd = 10_000_000_000;
 
-/** Seconds of the years 1980 to 2286; as milliseconds they would be in the first months of 1970. */
+/**
+ * Whether a time was probably given in seconds. As seconds, these values span the years 1980 to 2286; as
+ * milliseconds, they would all fall in early 1970.
+ */
 export function looksLikeSeconds(time: number): boolean {
   return time >= 315_532_800 && time < secondsEnd;
 }
@@ -86,7 +89,7 @@ export function tagsOf(given: ValueObject, except: ReadonlySet<string> = none): 
 const none: ReadonlySet<string> = new Set();
 
 /**
- * The `_key` of a series: its tags as JSON, or a hash of that where it is too long.
+ * Returns the `_key` of a series: its tags as JSON, or a hash of the JSON if it is too long for a key.
  * @throws INVALID_SHARD_KEY
  */
 export function seriesKeyOf(collection: CollectionInfo, tags: ValueObject): string {

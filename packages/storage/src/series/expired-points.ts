@@ -7,13 +7,13 @@ import { chunkKey, dayOf, freshKey } from './keys.ts';
 import { oldestKept } from './retention.ts';
 import type { Sealer } from './sealer.ts';
 
-/** Reads skip expired points, so until the next run they only waste space. */
+/** The interval between runs. It can be long, because reads skip expired points, which only waste space. */
 const everyMs = 3_600_000;
 const deletesMax = 2000;
 
 /**
- * Deletes chunks whose points have all expired. Fresh points that have expired are sealed first: a removal among
- * them may concern a chunk that stays.
+ * Deletes chunks whose points have all expired. Expired points in fresh blocks are first sealed into
+ * chunks, because such a block may record the removal of a point from a chunk that is kept.
  */
 export class ExpiredPoints {
   readonly #context: ShardState & { readonly sealer: Sealer };

@@ -5,15 +5,16 @@ import { bitWidth, pack, packedBytes, unpack } from './bits.ts';
 const groupSize = 32;
 
 /**
- * The integers of a column are within ±2^49, so that deltas of deltas are exact. They are written as
- * `[order u8][first or least, zigzag varint][common factor varint]`; a factor of 0 means that all are equal, and
- * nothing follows. Otherwise groups of 32 follow, each `[width u8][packed integers]`. The order says what they hold:
+ * The integers of a column must be within ±2^49, so that deltas of deltas are exact. A column starts with
+ * `[order u8][first or minimum value, zigzag varint][common factor varint]`. A factor of 0 means that all
+ * integers are equal, and nothing follows. Otherwise, groups of 32 integers follow, each encoded as
+ * `[width u8][packed integers]`. The order determines what the groups contain:
  *
  * - order 0: the offsets from the minimum (noise around a level);
  * - order 1: deltas (slowly changing values);
  * - order 2: the first delta, then deltas of deltas (regular times, steady counters).
  *
- * The order that takes the fewest bits is chosen. All are divided by their common factor first.
+ * The encoder chooses the order that needs the fewest bits, after dividing by the common factor.
  */
 export const integerMax: number = 2 ** 49;
 
@@ -46,7 +47,7 @@ const scratch = orders.map(() => new Float64Array(0));
 interface Residuals {
   readonly order: Order;
   readonly base: number;
-  /** Integers that are not negative. */
+  /** The non-negative integers that are packed into groups. */
   readonly rest: Float64Array;
   readonly bytes: number;
 }

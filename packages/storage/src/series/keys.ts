@@ -9,8 +9,8 @@ import { recordKeyBytes, space } from '../format/keys.ts';
  *
  * | Part | Key after `[shard][space][collection u32][token u64][uuid 16]` | Value |
  * |---|---|---|
- * | chunk | `[0][last time u64]` | about a thousand points in a row; no two chunks overlap |
- * | fresh | `[1][day u32][commit timestamp u64][n u16]` | points of one day as one commit wrote them |
+ * | chunk | `[0][last time u64]` | about a thousand consecutive points; chunks never overlap |
+ * | fresh | `[1][day u32][commit timestamp u64][n u16]` | the points that one commit wrote for one day |
  *
  * Times and days are offset so that they are never negative. A commit only adds fresh blocks, so it
  * needs no reads and conflicts with no other writer. `sealer.ts` later compacts them into chunks.
@@ -32,7 +32,10 @@ export function seriesPrefix(recordKey: Uint8Array): Uint8Array {
   return start(recordKey, 0, 0).subarray(0, recordKeyBytes);
 }
 
-/** The chunk that ends at `last`; as a bound the first one that ends there or later. */
+/**
+ * Returns the key of the chunk that ends at time `last`. A scan from this key finds the first chunk that
+ * ends at or after that time.
+ */
 export function chunkKey(recordKey: Uint8Array, last: number): Uint8Array {
   const key = start(recordKey, part.chunk, 8);
   setU53(key, recordKeyBytes + 1, Math.min(Math.max(0, last + timeOffset), 2 ** 53));
@@ -44,7 +47,7 @@ export function lastTimeOf(chunk: Uint8Array): number {
   return getU53(chunk, recordKeyBytes + 1) - timeOffset;
 }
 
-/** After all chunks of a series, and before its fresh blocks. */
+/** Returns a bound that sorts after all chunks of a series, and before its fresh blocks. */
 export function chunksEnd(recordKey: Uint8Array): Uint8Array {
   return start(recordKey, part.fresh, 0);
 }
@@ -58,7 +61,10 @@ export function endOfDay(day: number): number {
   return (day + 1) * dayMs - timeOffset;
 }
 
-/** Fresh blocks of a day, and of those after it. */
+/**
+ * Returns the key prefix of a day's fresh blocks. A scan from this key finds the blocks of that day and
+ * later days.
+ */
 export function freshKey(recordKey: Uint8Array, day: number): Uint8Array {
   const key = start(recordKey, part.fresh, 4);
   setU32(key, recordKeyBytes + 1, Math.min(Math.max(0, day), 0xffff_ffff));

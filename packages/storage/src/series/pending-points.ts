@@ -15,7 +15,7 @@ const pointsPerBlock = 8192;
 /** A transaction's encoded writes to one series. */
 export interface PointWrites {
   readonly recordKey: Uint8Array;
-  /** The series was removed, with all points it had before. */
+  /** Whether the transaction removed the series, and with it all of its earlier points. */
   readonly isCleared: boolean;
   readonly blocks: readonly Block[];
 }
@@ -28,9 +28,9 @@ interface Block {
 interface PendingSeries {
   readonly recordKey: Uint8Array;
   isCleared: boolean;
-  /** In write order. NaN marks a removed point. */
+  /** The points in the order in which they were written. NaN marks a removed point. */
   parts: Points[];
-  /** Made from the parts when the transaction commits. */
+  /** The blocks that are encoded from `parts` when the transaction commits. */
   blocks: readonly Block[];
 }
 

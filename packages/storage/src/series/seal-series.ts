@@ -15,7 +15,7 @@ const pointsAtOnce = 100_000;
 export interface Sealed {
   readonly operations: readonly KvOperation[];
   readonly bytes: number;
-  /** There are more fresh points than were taken. */
+  /** Whether fresh points remain, because they did not all fit into this command. */
   readonly isUnfinished: boolean;
 }
 
@@ -124,7 +124,10 @@ function partsOf(points: Points, keys: readonly Uint8Array[]): Points[] {
   return parts;
 }
 
-/** At the end of a series all chunks but the last are full; elsewhere they are of equal size. */
+/**
+ * Splits points into chunks. At the end of a series, all chunks except the last are filled completely.
+ * Elsewhere, the chunks get equal sizes.
+ */
 function cut(points: Points, isTail: boolean): Points[] {
   const { length } = points.times;
   const count = Math.max(1, Math.round(length / pointsPerChunk));

@@ -37,7 +37,7 @@ export class Sealer {
     this.#context = context;
   }
 
-  /** A commit added fresh points to a series. */
+  /** Records that a commit added fresh points to a series. */
   note(recordKey: Uint8Array, added: Fresh): void {
     const text = keyText(recordKey);
     const before = this.#fresh.get(text);
@@ -62,7 +62,7 @@ export class Sealer {
     });
   }
 
-  /** Resolves when nothing is due. */
+  /** Resolves when no series is waiting to be sealed. */
   async idle(): Promise<void> {
     await this.#inFlight;
   }
@@ -113,7 +113,7 @@ export class Sealer {
     }
   }
 
-  /** The series may have been removed since it was read, alone or with its collection. */
+  /** Whether the series, or its whole collection, may have been removed since the view was read. */
   #isGone(record: KeyText, { index }: ReadView): boolean {
     const { recent, keys } = this.#context;
     const collection = keys.meta(metaName.collection, ownerOf(keyBytes(record)));

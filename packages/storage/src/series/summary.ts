@@ -49,7 +49,7 @@ export function encodeSummary(points: Points): Uint8Array | undefined {
 /** Reused buffers: allocating a summary's columns takes longer than decoding them. */
 const columnsByCount: (readonly Float64Array[] | undefined)[] = [];
 
-/** Throws `ShortBytes` when it is damaged. */
+/** @throws ShortBytes if the summary is damaged. */
 export function decodeSummary(bytes: Uint8Array): readonly PointTotals[] {
   if (bytes.length < 5 || getU32(bytes, 0) !== crc32c(bytes, 4)) throw new ShortBytes();
   const reader = new ByteReader(bytes.subarray(4));

@@ -2,12 +2,14 @@ import { ShortBytes, type ByteReader, type ByteWriter } from '@themisdb/base';
 import { integerMax, readIntegers, writeIntegers } from './integer-column.ts';
 
 /**
- * Values of a series: `[form u8]`, then
+ * A value column starts with `[form u8]`, which determines the encoding of the values:
  *
- * - 0 to 15: the values times 10 to the power of the form, which are integers (`integer-column.ts`);
- * - 255: 64-bit floats, each as the bytes in which it differs from the one before: a control byte with the
- *   number of equal bytes at the end (high half) and of bytes that follow (low half). It is the idea of
- *   Facebook's Gorilla (VLDB 2015, section 4.1.2), in bytes instead of bits.
+ * - 0 to 15: each value is multiplied by 10 to the power of the form, and stored as an integer (see
+ *   `integer-column.ts`).
+ * - 255: each value is a 64-bit float, of which only the bytes that differ from the previous value are
+ *   stored. They are preceded by a control byte, whose high four bits count the equal trailing bytes and
+ *   whose low four bits count the stored bytes. This is a bytewise variant of the compression in
+ *   Facebook's Gorilla (VLDB 2015, section 4.1.2).
  *
  * Both forms are lossless, except for −0, which becomes 0.
  */

@@ -7,7 +7,7 @@ export class HeldLog implements CommandLog {
   readonly #machine: StateMachine;
   /** Proposed, and not yet committed. */
   held: LogEntry[] = [];
-  /** While false everything is committed at once. */
+  /** Whether new entries are held back. While this is false, they are committed immediately. */
   isHeld = false;
   term = 1;
   nextIndex: number;

@@ -22,7 +22,7 @@ const workload = new CrashWorkload(new Prng(BigInt(seed!)), killOptions.groups, 
 if (store.catalog().find('default', 'c') === undefined) await workload.prepare(store);
 await workload.resume(store);
 for (const worker of workload.start(store, env)) void worker;
-// The timers of the Env keep no process alive.
+// The timers of `Env` do not keep a process alive, so start a native timer that does.
 setInterval(() => {}, 60_000);
 
 /** Writes synchronously, so that the line is not lost in a buffer when the process is killed. */

@@ -121,7 +121,10 @@ async function oneWrite(
   writes.set(key, after?.document()['v'] as number | undefined);
 }
 
-/** Returns how many were committed. No two entities may ever have the same value if `unique`. */
+/**
+ * Checks that the history is serializable, and returns the number of committed transactions. If `unique`
+ * is set, also checks that no two entities ever had the same value.
+ */
 export async function checkHistory(
   store: Store,
   { collection, marks }: Workplace,

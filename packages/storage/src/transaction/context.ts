@@ -56,7 +56,7 @@ export interface TransactionContext {
   rulesOf(collection: CollectionInfo, catalog?: Catalog): CollectionRules | undefined;
   /** The shard of a single-shard transaction; undefined for a distributed one. */
   readonly shard: ShardContext | undefined;
-  /** This node's replica of the shard whose prefix `keys` has. */
+  /** This node's replica of the shard whose number is the prefix of `keys`. */
   readonly home: ShardContext;
   /** The coordinator provides the next three functions. See `Transaction`. */
   readonly runOnShards?: (

@@ -20,7 +20,7 @@ import {
 import type { StoreLimits } from '../format/limits.ts';
 import { checkEnds, mustHavePrefix, mustPrefix } from '../catalog/shard-key.ts';
 
-/** System attributes that are derived, hence never stored and ignored on the way in. */
+/** The derived system attributes. They are never stored, and are ignored in input documents. */
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
 
 /** Returns the key of a document to insert, generating one if it is absent. @throws INVALID_KEY, INVALID_SHARD_KEY */
@@ -40,8 +40,9 @@ export function keyOfNew(
 const drawsMax = 10_000;
 
 /**
- * The first key of a transaction is drawn until it lies on the shard of the idempotency record, so that an insert
- * commits in one phase. That shard is random too, so the keys remain evenly spread.
+ * Generates a random key. The first key of a transaction is regenerated until it falls on the same shard
+ * as the idempotency record, so that the insert can commit in one phase. That shard is itself random, so
+ * the keys remain evenly distributed.
  */
 export function generateKey(state: TransactionState, collection: CollectionInfo): string {
   const { view, context, preferredToken } = state;
@@ -213,7 +214,7 @@ export class BodyArena {
   }
 }
 
-/** AQL's and ArangoDB's update: attributes of `patch` over those of `before`. */
+/** Merges the attributes of `patch` into `before`, with the semantics of UPDATE in ArangoDB's AQL. */
 export function mergePatch(
   before: ValueObject,
   patch: ValueObject,

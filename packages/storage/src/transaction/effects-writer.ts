@@ -44,7 +44,10 @@ export class EffectsWriter {
     return { written, undo: this.writeKept(command, at, written) };
   }
 
-  /** Writes the idempotency records and counts, which bulk inserts need too. */
+  /**
+   * Writes the idempotency records and entity counts. This is a separate method because bulk inserts use
+   * it too.
+   */
   writeKept(command: CommandWriter, at: CommitTimestamps, written: Written[]): () => void {
     this.#idempotencyRecords(command, at.version, written);
     return this.#counts(command);

@@ -30,7 +30,7 @@ export interface IndexFiller {
 interface IndexedBatch {
   readonly rows: number;
   readonly bytes: number;
-  /** The key of its last record; undefined at the end of the collection. */
+  /** The key of the last record in the batch, or undefined at the end of the collection. */
   readonly last: Uint8Array | undefined;
 }
 

@@ -10,9 +10,9 @@ import { holderOf, valueTaken } from './value-taken.ts';
 export interface EntryChange {
   readonly index: IndexInfo;
   readonly key: Uint8Array;
-  /** Undefined: removed. */
+  /** The new value, or undefined if the entry is removed. */
   readonly value: Uint8Array | undefined;
-  /** Whether the same entity has an entry of this key already. */
+  /** Whether the same entity already has an entry with this key. */
   readonly replaces: boolean;
   /** Whether this is a claim that another entity may hold, so that it must be looked up in the snapshot. */
   readonly needsOwner: boolean;

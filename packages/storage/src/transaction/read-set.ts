@@ -1,7 +1,9 @@
 import type { KeyText, TextRange } from '../format/keys.ts';
 import type { RecentWrites } from '../mvcc/recent-writes.ts';
 
-/** Beyond this many keys, they are replaced by one range from the first to the last. */
+/**
+ * When a read set exceeds this many keys, they are replaced by one range from the first key to the last.
+ */
 const keysMax = 200_000;
 /**
  * Beyond this many ranges, overlapping ones are merged. If too many remain, they are replaced by one
@@ -54,7 +56,7 @@ export class ReadSet {
     this.#open.forEach(onRange);
   }
 
-  /** Whether a commit after `index` wrote something read here. */
+  /** Whether any commit after log index `index` wrote to a key or range in this read set. */
   conflicts(recent: RecentWrites, index: number): boolean {
     for (const key of this.#keys) if (recent.changedSince(key, index)) return true;
     for (const open of this.#open) this.addRange(open);
@@ -86,13 +88,13 @@ export class OpenRange implements TextRange {
     this.gte = this.lt = reverse ? end : first;
   }
 
-  /** The scan handed out the row of this key. */
+  /** Extends the range to include `key`, whose row the scan has returned. */
   reach(key: KeyText): void {
     if (this.#reverse) this.gte = key;
     else this.lt = after(key);
   }
 
-  /** All keys below this one were looked at; for forward scans. */
+  /** Extends the range of a forward scan to include all keys below `key`. */
   reachBefore(key: KeyText): void {
     this.lt = key;
   }
@@ -108,7 +110,7 @@ export function after(key: KeyText): KeyText {
   return `${key}\0` as KeyText;
 }
 
-/** The same ranges sorted, with none that touch. */
+/** Sorts the ranges, and merges those that overlap or are adjacent. */
 export function mergeOverlapping(ranges: readonly TextRange[]): TextRange[] {
   if (ranges.length < 2) return [...ranges];
   const sorted = [...ranges].sort((a, b) => (a.gte < b.gte ? -1 : a.gte > b.gte ? 1 : 0));

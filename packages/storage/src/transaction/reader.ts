@@ -311,7 +311,7 @@ export async function readCollectionVersion(
   state: TransactionState,
   { id, retention }: CollectionInfo,
 ): Promise<string | undefined> {
-  // Points expire without a commit.
+  // A collection with a retention period has no version, because its points expire without a commit.
   if (!state.readOnly || state.asOf !== undefined || retention !== undefined) return undefined;
   const { shard, collectionVersionOnShards } = state.context;
   if (shard === undefined) return collectionVersionOnShards?.(state.snapshot(), id);

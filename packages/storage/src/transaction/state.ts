@@ -23,7 +23,7 @@ export class TransactionState {
   /** The version of the commit must be above this timestamp. */
   readonly after: Timestamp;
   readonly writeBuffer: WriteBuffer = new WriteBuffer();
-  /** Absent where reads are not validated. */
+  /** The read set, or undefined if the transaction's reads are not validated. */
   reads: ReadSet | undefined;
   /** The reads of constraint checks at snapshot isolation, which the commit validates. */
   constraintReads: ReadSet | undefined;
@@ -38,7 +38,10 @@ export class TransactionState {
   readonly waitFor: WaitFor;
   /** Change of the number of entities, by collection. */
   readonly counts: Map<number, number> = new Map<number, number>();
-  /** The ring token of the idempotency record, until a key has been generated on its shard. */
+  /**
+   * The ring token of the idempotency record, on whose shard the first generated key should fall. It is
+   * cleared once that key is generated.
+   */
   preferredToken: bigint | undefined;
   readonly idempotencyRecords: Map<string, IdempotencyRecord> = new Map<
     string,
@@ -110,7 +113,10 @@ export class TransactionState {
     });
   }
 
-  /** Whether a series of writes has run for long enough to `pause`. Rules and indexes can make each one slow. */
+  /**
+   * Whether the writes have used up their time slice, so that the caller should `pause`. Rules and
+   * indexes can make individual writes slow.
+   */
   isSliceOver(): boolean {
     const nowMs = this.context.env.clock.monotonicMs();
     return nowMs >= (this.#sliceEndMs ??= nowMs + sliceMs);
@@ -134,7 +140,8 @@ export class TransactionState {
   }
 
   /**
-   * Call before buffering a write of `bytes` in the log and `items` records and index entries.
+   * Checks the size limits. Call this before buffering a write that adds `bytes` bytes to the log and
+   * consists of `items` records and index entries.
    *
    * @throws TRANSACTION_TOO_LARGE, TOO_MANY_REQUESTS
    */
@@ -146,16 +153,18 @@ export class TransactionState {
     this.#charge(bytes + items * itemBytes);
   }
 
-  /** Raises the lease to the estimated size of the transaction plus `moreBytes`. */
+  /** Grows the memory lease to the estimated size of the transaction plus `moreBytes`. */
   #charge(moreBytes: number): void {
     const { memory, writeBuffer, reads } = this;
     if (memory === undefined) return;
     const readBytes = (reads?.size ?? 0) * readKeyBytes;
-    // Each write of points is an object of its own, outside the write buffer.
+    // Writes of time series points are held as separate objects outside the write buffer, so count them
+    // too.
     const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
     const bytes = writeBuffer.bytes + items * itemBytes + readBytes + moreBytes;
     if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
-    // A statement's rows need memory too, so a retry is pointless well below the limit of one lease.
+    // Report a retryable error only if other requests hold more memory than this transaction needs.
+    // Otherwise a retry is unlikely to help, because the statement's rows need memory too.
     const { leaseMax, used } = memory.quota;
     if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
     throw tooLarge(`${memory.used} bytes of memory after ${this.writes} writes`);
@@ -177,7 +186,10 @@ export class TransactionState {
 const itemBytes = 900;
 const sliceMs = 20;
 const readKeyBytes = 120;
-/** Smaller transactions, the common case, are never charged. */
+/**
+ * Memory is charged in increments of at least this size, so small transactions, the common case, are
+ * never charged.
+ */
 const chargedTogether = 16 * 1024;
 
 function tooLarge(what: string): Error {

@@ -267,7 +267,8 @@ export class StoreTransaction implements Transaction {
     const state = this.#state;
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {
-      // A batch may have reported the conflict as the error of one item.
+      // Fail the commit, because a batch operation may have reported the lock conflict only as the
+      // error of one item.
       state.end('rolled-back');
       throw beingChanged(state.view.catalog.byId(state.awaitedLock)!);
     }

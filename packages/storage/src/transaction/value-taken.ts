@@ -33,7 +33,10 @@ export function holderOf(
   return envelope && new CommittedRecord(collection, key, envelope).key;
 }
 
-/** UNIQUE_VIOLATION that names the refused entity, the values of the claim, and the entity that has them. */
+/**
+ * Builds a UNIQUE_VIOLATION error that names the rejected entity, the duplicate values, and the entity
+ * that already has them.
+ */
 export function valueTaken(
   claim: { readonly index: IndexInfo; readonly key: Uint8Array },
   { collection, key }: { readonly collection: CollectionInfo; readonly key: string },

@@ -37,7 +37,7 @@ export interface PendingRecordFields {
   readonly committed: CommittedRecord | undefined;
   /** The record before this write: the committed one, or an earlier write of the transaction. */
   readonly before: AnyRecord | undefined;
-  /** Undefined: removed. */
+  /** The encoded document, or undefined if the entity is removed. */
   readonly body: Uint8Array | undefined;
   readonly cell: VersionCell;
 }
@@ -56,7 +56,7 @@ export class PendingRecord extends Pending {
     return this.parts.committed;
   }
 
-  /** Undefined: removed. */
+  /** The record after this write, or undefined if the entity is removed. */
   get after(): BufferedRecord | undefined {
     const { collection, uuid, body, cell } = this.parts;
     if (body === undefined) return undefined;
@@ -98,7 +98,7 @@ export class PendingEntry extends Pending {
   readonly index: IndexInfo;
   /** Whether the snapshot has an entry of this key. */
   readonly existed: boolean;
-  /** Undefined: removed. */
+  /** The new value, or undefined if the entry is removed. */
   readonly value: Uint8Array | undefined;
 
   constructor(
@@ -216,8 +216,9 @@ interface Undo<T> {
 }
 
 /**
- * Pending items by key. Three stages, each entered only when needed: a list of items known to be new
- * (bulk inserts never leave it), a map by key text, and a sorted map for ranges.
+ * Pending items by key. The items are indexed lazily, in three stages. They start in a plain list if they
+ * are known to be new, which is all that bulk inserts need. A hash map is built for lookups by key, and a
+ * sorted map for range reads.
  */
 export class PendingMap<T extends { readonly text: KeyText }> {
   /** Items that are in neither map yet. Their keys are known to be distinct from all others. */

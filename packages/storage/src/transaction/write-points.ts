@@ -18,7 +18,7 @@ import { oldestKept } from '../series/retention.ts';
 type Failed = { readonly error: unknown };
 type Outcome = WriteResult | Failed;
 
-/** Creates the records of series that are new: with their tags, under the given `_key`. */
+/** Creates the records of new series, each with its tags and the given `_key`. */
 export type CreateSeries = (
   collection: CollectionInfo,
   documents: readonly ValueObject[],
@@ -114,7 +114,10 @@ class Merges {
     this.#read = (range) => peekPoints(state, collection, uuid, range);
   }
 
-  /** Returns positions in `given`, whose times must be valid. Stored points are read only for rounded times. */
+  /**
+   * Returns the positions in `given` of the times that collide with another point. All times must be
+   * valid. Stored points are checked only for times that were rounded.
+   */
   async among(given: readonly Value[], pause: Pause): Promise<number[]> {
     const merged: number[] = [];
     for (const [from, to] of slicesOf({ times: given })) {
@@ -133,7 +136,10 @@ class Merges {
   }
 }
 
-/** Positions of points that are checked without a pause; an empty series has one slice. */
+/**
+ * Splits a write into slices of points, each small enough to validate without yielding to the event
+ * loop. An empty write has one empty slice.
+ */
 function* slicesOf({
   times,
 }: Pick<SeriesWrite, 'times'>): Generator<readonly [from: number, to: number]> {
@@ -152,7 +158,10 @@ function inSeries<Result>(series: number, run: () => Result): Result {
   }
 }
 
-/** INSERT: documents `{time, value, …tags}`; results or errors in their order. */
+/**
+ * Implements INSERT for documents of the form `{time, value, …tags}`. Returns a result or an error for
+ * each, in input order.
+ */
 export async function insertPoints(
   state: TransactionState,
   collection: CollectionInfo,
@@ -188,7 +197,9 @@ export async function insertPoints(
   return results;
 }
 
-/** REMOVE: points named by documents with their time and the tags of their series. */
+/**
+ * Implements REMOVE for points. Each document identifies a point by its time and the tags of its series.
+ */
 export async function removePoints(
   state: TransactionState,
   collection: CollectionInfo,
@@ -229,7 +240,7 @@ export async function removePoints(
   });
 }
 
-/** A series was removed: its points go with it. */
+/** Removes all points of a series whose record was removed. */
 export function removeSeries(
   state: TransactionState,
   collection: CollectionInfo,
@@ -260,7 +271,7 @@ async function pointsAt(
   return { times: Float64Array.from(times), values: Float64Array.from(values) };
 }
 
-/** Single points, gathered by their series. */
+/** Groups individual points by series. */
 class Groups {
   readonly #collection: CollectionInfo;
   readonly #groups = new Map<string, { target: Target; times: number[]; values: number[] }>();

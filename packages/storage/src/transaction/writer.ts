@@ -262,7 +262,7 @@ export class TransactionWriter {
     return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
   }
 
-  /** Buffers one draft, with the reads its index entries need. */
+  /** Performs the reads that a draft's index entries require, and then buffers the draft. */
   async #finish(draft: Draft): Promise<WriteResult> {
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
     if (this.#mustPause(draft.collection, rules)) await this.#state.pause();
@@ -272,7 +272,10 @@ export class TransactionWriter {
       : this.#bufferWithRules(draft, stored, rules);
   }
 
-  /** A write without rules and indexes is always quick, and does not read the clock. */
+  /**
+   * Whether to yield to the event loop. Writes without rules or indexes are always fast, so the clock is
+   * not read for them.
+   */
   #mustPause({ indexes }: CollectionInfo, rules: CollectionRules | undefined): boolean {
     return (rules !== undefined || indexes.length > 0) && this.#state.isSliceOver();
   }
@@ -544,7 +547,7 @@ async function attemptLater<T>(run: () => Promise<T>): Promise<T | { readonly er
   try {
     return await run();
   } catch (error) {
-    // A conflict concerns the whole transaction.
+    // A conflict fails the whole transaction, not just this item.
     if (hasCode(error, 'WRITE_CONFLICT')) throw error;
     return { error };
   }

@@ -43,7 +43,7 @@ function encodeName(writer: ByteWriter, name: string): void {
   writer.length = at;
 }
 
-/** One attribute of a top-level map. */
+/** Writes one attribute of a top-level map. */
 export function encodeAttribute(
   writer: ByteWriter,
   name: string,
@@ -115,8 +115,8 @@ export function encodeArrayHeader(writer: ByteWriter, count: number): void {
 
 export function encodeString(writer: ByteWriter, text: string): void {
   const count = text.length;
-  // A header of the right size is guessed from the length in code units, which is the length in
-  // bytes for ASCII; a wrong guess moves the text.
+  // Guess the header size from the length in code units, which equals the length in bytes for ASCII. If
+  // the guess is wrong, the text is moved afterwards.
   if (count < 32) {
     writer.reserve(1 + count * 3);
     const at = writer.length++;
@@ -220,8 +220,8 @@ function long(writer: ByteWriter, type: number, value: number): void {
 }
 
 /**
- * Appends UTF-8 of `text` and returns its length in bytes. Room for `3 * text.length` bytes is made.
- * BAD_UTF8 when the text holds a lone surrogate.
+ * Appends `text` as UTF-8 and returns its length in bytes. Reserves `3 * text.length` bytes first.
+ * @throws BAD_UTF8 if the text contains a lone surrogate.
  */
 function writeUtf8(writer: ByteWriter, text: string): number {
   const start = writer.length;

@@ -1,9 +1,9 @@
-// Big-endian integers in byte arrays, without a DataView: making one for a small array moves the array
-// out of V8's heap, which costs more than all the rest.
+// Reads and writes big-endian integers in byte arrays. A DataView is avoided, because creating one for a
+// small array moves the array out of V8's heap, which costs more than the conversion itself.
 
 import { assert } from '@themisdb/base';
 
-/** Converts between a bigint and its halves without making other bigints. */
+/** Converts between a bigint and its two 32-bit halves without allocating intermediate bigints. */
 const scratch = new DataView(new ArrayBuffer(8));
 
 export function setU16(target: Uint8Array, at: number, value: number): void {
@@ -18,7 +18,7 @@ export function setU32(target: Uint8Array, at: number, value: number): void {
   target[at + 3] = value;
 }
 
-/** The low 64 bits, two's complement. */
+/** Writes the low 64 bits of `value` in two's complement. */
 export function setU64(target: Uint8Array, at: number, value: bigint): void {
   scratch.setBigUint64(0, value);
   setU32(target, at, scratch.getInt32(0));

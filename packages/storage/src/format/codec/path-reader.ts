@@ -7,9 +7,9 @@ import { skipValue } from './skip.ts';
 import { sameBytes } from './text.ts';
 
 /**
- * Reads a fixed set of attribute paths from encoded documents in one pass: names are compared as
- * bytes, values not asked for are skipped by their length, nothing else is decoded. The hot path of
- * filter scans.
+ * Reads a fixed set of attribute paths from encoded documents in one pass. Names are compared as bytes,
+ * and values that were not requested are skipped without being decoded. This is the hot path of filtered
+ * scans.
  */
 export class PathReader implements AttributeReader {
   readonly paths: readonly AttributePath[];

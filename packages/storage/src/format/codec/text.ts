@@ -2,7 +2,7 @@ import { latin1Slice, utf8Decode } from '@themisdb/base';
 
 const fromCodes = String.fromCharCode;
 
-/** Text of `length` UTF-8 bytes at `start`. */
+/** Decodes `length` bytes of UTF-8, beginning at `start`. */
 export function decodeText(bytes: Uint8Array, start: number, length: number): string {
   if (length <= 56) {
     const text = shortAscii(bytes, start, length);
@@ -11,7 +11,10 @@ export function decodeText(bytes: Uint8Array, start: number, length: number): st
   return utf8Decode(bytes.subarray(start, start + length));
 }
 
-/** Undefined when a byte is not ASCII. For short texts the native decoder costs two to three times as much. */
+/**
+ * Decodes a short ASCII string, two to three times faster than the native decoder. Returns undefined if
+ * any byte is not ASCII.
+ */
 function shortAscii(b: Uint8Array, start: number, length: number): string | undefined {
   const end = start + length;
   let all = 0;

@@ -13,7 +13,10 @@ const degreeMax = 8192;
  * index.
  */
 const responseUnitsMax = 1_000_000;
-/** The ids of vertices are on the JavaScript heap, which has a limit of its own. */
+/**
+ * Limits the memory for vertex ids separately, because they are stored on the JavaScript heap, which has
+ * its own limit.
+ */
 const idBytesMax = 256 * 1024 * 1024;
 const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
 
@@ -29,7 +32,10 @@ export class Adjacency {
   /** Where each list begins in `cells`, and its length. Vertex n has the lists 2n (outgoing) and 2n + 1 (incoming). */
   #starts = new Uint32Array(64);
   #lengths = new Uint32Array(64);
-  /** For each edge its slot and the number of the other vertex. A list has room up to the next power of two. */
+  /**
+   * Two cells per edge: its slot, and the number of the vertex at its other end. The capacity of each
+   * list is its length rounded up to a power of two.
+   */
   #cells = new Int32Array(256);
   #end = 0;
 

@@ -12,7 +12,10 @@ export class Column {
   isLoaded = false;
   readonly #path: AttributePath;
   readonly #ofElements: boolean;
-  /** NaN where the value is not known, and for arrays whose elements are compared. */
+  /**
+   * The code of each slot. It is NaN if the value is unknown, or is an array whose elements are compared
+   * individually.
+   */
   #codes: Float64Array;
 
   constructor(steps: readonly string[], ofElements: boolean, slots: number) {
@@ -66,7 +69,7 @@ export class Column {
     const high = operator.startsWith('>') ? Infinity : isHashed ? others : code;
     const isAlone = code < -numberMax || Math.abs(code) < numberMax;
     const excluded = isAlone && !operator.endsWith('=') ? code : NaN;
-    // Without branches, which the processor could not predict.
+    // This loop avoids branches, because the processor could not predict them.
     for (let i = 0; i < length; i++) {
       const slot = given === undefined ? i : given[i]!;
       const own = codes[slot]!;
@@ -79,13 +82,16 @@ export class Column {
 
 let scratch = new Int32Array(0);
 const listMax = 10_000;
-/** Larger numbers share a code. */
+/** All numbers beyond this magnitude share one code per sign. */
 const numberMax = 2 ** 52;
 const strings = numberMax + 1;
 const others = strings + 2 ** 32;
 const hashedUnits = 256;
 
-/** Equal values have equal codes, and codes rise as values do in AQL, except among strings. */
+/**
+ * Maps a value to a number. Equal values get equal codes, and codes follow AQL's sort order, except
+ * among strings.
+ */
 function codeOf(value: Value): number {
   if (isNumber(value)) return Math.max(-numberMax, Math.min(numberMax, Number(value)));
   if (value === null) return -numberMax - 3;

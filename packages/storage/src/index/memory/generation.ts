@@ -158,7 +158,10 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
     this.isStopped = true;
   }
 
-  /** The first search that filters by an attribute begins to load it. */
+  /**
+   * Returns the column for a filtered attribute. The first search that filters by the attribute starts
+   * loading the column.
+   */
   #columnOf([steps, , , ofElements]: Comparison): Column | undefined {
     const name = JSON.stringify([steps, ofElements]);
     const known = this.columns.get(name);

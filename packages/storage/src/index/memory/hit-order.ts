@@ -11,7 +11,10 @@ interface Ranked {
 
 export type HitOrder = (a: Ranked, b: Ranked) => number;
 
-/** Best first; equal scores in the order of a scan of the collection, which is the same for any number of shards. */
+/**
+ * Orders hits by descending score. Ties are broken in collection scan order, which does not depend on
+ * the number of shards.
+ */
 export function hitOrder({ keys }: Pick<ShardState, 'keys'>, collection: CollectionInfo): HitOrder {
   const keyOf = (uuid: Uuid): Uint8Array =>
     keys.record(collection.id, tokenOf(collection, uuid), uuid);

@@ -30,7 +30,10 @@ export interface InMemoryDeps {
 interface InMemory {
   readonly index: IndexInfo;
   readonly collection: CollectionInfo;
-  /** Adjacency lists are registered under the index on `_from`. They are optional for queries. */
+  /**
+   * Whether this entry holds adjacency lists, which are registered under the index on `_from`. Queries
+   * can run without them.
+   */
   readonly isAdjacency?: boolean;
   generations: readonly Generation<SlotIndex>[];
   /** Set if the index was evicted for lack of memory: the approximate size that it would need. */
@@ -39,7 +42,10 @@ interface InMemory {
 
 /** The minimum number of dead slots that justifies building a new generation. */
 const deadMin = 1000;
-/** Adjacency lists are loaded once traversals have requested one vertex per this many edges. */
+/**
+ * Adjacency lists are loaded once the number of vertices that traversals have requested reaches the
+ * number of edges divided by this value.
+ */
 const edgesPerVertexAsked = 1000;
 const bytesPerEdge = 120;
 const progressEveryMs = 5000;
@@ -123,7 +129,10 @@ export class InMemoryIndexes implements MemoryHolder {
     });
   }
 
-  /** The adjacency lists for a snapshot, if they are loaded. `vertices`: how many the caller wants to read. */
+  /**
+   * Returns the adjacency lists for a snapshot, if they are loaded. `vertices` is the number of vertices
+   * that the caller wants to read.
+   */
   adjacency(collectionId: number, at: number, vertices: number): Generation<Adjacency> | undefined {
     const collection = this.#catalog?.byId(collectionId);
     const index = collection?.indexes.find(({ fields }) => fields[0] === '_from');

@@ -119,7 +119,10 @@ export class InMemoryReader implements IndexReader {
       .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
   }
 
-  /** The index as the view needs it; yields while it is still being loaded. */
+  /**
+   * Returns the generation of the index that serves the view. Yields periodically while that generation
+   * is loading.
+   */
   async *#loaded(index: IndexInfo, view: TransactionView): AsyncGenerator<void, Generation, void> {
     const { inMemoryIndexes, env } = this.#context;
     const endMs = env.clock.monotonicMs() + waitMsMax;
@@ -163,7 +166,7 @@ function stillLoading({ name }: IndexInfo, { table, expected }: Generation): Err
 
 interface Portion {
   readonly slots: readonly SlotHit[];
-  /** No later hit has a better score. */
+  /** A bound for the remaining hits: no later hit has a better score than this one. */
   readonly worst: SlotHit | undefined;
 }
 

@@ -35,6 +35,6 @@ export interface EntityChange {
   readonly uuid: Uuid;
   /** The entity's record in the view. Not needed for a read of one shard, whose index already has it. */
   readonly committed?: StoredRecord | undefined;
-  /** Undefined: removed. */
+  /** The record after the change, or undefined if the entity was removed. */
   readonly after: StoredRecord | undefined;
 }

@@ -9,7 +9,7 @@ import { ownerBytes } from '../../format/keys.ts';
  * visible. An entity is identified by its owner bytes (token and uuid). Takes 52 to 68 bytes per slot.
  */
 export class SlotTable {
-  /** Slots so far, dead ones included. */
+  /** The number of slots, including dead ones. */
   count = 0;
   dead = 0;
   #owners = new Uint8Array(64 * ownerBytes);
@@ -139,7 +139,7 @@ export class SlotTable {
     return true;
   }
 
-  /** Compares as many bytes as `bound` has. */
+  /** Compares the owner bytes of a slot with `bound`, up to the length of `bound`. */
   #compare(slot: number, bound: Uint8Array): number {
     const from = slot * ownerBytes;
     for (let i = 0; i < bound.length; i++) {
@@ -150,8 +150,8 @@ export class SlotTable {
   }
 
   /**
-   * Existing `SlotSet`s keep the old arrays. That is correct, because slots that die later remain
-   * visible to them.
+   * Enlarges the arrays. Existing `SlotSet`s keep the old arrays and miss later deletions. That is correct,
+   * because slots that die later remain visible to their snapshots.
    */
   #growSlots(): void {
     const length = this.#born.length * 2;

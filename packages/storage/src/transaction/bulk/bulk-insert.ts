@@ -42,7 +42,7 @@ export class BulkInsert implements BulkWrites {
   readonly #context: ShardContext;
   readonly #batch: AcceptedRows;
   readonly #puts: PutList;
-  /** For each index: which of the puts are its entries. */
+  /** For each index, the range of puts that holds its entries. */
   readonly #entries: { readonly index: IndexInfo; readonly first: number; readonly end: number }[] =
     [];
 
@@ -76,7 +76,7 @@ export class BulkInsert implements BulkWrites {
     const { keys, accepted } = this.#batch;
     return accepted.some((row) => {
       const at = row * recordKeyBytes;
-      // A key that the filter does not know was never written.
+      // A key that is not in the Bloom filter has never been written.
       if (filter !== undefined && !filter.mayHaveAt(keys, at, at + recordKeyBytes)) return false;
       return recent.changedSince(keyText(keys.subarray(at, at + recordKeyBytes)), index);
     });

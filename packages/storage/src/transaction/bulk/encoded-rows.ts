@@ -3,7 +3,10 @@ import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { EncodedRows } from '../../contract/transaction.ts';
 import { decodeValue } from '../../format/codec/decode.ts';
 
-/** The number of offsets per row before its slots: the start and end of the body, and of the key's text. */
+/**
+ * The number of fixed offsets per row in `RowBatch.fields`: the start and end of the body, and the start
+ * and end of the key's text.
+ */
 export const rowFields = 4;
 
 /** The output of a `RowEncoder`: encoded bodies in one buffer, with their offsets. */
@@ -12,11 +15,14 @@ export class RowBatch implements EncodedRows {
   readonly count: number;
   /** Bodies, as `BodyArena` writes them. */
   readonly bytes: Uint8Array;
-  /** `rowFields` numbers a row, then where the value of each wanted attribute starts, or -1. */
+  /**
+   * For each row, `rowFields` fixed offsets, followed by one slot per `wanted` attribute. A slot holds
+   * the offset of the attribute's value, or -1 if it is absent.
+   */
   readonly fields: Int32Array;
   /** 1 for each row whose key was generated, and so cannot collide. */
   readonly isMade: Uint8Array;
-  /** Top-level attributes that indexes ask for, with their positions among the slots. */
+  /** The top-level attributes that indexes need, each with the number of its slot. */
   readonly wanted: ReadonlyMap<string, number>;
 
   constructor(parts: {
@@ -35,7 +41,7 @@ export class RowBatch implements EncodedRows {
     this.wanted = parts.wanted;
   }
 
-  /** Numbers in `fields` for each row. */
+  /** The number of elements that each row occupies in `fields`. */
   get stride(): number {
     return rowFields + this.wanted.size;
   }

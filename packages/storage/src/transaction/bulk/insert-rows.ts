@@ -14,7 +14,7 @@ import { RowTable } from './row-table.ts';
 const uuidAt: number = uuidOffsetInRecordKey();
 const tokenAt: number = uuidAt - 8;
 
-/** Whether these rows may be buffered as they are: the others go through `insertMany`. */
+/** Whether the rows can be buffered without being decoded. If not, they must go through `insertMany`. */
 export function mayInsertRows(
   state: TransactionState,
   collection: CollectionInfo,
@@ -104,7 +104,7 @@ interface Marked {
   readonly isTaken: Uint8Array;
 }
 
-/** One round of reads for the keys of which the snapshot may have a record. */
+/** Marks the rows whose key already exists in the snapshot, using a single round of reads. */
 async function markStored(
   state: TransactionState,
   collection: CollectionInfo,

@@ -3,7 +3,10 @@ import { encodeNumber } from '../../format/codec/encode.ts';
 import { setU32 } from '../../format/codec/integers.ts';
 import { isAt, nameKind, RowNames, type RowName } from './row-names.ts';
 
-/** The limits for rows. A row that comes near one is left to the parser, which can explain the problem. */
+/**
+ * The limits for rows. A row that comes close to a limit is passed to the full parser, which produces a
+ * proper error message.
+ */
 export interface RowLimits {
   readonly depthMax: number;
   readonly attributesMax: number;
@@ -13,7 +16,7 @@ export interface RowLimits {
 const depthMax = 32;
 const attributesMax = 1000;
 const exactDigits = 15;
-/** The digits of the longest integer of 64 bits. */
+/** The maximum number of digits in a 64-bit integer. */
 const int64Digits = 20;
 /** Powers of ten that a double holds exactly. */
 const powers: readonly number[] = Array.from({ length: 23 }, (_, i) => 10 ** i);
@@ -44,11 +47,14 @@ export class JsonRowWriter {
   #header = 1;
   #target: Uint8Array = new Uint8Array(0);
   #to = 0;
-  /** Start of the last row's `_key` attribute in the output, and of its text; -1: it has none. */
+  /**
+   * The output offset of the last row's `_key` attribute, or -1 if it has none. The next fields delimit
+   * the key's text.
+   */
   #keyAttribute = -1;
   keyStart = -1;
   keyEnd = -1;
-  /** For each attribute asked for: where its value starts in the output, or -1. */
+  /** For each attribute that an index needs, the output offset of its value, or -1 if it is absent. */
   readonly slots: Int32Array;
 
   constructor(out: ByteWriter, wanted: ReadonlyMap<string, number>, limits: RowLimits) {
@@ -106,7 +112,7 @@ export class JsonRowWriter {
     this.keyEnd = at + length;
   }
 
-  /** The next byte that is not white space, without taking it; -1 at the end. */
+  /** Skips white space and returns the next byte without consuming it, or -1 at the end of the input. */
   #next(): number {
     const source = this.#source;
     const end = this.#end;
@@ -236,7 +242,10 @@ export class JsonRowWriter {
     this.#to = to;
   }
 
-  /** The attribute `_key` was just written at `at`: its value must be text of 1 to 254 bytes. */
+  /**
+   * Records the `_key` attribute that was just written at `at`. Returns false unless its value is a
+   * string of 1 to 254 bytes.
+   */
   #noteKey(at: number, nameBytes: number): boolean {
     const valueAt = at + nameBytes;
     const type = this.#target[valueAt]!;
@@ -307,13 +316,13 @@ export class JsonRowWriter {
     return true;
   }
 
-  /** Makes room of `by` bytes at `from`. */
+  /** Inserts a gap of `by` bytes at the output offset `from`. */
   #shift(from: number, by: number): void {
     this.#target.copyWithin(from + by, from, this.#to);
     this.#to += by;
   }
 
-  /** Starts after the opening quote. */
+  /** Transcodes a string. The input position must be just after the opening quote. */
   #string(): boolean {
     const source = this.#source;
     const target = this.#target;
@@ -372,7 +381,7 @@ export class JsonRowWriter {
     return true;
   }
 
-  /** At the backslash. */
+  /** Transcodes an escape sequence. The input position must be at the backslash. */
   #escape(): boolean {
     const letter = this.#at + 1 < this.#end ? this.#source[this.#at + 1]! : 0;
     if (letter !== 0x75) {
@@ -427,8 +436,8 @@ export class JsonRowWriter {
   }
 
   /**
-   * Integers, and fractions. Fractions of up to 15 digits are the quotient of two
-   * numbers that doubles hold exactly, which is the nearest double (Clinger 1990).
+   * Transcodes a number. A decimal fraction of up to 15 digits is computed by dividing two exactly
+   * representable doubles, which gives the correctly rounded result (Clinger 1990).
    */
   #number(first: number): boolean {
     const source = this.#source;
@@ -473,13 +482,13 @@ export class JsonRowWriter {
     let text = '';
     for (let i = start; i < end; i++) text += String.fromCharCode(this.#source[i]!);
     const value = Number(text);
-    // From 2^53 on it may be an integer of 64 bits.
+    // Fall back to the parser for zero, and for values of 2^53 or more, which may be 64-bit integers.
     if (value === 0 || Math.abs(value) > Number.MAX_SAFE_INTEGER) return false;
     this.#putNumber(value);
     return true;
   }
 
-  /** Digits of an integer of 64 bits, in two words, since doubles would round it. */
+  /** Transcodes a 64-bit integer. It is accumulated in two words, because a double would round it. */
   #longInteger(from: number, end: number): boolean {
     if (end - from > int64Digits) return false;
     const source = this.#source;

@@ -8,9 +8,9 @@ import { isPersistent } from '../../catalog/persistent-index.ts';
 import { ownerBytes, space } from '../../format/keys.ts';
 import { rowFields, type RowBatch } from './encoded-rows.ts';
 
-/** Takes index entries as they are made. */
+/** Receives index entries as they are built. */
 export interface EntrySink {
-  /** With the key that was written last; its value is empty. */
+  /** Adds an entry with an empty value, whose key is the current content of the writer. */
   addKey(key: TupleWriter): void;
   add(entry: RawEntry): void;
 }
@@ -45,7 +45,7 @@ export class RowEntryWriter {
       this.#slots.every((slot) => slot >= 0);
   }
 
-  /** `owner` is token and uuid of the row. */
+  /** Writes the entries of a row. The row's ring token and uuid start at `owners[ownerAt]`. */
   write(row: number, owners: Uint8Array, ownerAt: number, sink: EntrySink): void {
     if (this.#isPlain && this.#tryPlain(row, owners, ownerAt, sink)) return;
     const owner = owners.slice(ownerAt, ownerAt + ownerBytes);
@@ -91,7 +91,7 @@ function writePlain(writer: TupleWriter, value: unknown): number {
   return plain;
 }
 
-/** The msgpack value at `at`. */
+/** Appends the msgpack value at offset `at` to a tuple, and returns one of the outcomes above. */
 function writeEncoded(writer: TupleWriter, bytes: Uint8Array, at: number): number {
   const type = bytes[at]!;
   if (type < 0x80) writer.value(type);

@@ -13,9 +13,9 @@ export interface RowName {
   readonly quoted: Uint8Array;
   /** The encoded name, including its header. */
   readonly encoded: Uint8Array;
-  /** `nameKind` where it is an attribute of the document itself. */
+  /** The `nameKind` of the name, if it is a top-level attribute. */
   readonly kind: number;
-  /** Position among the attributes an index asks for; -1 when none does. */
+  /** The position of the name among the attributes that indexes need, or -1 if no index needs it. */
   readonly slot: number;
   readonly parent: RowName | undefined;
   readonly children: RowName[];
@@ -28,21 +28,30 @@ const childrenMax = 64;
 const nameBytesMax = 64;
 const quote = 0x22;
 
-/** The names of one level: of documents, or of all objects inside them. */
+/**
+ * A trie of attribute names. One instance serves top-level attributes, and another serves all nested
+ * objects.
+ */
 export class RowNames {
   readonly #slots: ReadonlyMap<string, number>;
   readonly #isTop: boolean;
   #root: RowName;
   #count = 0;
 
-  /** `slots` is given for documents, and says which of their attributes to keep track of. */
+  /**
+   * `slots` is given only for the top-level trie, and lists the attributes whose offsets must be
+   * recorded.
+   */
   constructor(slots?: ReadonlyMap<string, number>) {
     this.#isTop = slots !== undefined;
     this.#slots = slots ?? new Map();
     this.#root = makeRoot();
   }
 
-  /** Called at the start of an object. A full tree is emptied here, so that odd data cannot clog it. */
+  /**
+   * Returns the root, at the start of an object. A full trie is cleared first, so that unusual rows
+   * cannot fill it permanently.
+   */
   get root(): RowName {
     if (this.#count >= namesMax) {
       this.#root = makeRoot();

@@ -11,7 +11,7 @@ const uuidAt: number = uuidOffsetInRecordKey();
 /** Finds rows by their uuids. */
 export class RowTable {
   readonly #keys: Uint8Array;
-  /** Row numbers plus one, by the last bytes of the token. */
+  /** A hash table of row numbers plus one. The hash is taken from the last bytes of the ring token. */
   readonly #buckets: Int32Array;
   readonly #mask: number;
 
@@ -40,7 +40,7 @@ export class RowTable {
     return -1;
   }
 
-  /** Whether the key ends with token and uuid of a row. */
+  /** Whether the key ends with the ring token and uuid of a row in this table. */
   hasOwnerOf(text: KeyText): boolean {
     const at = text.length - ownerBytes;
     if (at < 0) return false;

@@ -4,7 +4,7 @@ export interface AqlQuery {
   readonly params: Readonly<Record<string, unknown>>;
 }
 
-/** A query that knows the type of its rows. */
+/** A query whose rows have the TypeScript type `Row`. */
 export type RowsOf<Row> = AqlQuery & { readonly rowType?: Row };
 
 /** Marks a value in the `aql` tag as a collection name rather than a string. */
@@ -56,7 +56,7 @@ export function aql(strings: TemplateStringsArray, ...values: readonly unknown[]
   }) as AqlQuery;
 }
 
-/** Whether the `aql` tag made the value. */
+/** Whether the value was created by the `aql` tag. */
 export function isTagged(value: unknown): boolean {
   return templateOf(value) !== undefined;
 }

@@ -1,24 +1,28 @@
 import { onNextTick } from './next-tick.ts';
 
-/** The longest time that a batch waits for the previous one of its shard. */
+/** The maximum time that a batch waits for the previous batch to the same shard. */
 const holdMsMax = 10;
 
 /**
- * Decides when the batch that is being collected for a shard is sent: at the end of this turn of the event loop,
- * or, if a batch of that shard is in flight, when that one ends (Nagle's algorithm). Without the wait, concurrent
- * calls spread over the shards in ever smaller batches, each of which costs the cluster a round of Raft messages.
+ * Decides when to send the batch that is being collected for a shard. Normally it is sent at the end of
+ * the current event loop iteration. If another batch to that shard is in flight, it waits until that
+ * request has finished, as in Nagle's algorithm. Without the wait, concurrent calls would be spread over
+ * the shards in ever smaller batches, each of which costs the cluster a round of Raft messages.
  */
 export class BatchTiming {
   readonly #flush: (shard: string | undefined) => void;
   readonly #inFlight = new Map<string, number>();
   readonly #held = new Map<string, ReturnType<typeof setTimeout>>();
 
-  /** @param flush Sends the batch of a shard, if there is one. An undefined shard stands for the whole database. */
+  /**
+   * @param flush Sends a shard's pending batch, if any. The shard is undefined if the database is not
+   * sharded.
+   */
   constructor(flush: (shard: string | undefined) => void) {
     this.#flush = flush;
   }
 
-  /** Call it when a batch gets its first item. */
+  /** Schedules the sending of a batch. Call this when the batch receives its first item. */
   opened(shard: string | undefined): void {
     if (shard === undefined || !this.#inFlight.has(shard)) onNextTick(() => this.#flush(shard));
     else if (!this.#held.has(shard))

@@ -41,10 +41,13 @@ function writtenFormOf(value: object): unknown {
 /** Well above the server's default nesting limit, but low enough to avoid a stack overflow. */
 const depthMax = 1000;
 
-/** Substrings that lossy values serialize to. Output without them skips the slow check. */
+/**
+ * Substrings that a value may leave in the JSON text when `JSON.stringify` alters it. If the text
+ * contains none of them, the slow check is skipped.
+ */
 const lossMarkers = ['null', '{}', '{"0":', '"Buffer"'];
 
-/** Returns whether the value contains bytes. */
+/** Throws if JSON cannot represent the value faithfully. Returns whether the value contains binary data. */
 function rejectLossy(value: unknown, path: string, parents: object[]): boolean {
   if (typeof value === 'number' && !Number.isFinite(value)) {
     const message = `the number ${value}${locationOf(path)} cannot be represented in JSON; use null`;

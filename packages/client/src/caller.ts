@@ -29,7 +29,10 @@ export interface Call extends CallOptions {
   readonly path: string;
   readonly namespace?: string | undefined;
   readonly transaction?: string | undefined;
-  /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
+  /**
+   * Whether the transaction has retry priority after a conflict, so that conflicting transactions wait
+   * for it.
+   */
   readonly hasPriority?: boolean | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /**
@@ -143,7 +146,8 @@ export class Caller {
     const { retry, endpoints, authorization } = this.#options;
     const placement = this.routes.placementOfNamespace(call.namespace) ?? call.placement;
     if (placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
-      // An outdated map only costs a hop, so no call waits for a node that may be slow to send a new one.
+      // A stale shard map only costs a forwarding hop, so a call waits for the refresh only if there is
+      // no map yet.
       const isFirst = !this.routes.hasMap;
       const refreshing = this.routes.refresh((origin) =>
         this.#fetchMap(origin, call, isFirst ? deadline : undefined),
@@ -275,7 +279,7 @@ interface Attempt {
   readonly read: Read;
 }
 
-/** Reads as much of the response body as the attempt's deadline and retries should cover. */
+/** Reads the part of the response body that is subject to the deadline and is retried if it fails. */
 type Read = (response: TransportResponse) => Promise<string>;
 
 const readText: Read = (response) => response.text();

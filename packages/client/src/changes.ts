@@ -18,9 +18,9 @@ export interface ChangesOptions {
    */
   readonly retryTimeoutMs?: number | undefined;
   /**
-   * Called with a new token after each page of changes has been processed, and occasionally when there
-   * are none. Save the token to continue from there after a restart: the token of the last change may
-   * be too old by then.
+   * Called with a new resume token after each page of changes has been processed, and occasionally while
+   * there are no changes. Save this token to resume after a restart, rather than the token of the last
+   * change, which may have expired by then.
    */
   readonly onToken?: ((token: string) => void) | undefined;
 }

@@ -14,29 +14,34 @@ export interface ClientOptions {
   /** One address or several. Default `http://127.0.0.1:8080`. */
   readonly url?: string | readonly string[] | undefined;
   /**
-   * More nodes of the same cluster, in addition to `url`. The client uses one node until it fails, then
-   * the next; writes go to the leader, and with several shards each key goes to the leader of its shard.
+   * Further nodes of the same cluster, in addition to `url`. The client fails over to another node when
+   * one fails. Writes go to the leader, and in a sharded database a request for a key goes to the leader
+   * of that key's shard.
    */
   readonly urls?: readonly string[] | undefined;
   /** Another name for `urls`. */
   readonly endpoints?: readonly string[] | undefined;
-  /** With one shard, whether reads rotate over all nodes, or stay on one until it fails. On by default. */
+  /**
+   * Whether reads are distributed round-robin over all nodes if the database has one shard. If false,
+   * they use one node until it fails. Defaults to true.
+   */
   readonly spreadReads?: boolean | undefined;
   /** The default read consistency level. Defaults to `strong`. */
   readonly consistency?: Consistency | undefined;
   /**
-   * Reads on any node see at least what this client wrote or read before: they use `at-least` with the
-   * newest token received. Until there is one, `consistency` applies.
+   * Enables session consistency: a read on any node sees everything that this client has written or read
+   * before. Reads use the level `at-least` with the newest commit token received, or `consistency` until
+   * the first token arrives.
    */
   readonly session?: boolean | undefined;
   /** The namespace to use. Defaults to `default`. */
   readonly namespace?: string | undefined;
   /** The timeout of a call, including retries. Defaults to 30 seconds. */
   readonly timeoutMs?: number | undefined;
-  /** Another name for `timeoutMs`, which takes precedence. */
+  /** An alias for `timeoutMs`. If both are set, `timeoutMs` takes precedence. */
   readonly timeout?: number | undefined;
   readonly retry?: RetryOptions | undefined;
-  /** The attempts after the first. `retry.attemptsMax` takes precedence. */
+  /** The maximum number of retries after the first attempt. `retry.attemptsMax` takes precedence. */
   readonly maxRetries?: number | undefined;
   /**
    * The maximum number of connections to each node. Defaults to 16. Transactions that are retried
@@ -74,7 +79,7 @@ export interface ClientOptions {
   readonly protocol?: ClientProtocol | undefined;
   /** Records an OpenTelemetry span for each call. Off by default. */
   readonly tracer?: Tracer | undefined;
-  /** Custom headers are sent with every request. */
+  /** Custom headers to send with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** A custom transport, which replaces the built-in one. */
   readonly transport?: Transport | undefined;
@@ -82,7 +87,7 @@ export interface ClientOptions {
 
 const text = ofType('string');
 const flag = ofType('boolean');
-/** Node.js also accepts a Buffer. */
+/** Validates a PEM option, which is a string or, on Node.js, a Buffer. */
 const pem = ofType('string', 'object');
 const isTexts = (value: unknown): boolean =>
   Array.isArray(value) && value.every((each) => typeof each === 'string');

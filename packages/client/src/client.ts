@@ -56,7 +56,10 @@ export class Transaction extends Scope {
 }
 
 export interface BeginOptions extends Omit<TransactionBeginRequest, 'shard_key'> {
-  /** Runs the transaction on the leader of this shard key value. It never filters rows. */
+  /**
+   * Runs the transaction on the leader of the shard that owns this shard key value. This only affects
+   * routing and never filters rows.
+   */
   readonly shardKey?: string | number | undefined;
 }
 
@@ -232,7 +235,8 @@ export class ThemisClient extends Scope {
     });
     const { id } = response.body as TransactionResponse;
     const hasPriority = options.retry_of !== undefined;
-    // The response may have been the first to show that there are several shards.
+    // Compute the placement again, because the client may only just have learned that the database is
+    // sharded.
     const home = await findHome();
     return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
   }
@@ -337,8 +341,8 @@ export class ThemisClient extends Scope {
   }
 
   /**
-   * A failed rollback is ignored, because the server has already aborted the transaction or will
-   * expire it.
+   * Rolls back after an error. A failure of the rollback is ignored, because the server has already
+   * aborted the transaction or will expire it.
    */
   async #rollbackAfterError(transaction: Transaction, cause: unknown): Promise<void> {
     try {

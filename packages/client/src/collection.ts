@@ -24,13 +24,17 @@ export interface ImportOptions extends CallOptions {
   /** The maximum number of errors to return. All failed lines are counted regardless. */
   readonly errorsMax?: number | undefined;
   /**
-   * Lines sent repeatedly with the same key are stored only once: a repetition continues after the last
-   * committed line. Keys are kept for a day. Default: a new key.
+   * Makes the import resumable: if the same lines are sent again with the same key, the import continues
+   * after the last committed line. The server keeps each key for a day. By default, a new key is
+   * generated.
    */
   readonly idempotencyKey?: string | undefined;
 }
 
-/** One collection. As a value in the `aql` tag it is replaced by its name. */
+/**
+ * A handle for one collection. It can be interpolated into the `aql` tag in place of the collection
+ * name.
+ */
 export class Collection<T extends object = Record<string, unknown>> extends CollectionName {
   readonly #session: Session;
   readonly #entities: EntityCalls;

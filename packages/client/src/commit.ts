@@ -3,7 +3,7 @@ import { themisError, type TransactionResponse } from '@themisdb/protocol';
 import { isInDoubt } from './retry.ts';
 import type { Session } from './session.ts';
 
-/** The commit of one transaction. All its attempts have the same idempotency key. */
+/** The commit of one transaction. Every attempt to commit uses the same idempotency key. */
 export class Commit {
   readonly #session: Session;
   readonly #key: string;
@@ -15,7 +15,8 @@ export class Commit {
 
   constructor(session: Session) {
     this.#session = session;
-    // The suffix stores the idempotency record on a shard that is already a participant.
+    // The suffix makes the server store the idempotency record on a shard that already takes part in
+    // the transaction.
     const routingSuffix = session.lastPlacement === undefined ? '' : `@${session.lastPlacement}`;
     this.#key = `commit-${session.transaction}${routingSuffix}`;
   }

@@ -11,14 +11,14 @@ import type { Session } from './session.ts';
 
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
 
-/** Detects modifying queries. A false positive only sends a read to the leader. */
+/** Detects queries that modify data. A false positive is harmless: it sends a read to the leader. */
 const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
 /** The first page of a query's rows. */
 export interface QueryResult<T = unknown> {
-  /** At most `batchSize` rows, by default 1,000. `all()` returns these and the rest. */
+  /** The rows of this page: at most `batchSize`, by default 1,000. Use `all()` to fetch every row. */
   readonly results: readonly T[];
-  /** Set if there are more rows than `results` holds. */
+  /** The cursor ID, which is present if there are more rows to fetch. */
   readonly cursor?: string | undefined;
 }
 
@@ -157,7 +157,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     const response = await this.#session.call({
       method: 'POST',
       path: `/cursor/${encodeURIComponent(id)}`,
-      // If a page was sent but not received, a retry would skip it.
+      // Fetching a page advances the cursor, so a retry after a lost response would skip a page.
       isRepeatable: false,
       timeoutMs,
       signal,
@@ -175,7 +175,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     try {
       await this.#session.call({ method: 'DELETE', path, isRepeatable: true });
     } catch (error) {
-      // The server expires idle cursors anyway.
+      // A failure to close the cursor is harmless, because the server expires idle cursors.
       if (!isThemisError(error)) throw error;
     }
   }

@@ -14,7 +14,7 @@ export class Endpoints {
   #current = 0;
   #roundRobin = 0;
   #leader: string | undefined;
-  /** The node that holds the transactions and cursors with each id prefix. */
+  /** Maps the prefix of a transaction ID or cursor ID to the node that issued it. */
   readonly #owners = new Map<string, string>();
   readonly #avoidedUntilMs = new Map<string, number>();
 
@@ -71,7 +71,7 @@ export class Endpoints {
 
   /**
    * Whether a call may use this node. Only configured endpoints qualify, because calls carry
-   * credentials. A failed node gets one probe call for each avoidance period.
+   * credentials. A node that has failed is probed with one call every `avoidMs`.
    */
   #isEligible(origin: string): boolean {
     const untilMs = this.#avoidedUntilMs.get(origin);

@@ -44,7 +44,7 @@ export class EntityCalls {
     const sendSingle = (body: string): Promise<WriteResult> =>
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
-    // A put by URN creates a missing collection, which a batch does not.
+    // A put by URN is never batched, because it creates a missing collection and a batch does not.
     const mayCombine = writes !== undefined && options === undefined && !looksLikeUrn(reference);
 
     return mayCombine
@@ -104,7 +104,7 @@ export class EntityCalls {
     );
   }
 
-  /** The results if all writes succeeded; otherwise throws the first error. */
+  /** Returns the results if all writes succeeded, and otherwise throws the first error. */
   static mustSucceed(response: BatchWriteResponse): WriteResult[] {
     return response.results.map((result: BatchWriteResult) => {
       if ('error' in result) throw errorFromBody(result.error);

@@ -60,7 +60,7 @@ function plain(value: Value): unknown {
   const out: Record<string, unknown> = {};
   for (const name of Object.keys(value)) {
     const item = plain(value[name]!);
-    // An assignment to this name would set the prototype.
+    // A plain assignment to `__proto__` would set the prototype instead of an attribute.
     if (name === '__proto__') Object.defineProperty(out, name, { ...ownAttribute, value: item });
     else out[name] = item;
   }

@@ -16,7 +16,7 @@ export class ModelCalls {
     this.#namespace = namespace;
   }
 
-  /** Without `uuid`, `name` is `collection:key`. */
+  /** Reads an entity. `name` is the collection name or, if `uuid` is undefined, `collection:key`. */
   async get<T>(model: string, name: string, uuid: string | undefined): Promise<Entity<T> | null> {
     const reference = uuid === undefined ? name : this.#urn(model, name, uuid);
     const entity = await unlessMissing(this.#entities.get<T>(reference));

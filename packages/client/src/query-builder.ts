@@ -44,7 +44,7 @@ export function from<T extends object = Record<string, unknown>>(
  */
 export class QueryBuilder<T, Row = T> implements AqlQuery {
   readonly #clauses: Clauses;
-  /** Tells `client.query()` the type of the rows; it has no value. */
+  /** Tells `client.query()` the type of the rows. The property exists only at compile time. */
   declare readonly rowType?: Row;
 
   constructor(clauses: Clauses) {
@@ -61,7 +61,7 @@ export class QueryBuilder<T, Row = T> implements AqlQuery {
     return this.toAql().params;
   }
 
-  /** Keeps the documents that meet a comparison, or any condition on `doc` in the `aql` tag. */
+  /** Keeps the documents that satisfy a comparison, or a condition on `doc` written with the `aql` tag. */
   filter(condition: AqlQuery): QueryBuilder<T, Row>;
   filter<Path extends FieldPath<T>, How extends Comparison>(
     field: Path,
@@ -71,7 +71,8 @@ export class QueryBuilder<T, Row = T> implements AqlQuery {
   filter(subject: AqlQuery | string, comparison?: string, value?: unknown): QueryBuilder<T, Row> {
     if (typeof subject !== 'string') {
       if (isTagged(subject)) return this.#add(aql`\n  FILTER ${subject}`);
-      // As a bind parameter an object would be true, and the filter would keep every document.
+      // Any other object would become a bind parameter that evaluates to true, so the filter would keep
+      // every document.
       throw themisError('INVALID_FIELD', {
         message: 'filter() takes a field, a comparison and a value, or a condition in the aql tag',
       });

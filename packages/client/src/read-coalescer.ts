@@ -10,7 +10,7 @@ interface Waiting {
 }
 
 interface Batch {
-  /** The placement of the first entity, where there are several shards. */
+  /** The placement of the batch's first entity, which routes the batch if the database is sharded. */
   readonly placement: string | undefined;
   readonly reads: Map<string, Waiting[]>;
 }
@@ -18,8 +18,9 @@ interface Batch {
 const batchMax = 256;
 
 /**
- * Combines point reads made in one turn of the event loop into one `/batch/get` for each shard, and sends
- * equal reads once. Each read still gets its own result or error. See `BatchTiming` for the delay.
+ * Combines the point reads of one event loop iteration into one `/batch/get` request per shard, and
+ * removes duplicates. Each read still gets its own result or error. `BatchTiming` decides when a batch
+ * is sent.
  */
 export class ReadCoalescer {
   readonly #session: Session;

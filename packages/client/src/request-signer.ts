@@ -72,7 +72,10 @@ async function sha256(bytes: Bytes): Promise<string> {
   return toBase64(await crypto.subtle.digest('SHA-256', bytes));
 }
 
-/** WebCrypto has to be told the algorithm of a key, so each one is tried. */
+/**
+ * Imports a private key. WebCrypto cannot detect a key's algorithm, so each supported algorithm is tried
+ * in turn.
+ */
 async function importKey(pkcs8: Bytes): Promise<(text: Bytes) => Promise<ArrayBuffer>> {
   for (const algorithm of algorithms) {
     const key = await crypto.subtle

@@ -108,7 +108,7 @@ export class Scope {
   /**
    * Creates or replaces an entity by model, collection and UUID. A missing collection is created.
    *
-   * @returns True. A failure is thrown.
+   * @returns Always true, because a failure throws an error.
    */
   put(model: string, collection: string, uuid: string, data: object): Promise<boolean>;
   put(
@@ -335,7 +335,7 @@ export class Scope {
   }
 
   /**
-   * Runs a full-text search, and also counts all matches, for a page of results.
+   * Runs a full-text search and returns one page of hits, together with the total number of matches.
    *
    * @param request - The search, usually with `offset`, `limit` and `facets`.
    * @param options - The timeout, abort signal and read consistency level.

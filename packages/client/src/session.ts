@@ -10,7 +10,10 @@ export interface SessionOptions {
   readonly caller: Caller;
   readonly namespace: string;
   readonly transaction?: string | undefined;
-  /** Whether the transaction has retry priority after a conflict, so that others wait for it. */
+  /**
+   * Whether the transaction has retry priority after a conflict, so that conflicting transactions wait
+   * for it.
+   */
   readonly hasPriority?: boolean | undefined;
   /** The ring token of the transaction's shard key, which routes all its calls. */
   readonly home?: string | undefined;
@@ -29,7 +32,10 @@ export class Session {
   readonly transaction: string | undefined;
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
-  /** The transaction's shard key or else the entity that it accessed last, if the database has several shards. */
+  /**
+   * In a sharded database, the placement of the transaction's shard key or, if it has none, of the
+   * entity that it accessed last.
+   */
   lastPlacement: string | undefined;
   readonly #options: SessionOptions;
 
@@ -84,12 +90,14 @@ export class Session {
   }
 
   /**
-   * Writes get an idempotency key, except inside a transaction, where only the commit needs one.
+   * Sends a write with an idempotency key. Inside a transaction the key is omitted, because only the
+   * commit needs one.
    */
   write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
     const isWrite = call.isWrite ?? true;
     if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
-    // The `@…` suffix makes the server store the idempotency record on that entity's shard.
+    // The `@…` suffix makes the server store the idempotency record on the shard of the entity being
+    // written.
     const key =
       idempotencyKey ??
       this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);

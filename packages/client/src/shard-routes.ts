@@ -33,7 +33,7 @@ const tokenLength = 16;
  * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
  */
 export class ShardRoutes {
-  /** Undefined until the first response. */
+  /** Whether the database has several shards. Undefined until the first response arrives. */
   #isSharded: boolean | undefined;
   #map: { version: string; routes: readonly ShardRoute[]; hash: TokenHash } | undefined;
   /** The node that reported a different shard map version. */
@@ -100,7 +100,10 @@ export class ShardRoutes {
     return uuidOfPlainKey(this.#uuidNamespace(namespace, collection), key);
   }
 
-  /** Returns a reference that is placed like the entity of a batch item. Undefined if any shard will do. */
+  /**
+   * Returns a reference that routes to the same shard as the entity of a batch item, or undefined if the
+   * item can go to any shard.
+   */
   referenceOf(namespace: string, item: BatchPutItem | undefined): string | undefined {
     if (this.#isSharded === false || item === undefined || item === null) return undefined;
     if (typeof item.ref === 'string') return item.ref;
@@ -159,7 +162,10 @@ export class ShardRoutes {
   }
 }
 
-/** The content security policy of a web page may forbid WebAssembly, which only costs a forwarding hop. */
+/**
+ * Loads the WebAssembly hash function and returns whether it is available. A web page's content security
+ * policy may forbid WebAssembly, in which case calls take an extra forwarding hop.
+ */
 function canHash(): Promise<boolean> {
   return loadTokenHash().then(
     () => true,

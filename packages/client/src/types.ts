@@ -15,7 +15,10 @@ export type JsonValue =
 export type WriteResult = WriteResponse;
 
 export interface WriteOptions {
-  /** The expected `_rev`; PRECONDITION_FAILED if the entity has another one. */
+  /**
+   * The expected `_rev`. The write fails with PRECONDITION_FAILED if the entity has a different
+   * revision.
+   */
   readonly ifMatch?: string | undefined;
   /** Writes only if the entity does not exist, and otherwise fails with PRECONDITION_FAILED. */
   readonly ifNoneMatch?: '*' | undefined;

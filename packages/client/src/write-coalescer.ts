@@ -33,7 +33,10 @@ export class WriteCoalescer {
   readonly #session: Session;
   readonly #inFlight = new Set<string>();
   readonly #batched = new Map<string, Promise<void>>();
-  /** By shard. A batch that spanned shards would need a two-phase commit. */
+  /**
+   * The pending puts, grouped by shard, because a batch that spanned shards would need a two-phase
+   * commit.
+   */
   readonly #waiting = new Map<string | undefined, Waiting[]>();
 
   readonly #timing = new BatchTiming((shard) => this.#flush(shard));
@@ -68,7 +71,7 @@ export class WriteCoalescer {
       const item = `{"ref":${JSON.stringify(reference)},"entity":${text}}`;
       const placement = this.#session.placementOf(reference);
       const shard = this.#session.caller.routes.routeOf(placement)?.shard;
-      // Without a shard map, the put is sent by itself, which fetches one.
+      // If there is no shard map yet, send the put separately. That request also fetches the map.
       if (this.#session.caller.routes.isSharded && shard === undefined) return resolve(undefined);
       const batch = this.#waiting.get(shard) ?? [];
       this.#waiting.set(shard, batch);
@@ -84,7 +87,8 @@ export class WriteCoalescer {
   #flush(shard: string | undefined): void {
     const batch = this.#waiting.get(shard) ?? [];
     this.#waiting.delete(shard);
-    // With shards even a single put goes as a batch, so that the next ones collect behind it.
+    // In a sharded database even a single put is sent as a batch, so that later puts accumulate while
+    // it is in flight.
     if (batch.length > (shard === undefined ? 1 : 0)) this.#timing.sent(shard, this.#send(batch));
     else batch[0]?.resolve(undefined);
   }

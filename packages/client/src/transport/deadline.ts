@@ -4,7 +4,7 @@ import { themisError } from '@themisdb/protocol';
 /** `setTimeout` overflows above roughly 24 days. */
 const timeoutMsMax = 24 * 86_400_000;
 
-/** Unlike the frame connection's timers, these keep the process alive. */
+/** The timers for deadlines. They keep the process alive, unlike the timers of the frame connection. */
 const timers = lazyTimers({ monotonicMs: () => performance.now() }, (delayMs, run) => {
   const timer = setTimeout(run, Math.ceil(delayMs));
   return { cancel: () => clearTimeout(timer) };

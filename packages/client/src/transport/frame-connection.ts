@@ -41,7 +41,7 @@ export class FrameConnection {
     return this.#options.headers;
   }
 
-  /** The open channel; undefined while there is none, and then requests go over HTTP. */
+  /** The open channel, or undefined if there is none, in which case requests are sent over HTTP. */
   get channel(): ShardChannel | undefined {
     return this.#channel?.isOpen === true ? this.#channel : undefined;
   }

@@ -38,7 +38,7 @@ const bodyBytesMax = 1024 * 1024;
 /** The server's limit on concurrent calls for each connection. Further calls use HTTP. */
 const callsMax = 1000;
 
-/** These differ from request to request, so they do not belong to the connection. */
+/** Headers that differ between requests and therefore cannot be defaults of the connection. */
 const perRequestHeaders: ReadonlySet<string> = new Set([
   'content-digest',
   'content-type',
@@ -184,6 +184,6 @@ class FrameResponse implements TransportResponse {
   }
 
   discard(): void {
-    // The body has already been received.
+    // There is nothing to discard, because the whole body has already been received.
   }
 }

@@ -7,7 +7,9 @@ export function isRouter({ roles }: Pick<ServerConfig, 'roles'>): boolean {
   return roles.every((role) => role === 'router');
 }
 
-/** Checks the cluster settings against each other. Throws CONFIG_INVALID or UNSAFE_BIND. */
+/**
+ * Checks that the cluster settings are consistent with each other. Throws CONFIG_INVALID or UNSAFE_BIND.
+ */
 export function checkCluster(
   config: Pick<ServerConfig, 'cluster' | 'roles'>,
   sources: Readonly<Record<string, string>> = {},

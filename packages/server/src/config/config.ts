@@ -76,8 +76,8 @@ interface Given {
 }
 
 /**
- * Detects a THEMIS_CERTS that points to a client certificate for the command line. A node started in the
- * same shell ignores it.
+ * Detects a THEMIS_CERTS variable that points to a client certificate folder and is therefore meant for
+ * the CLI. A node started in the same shell ignores the variable.
  */
 function isForClients({ source, value }: Given): boolean {
   return source === 'variable THEMIS_CERTS' && !existsSync(join(value as string, 'node.crt'));

@@ -503,12 +503,15 @@ export type ConfigName =
 
 export const configNames: readonly ConfigName[] = Object.keys(configKeys) as ConfigName[];
 
-/** `limits.bodyBytesMax` → `limits-body-bytes-max`. */
+/** Returns the flag name of a setting: `limits.bodyBytesMax` becomes `limits-body-bytes-max`. */
 export function flagOf(name: ConfigName): string {
   return name.replaceAll('.', '-').replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** `limits.bodyBytesMax` → `THEMIS_LIMITS_BODY_BYTES_MAX`. */
+/**
+ * Returns the environment variable of a setting: `limits.bodyBytesMax` becomes
+ * `THEMIS_LIMITS_BODY_BYTES_MAX`.
+ */
 export function variableOf(name: ConfigName): string {
   return `THEMIS_${flagOf(name).replaceAll('-', '_').toUpperCase()}`;
 }

@@ -19,7 +19,7 @@ export function readPeers(given: unknown, where: () => string): readonly NodeAdd
   return peers;
 }
 
-/** `2=127.0.0.1:7002=http://127.0.0.1:8002,3=…` */
+/** Parses the short form of the peer list, such as `2=127.0.0.1:7002=http://127.0.0.1:8002,3=…`. */
 function fromShortForm(text: string): unknown[] {
   if (text.trim() === '') return [];
   return text.split(',').map((item) => {
@@ -55,7 +55,7 @@ function readPeer(item: Value, where: () => string): NodeAddress {
   return { id: id as number, address, url: new URL(url).origin, ...locality };
 }
 
-/** `host:port`, or `[address]:port` of IPv6. */
+/** Whether the text has the form `host:port`, or `[address]:port` for IPv6. */
 export function isAddress(text: string): boolean {
   const port = /^(?:\[[0-9a-f:.]+\]|[\w.-]+):(\d{1,5})$/i.exec(text)?.[1];
   return port !== undefined && Number(port) <= 65_535;

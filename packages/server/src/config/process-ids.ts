@@ -1,6 +1,7 @@
 /**
- * Process 2 of node 3 has the node ID 2003. The process number comes first so that consecutive IDs,
- * which share shards in a new cluster, belong to different machines.
+ * The multiplier of the process number in a node ID: process 2 of node 3 has the ID 2003. A new cluster
+ * places the replicas of a shard on consecutive IDs, and this numbering puts consecutive IDs on
+ * different machines.
  */
 const stride = 1000;
 

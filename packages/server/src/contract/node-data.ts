@@ -19,11 +19,17 @@ export interface NodeData extends DatabaseDeps {
   readonly replica: Replica;
   /** This node's latest view of which shard owns which ring tokens. */
   readonly shardMap: ShardMap;
-  /** The number of shards that this node knows, with or without a replica. */
+  /** The number of shards known to this node, including those of which it has no replica. */
   readonly shardCount: number;
-  /** Adds a shard whose Raft group starts with these voters. Returns its replica if this node is one of them. */
+  /**
+   * Adds a shard whose Raft group starts with the given voters. Returns the local replica if this node
+   * is a voter.
+   */
   addShard(initialVoters: readonly number[]): Promise<Replica | undefined>;
-  /** Lets shards add this node from now on, and calls `listener` with each new replica. */
+  /**
+   * Allows existing shards to add this node as a member from now on, and calls `listener` with each new
+   * replica.
+   */
   acceptJoins(listener: (shard: number, replica: Replica) => void): void;
   /** The same object as `store`. */
   readonly coordinator: Coordinator;

@@ -46,7 +46,7 @@ export class CertificateFolder {
   #current: Certificates;
   #seen: string;
   #settings: NodeSettings | undefined;
-  /** The profile in the certificate that each other member presented last, by node ID. */
+  /** The profile from the most recent certificate of each other member, by node ID. */
   readonly members: Map<number, Profile> = new Map<number, Profile>();
   #isClosed = false;
   readonly #connections = new Map<Socket, Watched>();
@@ -73,7 +73,7 @@ export class CertificateFolder {
     return this.#current;
   }
 
-  /** The certificate that each peer presented last. */
+  /** The most recent certificate that each peer has presented. */
   get peerCertificates(): Iterable<X509Certificate> {
     return [...this.#peerCertificates.values()].reverse();
   }
@@ -154,7 +154,8 @@ export class CertificateFolder {
     const expires = new Date(this.#current.expiresMs).toISOString();
     log.write('info', 'new certificates are in force', { expires });
     for (const listener of this.#listeners) listener(this.#current);
-    // A certificate authority may have been removed, and other nodes see new restrictions only in a new
+    // Close the connections whose certificate authority has been removed. If this node's restrictions
+    // have changed, also close the connections to other nodes, which learn of them only in a new
     // handshake.
     const hasNewLimits = JSON.stringify(this.#current.identity) !== before;
     for (const [socket, { certificate }] of this.#connections) {

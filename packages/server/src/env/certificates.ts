@@ -109,7 +109,10 @@ function hostsOf({ subjectAltName = '' }: X509Certificate): readonly string[] {
     .flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 
-/** serverAuth and clientAuth, because a node both accepts and opens connections. */
+/**
+ * The OIDs of the key usages serverAuth and clientAuth. A node needs both, because it accepts and opens
+ * connections.
+ */
 const nodeUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 const clockLeewayMs = 60_000;
 

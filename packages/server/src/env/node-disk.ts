@@ -165,9 +165,9 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Throws DISK_FULL before the disk is filled up with zeros. Twice the space is required, because the
-   * engine writes everything in the log once more, and after it has run out of space, writes only resume
-   * when 64 MiB are free.
+   * Throws DISK_FULL unless twice the requested space is free, so that preallocation never fills the
+   * disk. The margin is needed because the storage engine later writes a second copy of everything in
+   * the log, and an engine that has run out of space resumes only when 64 MiB are free.
    */
   async #mustHaveRoom(bytes: number): Promise<void> {
     if (bytes <= 0) return;

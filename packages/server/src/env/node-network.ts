@@ -20,7 +20,7 @@ import { themisError } from '@themisdb/protocol';
 
 const connectTimeoutMs = 5_000;
 const keepAliveDelayMs = 10_000;
-// `write` returns false while more than this is buffered.
+// A socket's `write` returns false while more than this number of bytes is buffered.
 const highWaterMark = 262_144;
 
 export const socketOptions: Pick<

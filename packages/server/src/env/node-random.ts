@@ -1,7 +1,7 @@
 import { randomFillSync } from 'node:crypto';
 import type { Random } from '@themisdb/base';
 
-// One system call provides the numbers for a thousand draws.
+// Random numbers are fetched in bulk, so that one system call serves about a thousand draws.
 const pool: Uint32Array<ArrayBuffer> = new Uint32Array(1024);
 let used: number = pool.length;
 

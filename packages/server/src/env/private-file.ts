@@ -4,6 +4,6 @@ import { statSync } from 'node:fs';
 export function isPrivateFile(path: string): boolean {
   if (process.platform === 'win32') return true;
   const { mode, uid } = statSync(path);
-  // Kubernetes mounts secrets as files of root that the group of the process can read.
+  // Kubernetes mounts secrets as root-owned files that the process reads through its group, so allow that.
   return (mode & (uid === 0 ? 0o037 : 0o077)) === 0;
 }

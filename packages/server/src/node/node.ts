@@ -368,7 +368,10 @@ export class DatabaseNode {
   }
 }
 
-/** Long enough for a large checkpoint, but finite in case the disk hangs. */
+/**
+ * The time limit for the checkpoint at shutdown. It is long enough for a large checkpoint, but keeps a
+ * hung disk from blocking the shutdown forever.
+ */
 const checkpointMsMax = 60_000;
 const storeCloseMsMax = 10_000;
 /** A replica waits this many election timeouts for another node to take over leadership. */

@@ -3,7 +3,10 @@ import { ClusterClock, type ClusterNodes } from '@themisdb/cluster';
 import { nodeOfProcess } from '../config/process-ids.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 
-/** Opens this node's cluster time. The processes of one server share a wall clock, so they count once. */
+/**
+ * Opens this node's cluster clock. The processes of one server share a wall clock, so together they
+ * count as one time source.
+ */
 export async function openClock(
   { cluster, engine, processes }: ServerConfig,
   env: Env,

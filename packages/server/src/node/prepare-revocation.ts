@@ -4,9 +4,9 @@ import type { Services } from '../http/routing/services.ts';
 const retryMs = 1000;
 
 /**
- * Makes the leader of the first shard create the collections that a revocation writes to, ahead of time.
- * Creating a collection needs all shards, and the reason for the first revocation may be that a node is
- * lost.
+ * Makes the leader of the first shard create the collections for revocations in advance. Creating a
+ * collection requires all shards to be available, which may not be the case when the certificate of a
+ * lost node has to be revoked.
  */
 export function prepareRevocation(
   services: Pick<Services, 'env' | 'cluster' | 'access' | 'signedRequests' | 'stopping'>,

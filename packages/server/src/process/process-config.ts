@@ -21,8 +21,9 @@ export interface ProcessSlot {
 }
 
 /**
- * A trade-off: shard 1 is replicated to every process and should be small, but each query contacts all
- * shards.
+ * The default number of shards per process. More shards keep shard 1 small, which matters because it is
+ * replicated to every process. Fewer shards make queries cheaper, because a query may have to contact
+ * all of them.
  */
 const shardsPerProcess = 4;
 

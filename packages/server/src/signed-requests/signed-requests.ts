@@ -46,7 +46,10 @@ export interface AcceptedRequest extends SignedRequest, VerifiedRequest {
   readonly plan?: string;
 }
 
-/** The name is part of the backup format. */
+/**
+ * The collection that stores signed requests. Its name cannot change, because it is part of the backup
+ * format.
+ */
 const collectionName = 'orders';
 
 /** Accepts and stores the signed requests of a secured cluster. */

@@ -3,7 +3,7 @@ import type { Latencies, MetricsPoint, RequestKind } from '@themisdb/protocol';
 
 /** The counters of a node since its start. */
 export interface Totals {
-  /** Requests in each bucket of durations; the last bucket has no upper bound. */
+  /** The number of requests in each latency bucket. The last bucket has no upper bound. */
   readonly durations: Readonly<Record<RequestKind, readonly number[]>>;
   readonly commits: number;
   readonly syncs: number;
@@ -19,13 +19,16 @@ interface Sample extends Totals {
 
 export const sampleMs = 5_000;
 export const historyMs = 86_400_000;
-/** All samples of the last hour are kept; of older ones, one a minute. */
+/**
+ * The number of samples kept at full resolution, which covers one hour. Older samples are thinned to one
+ * per minute.
+ */
 const recentSamples = 720;
 const samplesPerMinute = 12;
 
 /**
- * The last day of a node's main metrics, in about 2 MB of memory. It keeps counters and not rates, so that the
- * percentiles of a long step are those of all its requests.
+ * Keeps a node's main metrics for the last day, in about 2 MB of memory. It stores counters rather than
+ * rates, so that the percentiles of a long interval can be computed over all requests in that interval.
  */
 export class MetricsHistory {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -91,7 +94,7 @@ export function byKind<T>(valueOf: (kind: RequestKind) => T): Record<RequestKind
   return { reads: valueOf('reads'), writes: valueOf('writes'), queries: valueOf('queries') };
 }
 
-/** Undefined for routes that neither read nor write data. */
+/** Classifies a route for the metrics. Returns undefined for routes that neither read nor write data. */
 export function kindOfRoute(method: string, route: string): RequestKind | undefined {
   if (/^\/(query|api\/query|cursor|v1\/execute)/.test(route)) return 'queries';
   if (route === '/batch/get') return 'reads';

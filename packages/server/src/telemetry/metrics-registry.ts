@@ -57,7 +57,10 @@ export class MetricsRegistry {
   }
 }
 
-/** One value, or one for each value of a label: `['shard', '2', 17]`. Several labels are given as arrays. */
+/**
+ * Returns either a single value or one entry per label value, such as `['shard', '2', 17]`. For several
+ * labels, the names and values are arrays.
+ */
 export type Reader = () =>
   | number
   | readonly (readonly [label: string | string[], text: string | string[], value: number])[]

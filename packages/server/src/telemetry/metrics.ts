@@ -11,7 +11,7 @@ import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-hist
 import { watchCaches } from './cache-metrics.ts';
 import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
 
-// In seconds, from a point read served from memory to a long query.
+// The bucket bounds in seconds. They range from a point read served from memory to a long query.
 const durationBuckets = [
   0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
 ];
@@ -116,7 +116,8 @@ export class ServerMetrics {
       'Events recorded in the audit log.',
       ['event'],
     );
-    // An alert on `increase` misses the first event of a series that did not exist before.
+    // Create every series in advance, because a Prometheus alert on `increase` misses the first event
+    // of a new series.
     for (const event of auditEvents) events.series(event);
     audit.onEvent = (event) => events.series(event).value++;
   }
@@ -275,7 +276,7 @@ export class ServerMetrics {
     );
   }
 
-  /** With several shards there is a series for each, with the label `shard`. */
+  /** Registers the Raft metrics. With several shards, each has its own series with the label `shard`. */
   #watchShards(replicas: NodeData['shards'], { nodes, shards }: Cluster): void {
     const { registry } = this;
     const each =

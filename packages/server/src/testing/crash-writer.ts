@@ -16,7 +16,7 @@ for (const name of ['left', 'right']) {
   await collection.createIndex({ type: 'persistent', fields: ['key'], unique: true });
 }
 
-/** The same document goes to both collections or to none. */
+/** Writes the same document to both collections atomically. */
 async function write(key: string, value: number): Promise<void> {
   await database.transaction(async (transaction) => {
     const document = { key, value, pad: 'x'.repeat(value % 700) };

@@ -22,7 +22,10 @@ const hostileJson: Readonly<Record<string, string>> = {
   'deeper nesting': '['.repeat(100_000),
 };
 
-/** The whole body, each of its fields and each part of the URL, replaced in turn by hostile input. */
+/**
+ * Generates requests in which the whole body, each body field and each part of the URL is replaced in
+ * turn by hostile input.
+ */
 export function* hostileRequestsOf(route: Route): Generator<HostileRequest> {
   const { method, body: spec } = route;
   const pathWith = (value: string): string => route.path.replaceAll(/\{\w+\}/g, value);
@@ -44,7 +47,7 @@ export function* hostileRequestsOf(route: Route): Generator<HostileRequest> {
   const fields: Fields = spec.schema instanceof z.ZodObject ? spec.schema.shape : { a: z.any() };
   for (const [kind, json] of Object.entries(hostileJson)) {
     yield { name: `${at}: ${kind}`, method, path, headers, body: json };
-    // These two never get past the parser, so the field does not matter.
+    // The JSON parser rejects these two kinds, so there is no point in trying them in every field.
     if (kind === 'numbered attributes' || kind === 'deeper nesting') continue;
     for (const field of Object.keys(fields)) {
       const body = `{${requiredFields(fields, field)}"${field}":${json}}`;
@@ -55,7 +58,10 @@ export function* hostileRequestsOf(route: Route): Generator<HostileRequest> {
 
 type Fields = Readonly<Record<string, z.ZodType>>;
 
-/** Plausible values for the required fields, so that the hostile one may reach the handler. */
+/**
+ * Returns plausible values for the other required fields, so that the hostile field can reach the
+ * handler.
+ */
 function requiredFields(fields: Fields, except: string): string {
   const candidates = [undefined, 'victim', 1, ['victim'], [1], {}];
   return Object.entries(fields)
@@ -97,7 +103,7 @@ export function hostileQuery(name: string, query: string, maxRuntime = 0.2): Hos
   return { name, method: 'POST', path: '/query/aql', body };
 }
 
-/** For every AQL function, calls with each hostile value as its arguments. */
+/** Returns, for every AQL function, queries that call it with each hostile value as its arguments. */
 export function hostileCalls(): HostileRequest[][] {
   return [...functionTable.values()]
     .filter(({ argumentsMax }) => argumentsMax > 0)

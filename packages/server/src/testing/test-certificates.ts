@@ -12,7 +12,7 @@ import {
 /** The certificates of a cluster named `test`, in a folder. */
 export class TestCertificates {
   readonly authorities: Authorities;
-  /** The extensions that the certificates of these nodes get from now on. */
+  /** The certificate extensions for each node ID. They apply to certificates issued after they are set. */
   readonly profiles: Map<number, Profile> = new Map<number, Profile>();
   readonly #folder: string;
 

@@ -35,7 +35,7 @@ const timing = {
 export interface TestClusterOptions {
   /** Replaces or wraps a node's disk. */
   readonly diskOf?: (id: number, real: Disk) => Disk;
-  /** How far a node's wall clock is ahead. It is called at every reading. */
+  /** Returns how far a node's wall clock is ahead. It is called whenever the clock is read. */
   readonly clockErrorMs?: (id: number) => number;
   /** Secures the cluster. Test clients then act as operators, and the network cannot be partitioned. */
   readonly certificates?: TestCertificates;
@@ -79,7 +79,10 @@ export class TestCluster {
     return node;
   }
 
-  /** Starts a node that knows the others and waits to be added. They do not know it yet. */
+  /**
+   * Starts a node that waits to be added to the cluster. It lists the existing nodes as peers, but they
+   * do not list it yet.
+   */
   async startNewNode(): Promise<TestNode> {
     const node = await this.#addNode();
     await this.startNode(node, { 'cluster-join': true });

@@ -21,7 +21,10 @@ export interface ResponseHead {
   readonly isStream?: boolean;
 }
 
-/** `[length u32][JSON][first bytes of the body]`: a small message is one frame. */
+/**
+ * Encodes a head as `[length u32][JSON][first bytes of the body]`, so that a small message fits in one
+ * frame.
+ */
 export function encodeHead(head: RequestHead | ResponseHead, body: Uint8Array): Uint8Array {
   const json = Buffer.from(JSON.stringify(head));
   const out = Buffer.allocUnsafe(4 + json.length + body.length);

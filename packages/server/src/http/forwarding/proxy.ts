@@ -17,7 +17,7 @@ export interface ProxyOptions {
   readonly channel: Pick<ShardChannel, 'duplex'>;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
   readonly config: ServerConfig;
-  /** Sees the header names and values of each response, alternating. */
+  /** Called with the headers of each response, as alternating names and values. */
   readonly onHeaders?: (fields: readonly string[]) => void;
 }
 

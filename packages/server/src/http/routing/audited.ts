@@ -84,7 +84,10 @@ function factsOf({ principal, transport, method, path, requestId }: RequestConte
   };
 }
 
-/** Names the node that vouched for the principal and the address of a forwarded request. */
+/**
+ * Returns the audit details that name the node which forwarded the request and vouched for its principal
+ * and client address.
+ */
 export function relayOf({ relayedBy }: RequestContext['transport']): AuditDetails {
   return relayedBy === undefined ? {} : { forwarded_by: relayedBy };
 }

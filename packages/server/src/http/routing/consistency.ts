@@ -48,7 +48,7 @@ function levelOf(text: string, source: 'header' | 'body'): Consistency {
     const maxLagMs = lag[1] === undefined ? boundedDefaultMs : Number(lag[1]);
     if (maxLagMs <= boundedMax) return { maxLagMs };
   }
-  // The second spelling is the one /v1/execute has had since its first version.
+  // `atLeast(token)` is also accepted, for compatibility with the first version of /v1/execute.
   const token = /^at-least=([0-9a-f]{16})$|^atLeast\(([0-9a-f]{16})\)$/.exec(text);
   const timestamp = token === null ? undefined : tryTimestamp((token[1] ?? token[2])!);
   if (timestamp !== undefined) return { maxLagMs: Infinity, after: timestamp };

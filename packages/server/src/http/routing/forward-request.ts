@@ -13,7 +13,10 @@ import {
   type ResponseHead,
 } from '../forwarding/forward-codec.ts';
 
-/** The other node has the same deadline, and its own error is more precise than a timeout here. */
+/**
+ * Extra time to wait beyond the deadline. The other node has the same deadline, and its error is more
+ * precise than a local timeout.
+ */
 const graceMs = 500;
 
 /**
@@ -50,7 +53,7 @@ export async function forwardRequest(
     ? { inline: noBytes, chunks: ctx.rawStream() }
     : splitBody(await ctx.wholeBody());
   if (ctx.services.stopNow.aborted) throw refusedOnArrival();
-  // Read after the body has arrived, because receiving it has used up time.
+  // Compute the remaining time only now, because receiving the body has used up some of it.
   const leftMs = ctx.remainingMs();
   const remainingMs = Number.isFinite(leftMs) ? Math.max(1, Math.floor(leftMs)) : undefined;
   const headers = headersFor(ctx, remainingMs);
@@ -69,7 +72,7 @@ function headersFor(ctx: RequestContext, remainingMs: number | undefined): Incom
   if (remainingMs !== undefined) out['x-request-timeout'] = String(remainingMs);
   const { headers } = ctx.transport;
   for (const name of Object.keys(headers)) if (!ownHeaders.has(name)) out[name] = headers[name];
-  // The other node only looks at these to see whether there is a body.
+  // The other node uses these two headers only to determine whether there is a body.
   const { 'transfer-encoding': encoding, 'content-length': length } = headers;
   if (encoding !== undefined) out['transfer-encoding'] = encoding;
   else if (length !== undefined) out['content-length'] = length;

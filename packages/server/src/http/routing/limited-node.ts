@@ -7,9 +7,10 @@ import { requiresSignature } from './signed.ts';
 const vouchedFor: ReadonlySet<Permission> = new Set([...roles.owner.permissions, 'server:observe']);
 
 /**
- * Returns the principal of a request that node `forwardedBy` has passed on. A node whose certificate limits
- * it to some shards or tokens vouches only for ordinary work with data. Otherwise it could name an
- * administrator, and get a backup or a new credential. A signed request proves itself.
+ * Returns the effective principal of a request that node `forwardedBy` has forwarded. If that node's
+ * certificate restricts it to certain shards or tokens, the principal is limited to reading and writing
+ * data. Otherwise the node could impersonate an administrator to obtain a backup or a new credential.
+ * Signed requests are exempt, because their signature is verified independently of the forwarding node.
  */
 export function principalVia(
   forwardedBy: number,

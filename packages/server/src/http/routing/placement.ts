@@ -9,15 +9,16 @@ type PathParams = Readonly<Record<string, string>>;
 /**
  * The node on which a request runs:
  *
- * - `here`: the node that received it, without any consistency guarantee.
- * - `catalog`: the node that received it, once its catalog is as fresh as X-Themis-Consistency requires.
- *   With `isPlanning`, the local copy suffices while shard 1 has no leader, as it does for running a query.
- * - `read`: the node that received it. Its transaction contacts the shards that it reads. `consistency`
- *   overrides the header. With `ringToken`, a strong read runs on the leader of that token.
- * - `write`: the leader of the shard that the request writes first, which saves RPCs. That shard owns
- *   `ringToken` if it is given, and otherwise the idempotency record.
- * - `leader`: the leader of shard 1, which holds the catalog and the users. The request waits for an election.
- * - `manager`: the same node, for operations on the cluster.
+ * - `here`: the node that received the request, without any consistency guarantee.
+ * - `catalog`: the receiving node, once its catalog is as fresh as X-Themis-Consistency requires. With
+ *   `isPlanning`, the local catalog is used as it is while shard 1 has no leader, just as when a query runs.
+ * - `read`: the receiving node, whose transaction contacts the shards that it reads. `consistency`
+ *   overrides the header. With `ringToken`, a strong read runs on the leader of the token's shard.
+ * - `write`: the leader of the first shard that the request writes to, which saves RPCs. This is the shard
+ *   that owns `ringToken`, if given, and otherwise the shard that owns the idempotency record.
+ * - `leader`: the leader of shard 1, which holds the catalog and the users. If there is no leader, the
+ *   request waits for an election.
+ * - `manager`: also the leader of shard 1, for operations on the cluster.
  * - `owner`: the node that holds the given transaction or cursor.
  */
 export type Placement =
@@ -27,12 +28,18 @@ export type Placement =
       readonly type: 'read';
       readonly consistency?: string | undefined;
       readonly ringToken?: bigint | undefined;
-      /** Whether to forward the request if it turns out to read one shard, of which this node has no replica. */
+      /**
+       * Whether to forward the request if it turns out to read a single shard of which this node has no
+       * replica.
+       */
       readonly followsData?: boolean | undefined;
     }
   | {
       readonly type: 'write';
-      /** Returns undefined if the request names no entity. It may throw the error of an invalid name. */
+      /**
+       * Returns the ring token of the entity that the request names, or undefined if it names none.
+       * Throws if the name is invalid.
+       */
       readonly ringToken?: (ctx: RequestContext, path: PathParams) => bigint | undefined;
     }
   | { readonly type: 'leader' }
@@ -111,8 +118,8 @@ export function withPlacementRule(
 }
 
 /**
- * Adds `X-Themis-Owner`, which tells the client that transactions and cursors with the prefix of `id` live at
- * the address that it has just used.
+ * Adds `X-Themis-Owner`, which tells the client that the node it has just contacted holds all
+ * transactions and cursors whose IDs have the same prefix as `id`.
  */
 export function withOwner(
   { transport, services }: RequestContext,

@@ -61,8 +61,8 @@ const unwatchedMs = 20;
 
 /**
  * The state of one HTTP request, as passed to route handlers. It is also the `Caller` of the request's
- * database
- * session. Signals, deadline, body and session are created lazily, because many requests do not need them.
+ * database session. The signals, deadline, body and session are created lazily, because many requests do
+ * not need them.
  */
 export class RequestContext implements Caller {
   readonly services: Services;
@@ -137,7 +137,10 @@ export class RequestContext implements Caller {
     return (this.#session ??= new Session(this.services.database, this));
   }
 
-  /** The memory of the request's body and response. Anonymous callers are told apart by their address. */
+  /**
+   * The memory lease for the request's body and response. Anonymous callers are accounted by network
+   * address.
+   */
   get memory(): Lease {
     const { principal, services, transport } = this;
     return (this.#memory ??= services.database.queries.memory.lease(
@@ -148,7 +151,8 @@ export class RequestContext implements Caller {
   }
 
   /**
-   * Call before a request starts to stream or wait for as long as its client likes.
+   * Reserves a stream slot. Call this before the request starts to stream, or to wait for a time that
+   * the client controls.
    *
    * @throws TOO_MANY_REQUESTS if the caller has used up its share of `limits.streamsMax`.
    */
@@ -218,10 +222,9 @@ export class RequestContext implements Caller {
   }
 
   /**
-   * Milliseconds until the deadline; negative once it has passed. The deadline comes from
-   * X-Request-Timeout,
-   * capped by the server setting. A request with a streamed body is limited only by the header, and gets
-   * Infinity without it.
+   * Returns the milliseconds until the deadline, which are negative once it has passed. The deadline
+   * comes from X-Request-Timeout, capped by the server setting. A request with a streamed body is
+   * limited only by the header, and the result is Infinity if the header is absent.
    */
   remainingMs(): number {
     this.#deadlineMs ??= this.#readDeadline();
@@ -229,9 +232,10 @@ export class RequestContext implements Caller {
   }
 
   /**
-   * Call before any irreversible step.
+   * Checks that the request may continue. Call this before any irreversible step.
    *
-   * @throws REQUEST_TIMEOUT if the deadline has passed, or the denial if the permission was withdrawn.
+   * @throws REQUEST_TIMEOUT if the deadline has passed, or the error in `denied` if the permission was
+   * revoked.
    */
   checkDeadline(): void {
     if (this.denied !== undefined) throw this.denied;
@@ -261,7 +265,10 @@ export class RequestContext implements Caller {
     this.#commitTimeout.begin(Math.max(0, remainingMs), describe);
   }
 
-  /** Call while waiting for more of the body. Only a timeout set by the client applies during the wait. */
+  /**
+   * Suspends the server's timeout while the request waits for more of its body. A timeout set by the
+   * client still applies.
+   */
   awaitClient(): void {
     const remainingMs = this.remainingMs();
     if (Number.isFinite(remainingMs)) this.#commitTimeout.begin(Math.max(0, remainingMs));
@@ -363,7 +370,10 @@ export class RequestContext implements Caller {
     return problem;
   }
 
-  /** An unknown outcome can safely be retried with the same idempotency key. */
+  /**
+   * Whether the client may safely retry. After an unknown outcome it may, if the request has an
+   * idempotency key.
+   */
   #isRepeatable({ error }: Problem): boolean {
     return error.code === 'UNKNOWN_OUTCOME' && this.isKeyed;
   }
@@ -462,9 +472,10 @@ export class RequestContext implements Caller {
   }
 
   /**
-   * Charges a large response until an HTTP client has read it.
+   * Charges a large response to the caller's memory quota until the HTTP client has read it.
    *
-   * @throws TOO_MANY_REQUESTS if it does not fit and the request is safe to repeat.
+   * @throws TOO_MANY_REQUESTS if the response exceeds the quota and the request is a GET, which is safe
+   * to retry.
    */
   chargeResponse(bytes: number): void {
     const { transport } = this;

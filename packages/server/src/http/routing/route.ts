@@ -40,9 +40,8 @@ export interface Route<
   /** Whether only `X-Request-Timeout` limits the request, and not the setting `limits.requestTimeoutMs`. */
   readonly isLongRunning?: boolean;
   /**
-   * The capabilities that the signing operator needs; default `rebalance`. On a secured server, every
-   * non-GET route
-   * with the permission `server:manage` requires a signature.
+   * The capabilities that the signing operator needs, by default `rebalance`. On a secured server, every
+   * non-GET route with the permission `server:manage` requires a signature.
    */
   capabilities?(body: z.output<Body>): readonly Capability[];
   /** Error codes that a correct client can get, besides those common to all routes. */
@@ -72,9 +71,15 @@ export interface BodySpec<Body extends z.ZodType> {
   /** Default `application/json`. */
   readonly mediaTypes?: readonly string[];
   readonly isOptional?: boolean;
-  /** The entity whose URN tells the namespace of a request without X-Themis-Namespace. */
+  /**
+   * Returns the entity reference whose URN determines the namespace if the request has no
+   * X-Themis-Namespace.
+   */
   subject?(body: z.output<Body>): string;
-  /** The memory that handling the body takes, if that is much more than the parsed body. */
+  /**
+   * Estimates the memory needed to handle the body. Only routes that need much more than the parsed body
+   * define it.
+   */
   heapBytes?(body: z.output<Body>): number;
   /**
    * `json` (default): the body is read, parsed and validated. `value`: it is read and parsed; any JSON is

@@ -30,7 +30,7 @@ export async function runRoute(
   let input: Awaitable<Input> | undefined;
   if (path.names[0] === 'urn') ctx.takeNamespaceOf(path.values[0]!);
   else if (route.body?.subject !== undefined && ctx.header('x-themis-namespace') === undefined) {
-    // No body is read for a caller who must log in first.
+    // Reject an unauthenticated caller before reading the body.
     if (ctx.principal.type === 'anonymous') mustBeAllowed(ctx, permission, isAllowed);
     input = Promise.resolve().then(() => readInput(route, ctx, path));
     // Invalid input is reported below, after the permission check.
@@ -183,7 +183,8 @@ function shardOfWrite(
     return token === undefined ? undefined : map.shardOf(token);
   } catch (error) {
     if (!isThemisError(error)) throw error;
-    // The handler reports an invalid name, or creates the collection at the leader of the catalog.
+    // The handler will report an invalid name. An unknown collection may have to be created, so such a
+    // write goes to the leader of the shard that holds the catalog.
     return isUnknownName(error) ? map.shards[0] : undefined;
   }
 }
@@ -197,7 +198,10 @@ const unknownNameCodes = [
   'AQL_UNKNOWN_VARIABLE',
 ];
 
-/** Errors about the data itself. An outdated catalog cannot cause them, because the shard checks definitions first. */
+/**
+ * Errors about the data itself. A stale catalog cannot cause them, because the shard first verifies that
+ * the collection definitions are current.
+ */
 const dataErrorCodes = [
   'ENTITY_NOT_FOUND',
   'KEY_EXISTS',
@@ -235,7 +239,7 @@ async function hasNewerCatalog(
   return database.store.catalog().version !== version;
 }
 
-/** Whether the caller asks for more than whatever this node has applied. */
+/** Whether the requested consistency level may need fresher state than this node has applied so far. */
 function needsSync({ consistency }: RequestContext): boolean {
   return consistency!.maxLagMs !== Infinity || consistency!.after !== undefined;
 }
@@ -257,7 +261,8 @@ function transactionOf(route: Route, { transactionId }: RequestContext): Placeme
 
 /**
  * Attaches the latest commit that this node has seen, as a commit token, to the response and to errors
- * that depend on the data. In a co-located namespace the response also names that rule.
+ * that depend on the data. If the namespace is co-located, the response also says so in
+ * `X-Themis-Placement`.
  */
 async function withReadToken(
   ctx: RequestContext,

@@ -23,7 +23,7 @@ export interface Services {
   readonly config: ServerConfig;
   readonly env: Env;
   readonly jsonLimits: JsonLimits;
-  /** The slots of `limits.streamsMax`. */
+  /** The quota of concurrent streams, whose size is `limits.streamsMax`. */
   readonly streams: Quota;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;

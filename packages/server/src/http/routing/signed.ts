@@ -16,8 +16,8 @@ export function requiresSignature({ method, permission }: Route): boolean {
 }
 
 /**
- * On a secured server: checks the operator's signature, records its nonce, and sets `ctx.signedRequest`. A dry run changes
- * nothing and needs none.
+ * On a secured server, verifies the operator's signature, records its nonce, and sets
+ * `ctx.signedRequest`. A dry run needs no signature, because it changes nothing.
  */
 export async function mustBeSigned(
   route: Route,
@@ -79,7 +79,10 @@ async function readSignedRequest(ctx: RequestContext, cluster: string): Promise<
   };
 }
 
-/** A client with an operator key reacts to this error by signing the request and resending it. */
+/**
+ * Returns the error for a missing signature. A client that has an operator key responds by signing and
+ * resending the request.
+ */
 function unsigned(capabilities: readonly Capability[], cluster: string): Error {
   return themisError('SIGNATURE_REQUIRED', {
     message: `an operator with the capability ${capabilities.join(' and ')} has to sign this change of the cluster: set THEMIS_CERTS to the operator's folder, or give --operator-cert and --operator-key`,

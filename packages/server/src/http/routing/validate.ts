@@ -61,7 +61,10 @@ function countElements(schema: z.core.$ZodType, value: unknown, max: number): nu
   return count;
 }
 
-/** A misspelt name also makes the correct one missing; the unknown name is the more helpful message. */
+/**
+ * Picks the issue to report. A misspelled field is both unknown and missing, and "unknown" is the more
+ * helpful message.
+ */
 function mostHelpful(issues: readonly Issue[]): Issue {
   return issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
 }
@@ -110,7 +113,10 @@ function unwrap(schema: z.ZodType): z.ZodType {
 
 type Issue = z.core.$ZodIssue;
 
-/** For a union, the issue of the branch that got furthest: its message helps most. */
+/**
+ * For a union, returns the issue of the branch that matched most deeply, because its message is the most
+ * helpful.
+ */
 function deepest(issue: Issue): Issue {
   if (issue.code !== 'invalid_union' || issue.errors.length === 0) return issue;
   let best: Issue | undefined;
@@ -149,13 +155,16 @@ function pathText(path: readonly (string | number)[]): string {
   );
 }
 
-/** Zod's messages contain no values, only the expected and the received type. */
+/**
+ * Describes what the schema expected. Zod's messages are safe to show, because they name types but never
+ * values.
+ */
 function expectation(issue: Issue): string {
   if (issue.code === 'invalid_value') return `allowed: ${issue.values.map(String).join(', ')}`;
   return issue.message.replace(/^Invalid input: /, '');
 }
 
-/** The names of the object schema at a path. */
+/** Returns the field names of the object schema at a path. */
 function namesAt(schema: z.ZodType, path: readonly (string | number)[]): string[] {
   const inner = unwrap(schema);
   if (inner instanceof z.ZodUnion) {

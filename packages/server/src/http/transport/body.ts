@@ -97,7 +97,8 @@ function cutOff(cause?: unknown): Error {
 }
 
 /**
- * Checks and charges one chunk of a body, which has `bytes` with that chunk.
+ * Checks one chunk of a body against the size limit and charges it to the memory lease. `bytes` is the
+ * size of the body so far, including this chunk.
  *
  * @throws BODY_TOO_LARGE, TOO_MANY_REQUESTS
  */
@@ -111,10 +112,13 @@ export function admitChunk<Chunk extends Uint8Array>(
   return chunk;
 }
 
-/** The heap size of the objects behind one chunk, which matters if a client sends single bytes. */
+/** The heap overhead of one chunk. It becomes significant if a client sends its body one byte at a time. */
 const chunkBytes = 256;
 
-/** The limit for a route that needs no login or takes no body. It fits the longest password, escaped. */
+/**
+ * The body size limit for routes that need no login or take no body. It is large enough for the longest
+ * password in escaped form.
+ */
 export const smallBodyBytesMax: number = 16 * 1024;
 
 function tooLarge(bytesMax: number): Error {

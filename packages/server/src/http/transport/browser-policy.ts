@@ -28,7 +28,7 @@ export class BrowserPolicy {
     this.#byName = certs === '' ? this.#always : [...this.#always, ...onlyTls];
   }
 
-  /** Header names and values, alternating. */
+  /** Returns the response headers for a request, as alternating names and values. */
   headFor({ host, origin }: IncomingHttpHeaders): readonly string[] {
     // HSTS applies to all ports of a host, so on localhost it would break every other local server.
     const head = host?.startsWith('localhost') === true ? this.#always : this.#byName;

@@ -20,7 +20,7 @@ export interface ClientFramesOptions {
   readonly handle: (transport: RequestTransport) => Promise<void>;
 }
 
-/** Generous, because a busy client may not reply to pings for a while. */
+/** The liveness timeout. It is generous because a busy client may not reply to pings for a while. */
 const deadAfterMs = 30_000;
 
 /** Headers that apply only to the upgrade request, and that later requests do not inherit. */

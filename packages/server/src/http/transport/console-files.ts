@@ -14,9 +14,9 @@ const types: Readonly<Record<string, string>> = {
 };
 
 /**
- * Scripts, requests and images may only use this node, and no page may frame the console. Inline styles
- * are allowed, because MUI and the editor create them at run time; they cannot load anything from
- * elsewhere.
+ * The content security policy of the console. Scripts, requests and images are restricted to this node,
+ * and no page may embed the console in a frame. Inline styles are allowed, because MUI and the editor
+ * create them at run time, but they cannot load anything from other sites.
  */
 const policy = [
   "default-src 'none'",
@@ -116,7 +116,10 @@ function contentOf(path: string): Promise<Buffer | undefined> {
   return readFile(path).catch(absent);
 }
 
-/** The console may be rebuilt or removed while the server runs. */
+/**
+ * Treats a missing file as absent rather than as an error, because the console may be rebuilt or removed
+ * while the server runs.
+ */
 function absent(error: NodeJS.ErrnoException): undefined {
   if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined;
   throw error;

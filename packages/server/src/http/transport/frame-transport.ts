@@ -23,8 +23,8 @@ const streamChunkBytes = 64 * 1024;
 const bufferedBytesMax = 4 * defaultLimits.messageBytesMax;
 
 /**
- * Omitted from responses, because the frame carries its own length. The default content type, JSON, is
- * omitted too.
+ * Headers that are omitted from responses, because a frame carries its own length. The default content
+ * type, JSON, is also omitted.
  */
 const implicitHeaders = new Set(['content-length']);
 

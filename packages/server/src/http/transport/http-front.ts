@@ -135,7 +135,8 @@ function makeServer(
     ...certificates.current.context,
     SNICallback: (name, use) => use(null, certificates.current.publicContext(name)),
     requestCert: true,
-    // Most clients have no certificate; wrong ones are refused below.
+    // Most clients present no certificate, so the handshake must succeed without one. Invalid
+    // certificates are rejected below.
     rejectUnauthorized: false,
   });
   certificates.onChange(({ context }) => server.setSecureContext(context));
@@ -172,8 +173,8 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
 }
 
 /**
- * Keeps one remote address from taking every connection. Its share is large, because it may be a load
- * balancer.
+ * Prevents one remote address from occupying every connection. The allowance per address is large,
+ * because the address may belong to a load balancer.
  */
 function shareConnections(server: Server, connectionsMax: number): void {
   const slots = new Quota(connectionsMax, 0.9);

@@ -19,7 +19,7 @@ const queuedMax = 10_000;
  */
 export class Pipelines {
   readonly #last = new WeakMap<Socket, Entry>();
-  /** The requests whose responses wait behind another one. */
+  /** Counts the pipelined requests whose responses are queued behind an earlier response. */
   readonly #queued = new Quota(queuedMax);
   readonly #leases = new WeakMap<Socket, Lease>();
 

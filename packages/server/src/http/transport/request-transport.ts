@@ -137,8 +137,8 @@ export class HttpTransport implements RequestTransport {
   }
 
   /**
-   * Also listens to the socket: a pipelined response that waits for earlier ones gets no event when it
-   * closes.
+   * Watches for the end of the response. It also listens to the socket, because a pipelined response
+   * that is queued behind earlier ones gets no event when the socket closes.
    */
   #watch(): void {
     this.#response.once('close', this.#closed);
@@ -167,8 +167,8 @@ export class HttpTransport implements RequestTransport {
   }
 
   /**
-   * Node reads and discards the rest of a body before the next request, which only makes sense if it is
-   * short.
+   * Node reads and discards the rest of a body before it handles the next request. That is only
+   * worthwhile if little of the body remains.
    */
   hasLargeUnreadBody(bytesMax: number): boolean {
     if (this.#request.complete) return false;

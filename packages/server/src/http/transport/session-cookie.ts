@@ -1,10 +1,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isSameOrigin } from './host-guard.ts';
 
-/** Browsers accept this prefix only over TLS or on loopback, and from this very host. */
+/**
+ * The cookie name. Because of the `__Host-` prefix, browsers accept it only over TLS or on loopback, and
+ * send it only to the host that set it.
+ */
 const name = '__Host-themis';
 
-/** The value of Set-Cookie that keeps a login in a browser, out of reach of scripts. */
+/** Returns the Set-Cookie value that stores a login in the browser, where scripts cannot read it. */
 export function sessionCookie(token: string, lifeMs: number): string {
   const seconds = Math.floor(lifeMs / 1000);
   return `${name}=${token}; Path=/; Max-Age=${seconds}; HttpOnly; Secure; SameSite=Strict`;

@@ -52,8 +52,8 @@ export function externalMetadata({
 }
 
 /**
- * Connects a node to the manager of a sharded cluster: applies the cluster state from shard 1, and reports
- * back.
+ * Connects a node to the manager of a sharded cluster. It applies the cluster state stored in shard 1,
+ * and reports the node's status to the manager.
  */
 export class ShardedNode {
   readonly latencies: RecentLatencies = new RecentLatencies();

@@ -24,9 +24,10 @@ export interface Opened<Engine, Parts> {
 }
 
 /**
- * Opens the engine and the parts on top of it. If the engine is damaged, or was marked as damaged, it is
- * deleted and both are opened again, with `rebuild` set to fetch the state from a peer. The log is kept:
- * without it the node would lose its Raft votes and entries and would have to rejoin as a new one.
+ * Opens the engine and the components built on it. If the engine is damaged or was marked as damaged, it
+ * is deleted and everything is opened again with `rebuild` set, which fetches the state from a peer. The
+ * log is kept, because without it the node would lose its Raft votes and entries and would have to
+ * rejoin as a new node.
  */
 export async function openOrRebuild<Engine extends { close(): Promise<void> }, Parts>(
   env: Pick<Env, 'disk' | 'log'>,

@@ -24,8 +24,9 @@ export interface ShardMember {
 }
 
 /**
- * Tracks the shards of the cluster, and opens this node's replicas: those of shard 1, of the shards of which
- * it is an initial member, and of the shards that have added it since. Other shards cost it no memory or disk.
+ * Tracks the shards of the cluster and opens this node's replicas. The node has a replica of shard 1, of
+ * each shard of which it is an initial member, and of each shard that has added it since. Other shards
+ * use no memory or disk space on this node.
  */
 export class NodeShards {
   readonly replicas: Map<number, Replica> = new Map<number, Replica>();
@@ -38,7 +39,7 @@ export class NodeShards {
   #open!: (options: ReplicaOptions) => Promise<Replica>;
   #log!: Log;
   readonly #changes = new Serial();
-  /** The shards that have addressed this node, and whose replica is being opened. */
+  /** The shards that have contacted this node and whose local replica is still being opened. */
   readonly #opening = new Set<number>();
   #onJoined: ((shard: number, replica: Replica) => void) | undefined;
 
@@ -109,7 +110,10 @@ export class NodeShards {
     });
   }
 
-  /** Lets shards add this node from now on. `listener` is called with each replica that is opened for that reason. */
+  /**
+   * Allows existing shards to add this node as a member from now on. `listener` is called with each
+   * replica that is opened as a result.
+   */
   acceptJoins(listener: (shard: number, replica: Replica) => void): void {
     this.#onJoined = listener;
   }
@@ -132,7 +136,8 @@ export class NodeShards {
   async #join(shard: number): Promise<void> {
     if (this.#onJoined === undefined || this.replicas.has(shard)) return;
     try {
-      // The list comes first: log records of a replica that is not opened at the next start would never be released.
+      // Save the list before opening the replica. Otherwise, after a crash, the replica would not be
+      // reopened and its log records would never be released.
       const list = { ...this.#list, joined: [...new Set([...this.#list.joined, shard])] };
       await this.#saveList(list);
       this.#list = list;

@@ -63,7 +63,7 @@ export interface OpenOptions {
 }
 
 export interface OpenDataOptions extends OpenOptions {
-  /** Cluster time, opened but not started. Default: that of a server that is alone. */
+  /** The cluster clock, opened but not yet started. Default: the clock of a standalone server. */
   readonly clock?: ClusterClock | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
   readonly member?: MemberOptions | undefined;
@@ -114,7 +114,10 @@ export function embedded(data: NodeData): OpenDatabase {
   });
 }
 
-/** An embedding program holds its own transactions and results, so there are none to limit. */
+/**
+ * The limits of an embedded database. The program holds its own transactions and results, so no
+ * server-side limits are needed.
+ */
 const embeddedLimits: DatabaseLimits = {
   cursorsMax: 0,
   cursorIdleMs: 0,
@@ -124,8 +127,8 @@ const embeddedLimits: DatabaseLimits = {
 };
 
 /**
- * Opens the data of a node: the engine in `state/` and the log in `log/`. The engine comes first, because
- * its lock also protects the log from a second process.
+ * Opens the data of a node: the engine in `state/` and the log in `log/`. The engine is opened first,
+ * because its lock also protects the log from a second process.
  */
 export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
   const cipher = new DocumentCipher(given.rootKeys);

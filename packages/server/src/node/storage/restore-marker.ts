@@ -1,7 +1,10 @@
 import { replaceTextFile, type Disk } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** This file is in a data folder from before the first write of a restore until after its last. */
+/**
+ * The marker file of a restore in progress. It is created before the first write and removed after the
+ * last.
+ */
 const file = 'restore-incomplete';
 
 /** Runs a restore. Unless it succeeds, the folder stays marked as incomplete, even across a crash. */

@@ -15,7 +15,10 @@ export interface ShardList {
    * Raft group for the shard.
    */
   readonly initialVoters: readonly (readonly number[])[];
-  /** The shards that have added this node later. Their replicas are opened at every start, like the initial ones. */
+  /**
+   * The shards that added this node as a member after they were created. Their replicas are also opened
+   * at every start.
+   */
   readonly joined: readonly number[];
 }
 

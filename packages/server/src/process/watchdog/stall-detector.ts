@@ -22,8 +22,8 @@ export interface Finding {
 const warnAfterMs = [1000, 10_000];
 
 /**
- * Caps the interval between samples at twice the usual. A longer gap means that the watchdog was
- * suspended too.
+ * The most time that one sample can account for, which is twice the usual interval. A longer gap means
+ * that the watchdog thread was suspended too.
  */
 const sampleMsMax = 1000;
 

@@ -53,7 +53,10 @@ async function* recordedBackup(
   });
 }
 
-/** Puts the first line, which was already read, back in front. Stopping early closes the source. */
+/**
+ * Prepends the first line, which has already been read, to the remaining lines. Stopping early closes
+ * the source.
+ */
 function joined(
   first: IteratorResult<string, unknown>,
   rest: AsyncGenerator<string>,

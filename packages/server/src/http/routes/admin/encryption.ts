@@ -27,7 +27,10 @@ const place = {
   },
 } as const;
 
-/** The namespace is in the body, because a signature does not cover the header that usually names it. */
+/**
+ * The body of a request that changes keys. It names the namespace, because the signature does not cover
+ * the `X-Themis-Namespace` header.
+ */
 const keyChange = {
   ...place,
   method: 'POST',

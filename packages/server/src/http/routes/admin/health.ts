@@ -103,7 +103,10 @@ function readiness(ctx: RequestContext, isVerbose: boolean): HttpResponse {
   });
 }
 
-/** After a fatal error of the log or engine, no transaction can begin. */
+/**
+ * Whether the store can begin a transaction, which it cannot after a fatal error in the log or the
+ * engine.
+ */
 function isAlive(store: Store): boolean {
   try {
     store.begin({ readOnly: true }).rollback();

@@ -160,7 +160,10 @@ async function begin(
   return changed(ctx, { status: 'rebalancing started' });
 }
 
-/** The change is already durable, so it must not be retried even if this node has since lost leadership. */
+/**
+ * Builds the response to a successful change. It skips the leadership check, because the change is
+ * already durable and must not be retried even if this node has since lost leadership.
+ */
 async function changed({ services }: RequestContext, more: object = {}): Promise<HttpResponse> {
   return { ...json(200, { ...more, ...(await balanceOf(services)) }), isLeadershipConfirmed: true };
 }

@@ -86,7 +86,7 @@ async function shardInfos(ctx: RequestContext): Promise<ShardInfo[]> {
   return shards.map(({ shard_id, leader, ranges: owned }) => {
     const replicaOn = (id: number | null) =>
       nodes.find((node) => node.id === id)?.shards?.find((each) => each.shard_id === shard_id);
-    // The responding node need not hold the shard.
+    // The responding node may not have a replica of the shard.
     const members =
       [leader, ...nodes.map(({ id }) => id)].map(replicaOn).find(Boolean)?.members ?? [];
     const voters = members.filter(({ is_voter }) => is_voter);

@@ -10,7 +10,7 @@ import { version } from '@themisdb/protocol';
 import { shardName, tokenText } from '@themisdb/sharding';
 import type { Services } from '../../routing/services.ts';
 
-/** A shard as the responding node knows it. */
+/** The placement of a shard, as known to the responding node. */
 export interface ShardPlacement {
   readonly shard_id: string;
   readonly term: number;
@@ -90,8 +90,9 @@ async function refreshShardMap({ data: { coordinator, env } }: Services): Promis
 }
 
 /**
- * Refreshes the shard map if it differs from the manager's, or ranges are moving. A refresh asks all shards, so clients and routers must not
- * cause one in a cluster at rest.
+ * Refreshes the shard map only if it differs from the manager's map or ranges are moving. A refresh
+ * contacts every shard, so requests from clients and routers must not trigger one while the map is
+ * stable.
  */
 export async function refreshShardMapIfMoved(services: Services): Promise<void> {
   const { cluster } = services;

@@ -157,8 +157,8 @@ export const batchRoutes: readonly Route[] = [
 ];
 
 /**
- * Checked by hand for speed: clients send their point reads in batches, so this is the most frequent
- * body.
+ * Validates the body of `/batch/get` and returns its items. It bypasses the schema for speed: clients
+ * batch their point reads, so this is the most frequent request body.
  */
 function mustItems(ctx: RequestContext, body: Value): readonly string[] {
   const items = isObject(body) ? body['items'] : undefined;
@@ -186,7 +186,10 @@ function checkCount(ctx: RequestContext, count: number): void {
   });
 }
 
-/** Charges the memory in which the records are decoded and serialized. */
+/**
+ * Charges the request's memory lease for decoding and serializing the records. Throws if they do not
+ * fit.
+ */
 function mustFitResponse(
   { memory }: RequestContext,
   results: Awaited<ReturnType<typeof getEntities>>,

@@ -6,7 +6,10 @@ import type { RequestContext } from '../../routing/request-context.ts';
 import { problemText } from '../../transport/problem.ts';
 import { changeBody } from './change-body.ts';
 
-/** The connection is closed after the stream, and proxies must not cache it. */
+/**
+ * The headers of an event stream. They close the connection afterwards and keep proxies from caching the
+ * stream.
+ */
 export const eventHeaders: Readonly<Record<string, string>> = {
   'cache-control': 'no-store',
   connection: 'close',
@@ -50,7 +53,10 @@ function mustNotHaveExpired({ principal, services }: RequestContext): void {
   });
 }
 
-/** A comment that keeps the stream alive and updates the client's last event id without an event. */
+/**
+ * Formats an event stream comment, which keeps the connection alive and updates the client's last event
+ * ID without delivering an event.
+ */
 function remark(text: string, token: ResumeToken | undefined): string {
   return token === undefined ? `: ${text}\n\n` : `: ${text}\nid: ${token}\n\n`;
 }

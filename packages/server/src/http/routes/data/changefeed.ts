@@ -13,7 +13,7 @@ import { eventStreamType, negotiate } from '../../transport/media-type.ts';
 import { entity } from '../../routing/schemas.ts';
 
 const limitDefault = 1000;
-/** Changes read at a time. It is small because documents may be large. */
+/** The number of changes that a stream reads at a time. It is small because documents may be large. */
 const streamPage = 100;
 
 const after = z.string().optional().meta({
@@ -113,7 +113,9 @@ export const changefeedRoutes: readonly Route[] = [
   }),
 ];
 
-/** A browser that reconnects sends the id of the last event it received. */
+/**
+ * Returns the resume token to start from. A reconnecting browser sends it in the `Last-Event-ID` header.
+ */
 function startOf(ctx: RequestContext, inQuery: string | undefined): string | undefined {
   return ctx.header('last-event-id') ?? inQuery;
 }

@@ -390,7 +390,10 @@ function collectionsOf(ctx: RequestContext): Collections {
   return new Collections(ctx.session);
 }
 
-/** The response to a collection change. Its commit makes a separate leadership check unnecessary. */
+/**
+ * Builds the response to a collection change. The commit has proved leadership, so no separate check is
+ * needed.
+ */
 function changed(
   ctx: RequestContext,
   collection: CollectionInfo,
@@ -414,7 +417,10 @@ function specOf(body: CollectionSpecBody): CollectionSpec {
   return { ...body, schema: schemaOf(body.schema) } as CollectionSpec;
 }
 
-/** Fills in the default level. Null is kept, because it removes the schema. */
+/**
+ * Fills in the default validation level of a schema. A null schema stays null, which means that it is to
+ * be removed.
+ */
 function schemaOf(schema: SchemaBody | null | undefined): SchemaSpec | null | undefined {
   if (schema === undefined || schema === null) return schema;
   return { ...schema, level: schema.level ?? 'strict' };

@@ -54,7 +54,10 @@ const place = {
   },
 };
 
-/** `/entity/{urn}` and the name it had in the first version of the API, `/entities/{urn}`. */
+/**
+ * The routes under `/entity/{urn}`, and under `/entities/{urn}`, which is their path in the first
+ * version of the API.
+ */
 export const entityRoutes: readonly Route[] = ['/entity', '/entities'].flatMap((base) => {
   const path = `${base}/{urn}`;
   return [getRoute(path), postRoute(path), putRoute(path), patchRoute(path), deleteRoute(path)];

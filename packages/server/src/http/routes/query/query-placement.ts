@@ -21,8 +21,10 @@ interface QueryInput {
 }
 
 /**
- * A query runs on the leader of its shard key. Without one, a read runs on the node that received it,
- * unless it begins with a shard that this node does not hold. */
+ * Chooses the node for a query. A query with a shard key runs on the leader of that key's shard. A read
+ * without one runs on the node that received it, unless this node has no replica of the first shard that
+ * it reads.
+ */
 export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = ctx.services.database;
   const read: Placement = {
@@ -50,7 +52,8 @@ function ringTokenOf(
   ctx: RequestContext,
   { shard_key: key, options }: QueryInput['body'],
 ): bigint | undefined {
-  // The token of an entity depends on this node's catalog, so a retry might not find a record stored there.
+  // Only a shard key value may place the idempotency record. The ring token of an entity depends on
+  // this node's catalog, so a retry on another node might look for the record on a different shard.
   const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
   if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
   try {

@@ -92,12 +92,15 @@ function momentOf(asOf: string | number): Timestamp {
   });
 }
 
-/** The last timestamp of a millisecond, which includes everything written in it. */
+/**
+ * Returns the last timestamp within a millisecond, so that a read sees everything written during that
+ * millisecond.
+ */
 function millis(ms: number): Timestamp | undefined {
   return Number.isFinite(ms) && ms >= 0 ? timestampOfMs(ms) + 0xffffn : undefined;
 }
 
-/** The memory of a query's syntax tree and plan. */
+/** Estimates the memory that a query's syntax tree and plan occupy. */
 export function planBytes({ query }: { readonly query: string }): number {
   return query.length * planBytesPerCharacter;
 }

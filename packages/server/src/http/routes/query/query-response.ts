@@ -33,7 +33,7 @@ export function textOrTooLong(run: QueryRun, body: object): string {
   }
 }
 
-/** Makes the error say that the query was committed, so that the client does not run it again. */
+/** Adds to an error that the query has already committed, so that the client does not run it again. */
 function thoughCommitted(error: unknown, timestamp: Timestamp): unknown {
   if (!hasCode(error, 'LIMIT_EXCEEDED')) return error;
   const token = formatTimestamp(timestamp);

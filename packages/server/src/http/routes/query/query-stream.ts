@@ -21,7 +21,7 @@ export async function* streamRun(ctx: RequestContext, run: QueryRun): AsyncGener
         yield piece;
         piece = '';
       }
-      // The first rows of a slow query are sent before a piece is full.
+      // Send the first rows of a slow query without waiting for the buffer to fill.
       if (piece !== '') yield piece;
       piece = '';
     }

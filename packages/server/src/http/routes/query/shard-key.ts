@@ -51,7 +51,10 @@ const request = z
   })
   .meta({ id: 'ExecuteRequest' });
 
-/** Names positional parameters, and drops the nulls that Go writes for empty fields. */
+/**
+ * Converts positional bind parameters to named ones, and drops the nulls that Go clients send for empty
+ * fields.
+ */
 function queryBodyOf({ params, options, ...rest }: z.infer<typeof request>): QueryBody {
   const named = Array.isArray(params)
     ? Object.fromEntries(params.map((value, i) => [i + 1, value]))

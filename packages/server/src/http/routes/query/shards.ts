@@ -18,9 +18,12 @@ export function shardOfKey(ctx: RequestContext, key: string): ShardOfKey {
 }
 
 /**
- * A UUID, a URN, and `collection/key` with an existing collection name an entity, which need not exist. Any
- * other text is the value of a shard key. A UUID has the same upper 32 bits under both readings.
- * @throws The errors of references.
+ * Returns the ring token of a key. The key names an entity, which need not exist, if it is a UUID, a
+ * URN, or `collection/key` with an existing collection. Any other text is a shard key value. For a UUID
+ * the distinction does not matter, because both interpretations give the same upper 32 bits of the
+ * token.
+ *
+ * @throws The errors of `resolveReference`, if the reference is invalid.
  */
 export function locate(
   ctx: RequestContext,

@@ -47,3 +47,32 @@ test('a checkpoint ends with the store that stops under it', async () => {
     expect(log.released).toBe(0);
   }, longTime);
 });
+
+test.each(['before', 'during'])(
+  'a replica that is emptied %s a checkpoint keeps working and releases no log entry',
+  async (when) => {
+    const env = makeSimEnv(1);
+    await env.run(async () => {
+      const engine = makeMemoryEngine();
+      const { store, machine, log } = await openHeld({ env, engine });
+      const c = await store.createCollection('default', { name: 'c' });
+      await store.checkpoint();
+      await write(store, (t) => t.insert(c, doc({ n: 1 })));
+      machine.follow({ leader: 2, committedIndex: store.stats().appliedIndex });
+      const flush = engine.flush.bind(engine);
+      let checkpoint: Promise<void> | undefined;
+      if (when === 'during') {
+        // Hold the checkpoint just after it has chosen its index, until the installation has begun.
+        engine.flush = () => env.timers.sleep(100).then(flush);
+        checkpoint = store.checkpoint();
+        await env.timers.sleep(10);
+      }
+      log.released = 0;
+      await machine.install((async function* () {})());
+      await checkpoint;
+      await store.checkpoint();
+      expect(log.released).toBe(0);
+      expect(store.stats()).toMatchObject({ appliedIndex: 0, flushedIndex: 0 });
+    });
+  },
+);

@@ -26,7 +26,9 @@ export class Checkpointer {
   #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
   #bytesAtLast = 0;
-  #isClosed = false;
+    #isClosed = false;
+  /** Identifies the shard's current state. It is undefined while a snapshot replaces that state. */
+  #generation: symbol | undefined = Symbol();
   flushedIndex: number;
 
   constructor(context: StoreContext, options: CheckpointOptions) {
@@ -56,6 +58,18 @@ export class Checkpointer {
     return this.#inFlight;
   }
 
+    /**
+   * Runs `install`, which replaces the shard's state and flushes the engine. A checkpoint that overlaps it
+   * has no effect, because its index refers to the old state. The new index can even be lower: a replica
+   * that its group has removed installs an empty state.
+   */
+  async suspendDuring(install: () => Promise<void>): Promise<void> {
+    this.#generation = undefined;
+    await install();
+    this.#generation = Symbol();
+    this.flushedIndex = this.#context.pipeline.applied.index;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -76,14 +90,20 @@ export class Checkpointer {
     const { engine, pipeline } = this.#context;
     pipeline.mustBeAlive();
     this.#bytesAtLast = pipeline.bytesLogged;
+        const generation = this.#generation;
+    const isOvertaken = (): boolean => generation === undefined || generation !== this.#generation;
     // Garbage collection uses log commands, which only the leader can propose.
     if (pipeline.isLeading) await this.#collect();
+    if (isOvertaken()) return;
     await this.#saveStatistics();
+    if (isOvertaken()) return;
+
     const { index } = pipeline.applied;
     assert(index >= this.flushedIndex, 'the flushed index never decreases');
     await sharedFlush(engine);
+        if (isOvertaken()) return;
     await pipeline.release(index);
-    this.flushedIndex = index;
+    if (!isOvertaken()) this.flushedIndex = index;
   }
 
   /**

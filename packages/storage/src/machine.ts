@@ -25,9 +25,8 @@ const zero = new Uint8Array(1);
 export class ShardMachine implements StateMachine {
   readonly #context: StoreContext;
   readonly #schema: SchemaChanges;
-    readonly #changes: ChangeLog;
+  readonly #changes: ChangeLog;
   readonly #checkpointer: Checkpointer;
-
 
   readonly #participant: Participant;
 
@@ -36,16 +35,14 @@ export class ShardMachine implements StateMachine {
     parts: {
       readonly participant: Participant;
       readonly schema: SchemaChanges;
-            readonly changes: ChangeLog;
+      readonly changes: ChangeLog;
       readonly checkpointer: Checkpointer;
-
     },
   ) {
     this.#context = context;
     this.#schema = parts.schema;
     this.#changes = parts.changes;
     this.#checkpointer = parts.checkpointer;
-
 
     this.#participant = parts.participant;
   }
@@ -105,14 +102,15 @@ export class ShardMachine implements StateMachine {
     assert(!this.#context.pipeline.isLeading, 'a leader does not take a snapshot');
     views.freeze();
     const { gte, lt } = rangeOf(keys.prefix());
-        await this.#checkpointer.suspendDuring(async () => {
-    await engine.write([{ type: 'deleteRange', gte, lt }]);
-    for await (const batch of batches)
-      await engine.write(batch.map(({ key, value }): KvOperation => ({ type: 'put', key, value })));
-    await sharedFlush(engine);
-        await this.#reload();
-});
-
+    await this.#checkpointer.suspendDuring(async () => {
+      await engine.write([{ type: 'deleteRange', gte, lt }]);
+      for await (const batch of batches)
+        await engine.write(
+          batch.map(({ key, value }): KvOperation => ({ type: 'put', key, value })),
+        );
+      await sharedFlush(engine);
+      await this.#reload();
+    });
   }
 
   emptyState(membership: Uint8Array): readonly StateEntry[] {

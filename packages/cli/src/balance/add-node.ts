@@ -44,16 +44,20 @@ export function urlOfEndpoint(endpoint: string, terminal: Terminal): string {
   );
 }
 
-/** Looks up the id and peer address of the node at the endpoint. `known` is the cluster's topology. */
+/**
+ * Looks up the id and peer address of the node at the endpoint. `known` is the cluster's topology.
+ * @param newAddress The peer address to use if the node has none yet.
+ */
 export async function findNode(
   known: Topology,
   { endpoint, datacenter, rack }: PlaceFlags,
   terminal: Terminal,
+  newAddress?: string,
 ): Promise<NodePlace> {
   const url = urlOfEndpoint(endpoint!, terminal);
   // Look among the members first: they may require credentials, which a new node does not have yet.
   const members = known.nodes.filter((node) => node.url === url);
-  const { id, address } =
+  const { id, address = newAddress } =
     members.find((node) => node.is_reachable) ??
     (await askNode(url, terminal).catch((error: unknown) => {
       if (!hasCode(error, 'UNAUTHENTICATED')) throw error;
@@ -64,7 +68,7 @@ export async function findNode(
     }));
   if (address === undefined)
     throw themisError('MEMBER_CHANGE_REFUSED', {
-      message: `the node at ${url} does not listen for peers: restart it with --cluster-node NUMBER --cluster-listen HOST:PORT`,
+      message: `the node at ${url} is a database of its own: start a new node in an empty folder, with --cluster-node NUMBER --cluster-listen HOST:PORT --cluster-join true`,
     });
   return {
     id,

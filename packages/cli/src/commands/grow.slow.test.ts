@@ -46,15 +46,13 @@ async function commandsOfPage(): Promise<string[][]> {
 test.skipIf(!isCommandBuilt())(
   'data spreads over new nodes and comes back, and no write fails',
   async () => {
-    const [restart, ...commands] = await commandsOfPage();
-    const port = restart![restart!.indexOf('--port') + 1]!;
+    const [standalone, ...commands] = await commandsOfPage();
+    const port = standalone![standalone!.indexOf('--port') + 1]!;
     const url = `http://127.0.0.1:${port}`;
     const client = new ThemisClient({ url });
-    const alone = await start(['start', '--port', port]);
+    const first = await start(standalone!);
     await client.request('POST', '/collections', { json: { name: 'c' } });
     await client.query('FOR n IN 1..2000 INSERT {n} INTO c').all();
-    await end(alone, 'SIGTERM');
-    const first = await start(restart!);
 
     let isOver = false;
     let written = 0;

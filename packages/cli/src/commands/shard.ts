@@ -9,12 +9,14 @@ import {
   type PlaceFlags,
 } from '../balance/add-node.ts';
 import { withClient } from '../connection.ts';
+import { peerPortBelow } from '../secure/addresses.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
 interface Flags extends PlaceFlags {
   readonly url?: string;
   readonly shardId?: number;
+  readonly peerPort?: number;
 }
 
 export const setupInitShard: Setup = (command, terminal) => {
@@ -24,10 +26,16 @@ export const setupInitShard: Setup = (command, terminal) => {
       "shard that holds the node's data; must be shard_001",
       shardNumber,
     )
+    .option(
+      '--peer-port <port>',
+      'port on which a standalone server starts to listen for other nodes (default: its client port minus 1000)',
+      portNumber,
+    )
     .addHelpText(
       'after',
       `
-The node must be running with --cluster-node 1 and --cluster-listen. Its data is kept.
+A standalone server becomes node 1 of a cluster. It keeps its data and needs no restart. Use a host name or address
+at which the other nodes can reach it.
 
 Example:
   $ npx themis-admin init-shard --shard-id=shard_001 --endpoint=node1:8080 --datacenter=dc1`,
@@ -37,8 +45,17 @@ Example:
       if (endpoint === undefined) return command.error('error: name the node with --endpoint');
       if (shardId !== 1)
         command.error('error: the first shard is shard_001; add-shard adds the others');
-      await withClient({ url: urlOfEndpoint(endpoint, terminal) }, terminal, async (client) => {
-        const json = await findNode(await topologyOf(client), flags, terminal);
+      const url = urlOfEndpoint(endpoint, terminal);
+      const { hostname, port } = new URL(url);
+      const peerPort = flags.peerPort ?? Number(port) - peerPortBelow;
+      await withClient({ url }, terminal, async (client) => {
+        const known = await topologyOf(client);
+        if (peerPort < 1 && known.nodes.every(({ address }) => address === undefined))
+          command.error('error: choose a port for connections between nodes with --peer-port');
+        const address = `${hostname}:${peerPort}`;
+        const found = await findNode(known, flags, terminal, address);
+        const json = flags.peerPort === undefined ? found : { ...found, address };
+
         await client.request('POST', '/api/admin/nodes', { json });
         terminal.stdout.write(
           `shard-001 is on node ${json.id}, whose peer address is ${json.address}.\n`,
@@ -93,4 +110,9 @@ function shardNumber(text: string): number {
   const number = Number(/^shard[-_](\d{1,9})$/.exec(text)?.[1]);
   if (number >= 1) return number;
   throw new InvalidArgumentError('Give a name such as shard_002.');
+}
+
+function portNumber(text: string): number {
+  if (/^[1-9]\d{0,4}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('Give a port from 1 to 65535.');
 }

@@ -10,7 +10,7 @@ export interface NodePlace {
 
 const portDefault = 8080;
 /** The peer port is the client port minus this offset. */
-const peerPortBelow = 1000;
+export const peerPortBelow: number = 1000;
 
 /** Parses `host` or `host:port`, with IPv6 addresses in brackets. @throws INVALID_FIELD */
 export function placeOf(address: string): NodePlace {

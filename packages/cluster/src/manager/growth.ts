@@ -34,7 +34,9 @@ export async function registerNode(
   await keeper.read();
   const known = nodes.addressOf(given.id);
   const isOwn = given.id === nodes.nodeId;
-  const isInUse = isOwn ? !isUnspecified(known) : nodes.peerOf(given.id)?.state === 'up';
+  const isInUse = isOwn
+    ? !isUnspecified(known) && !nodes.canChangeAddress
+    : nodes.peerOf(given.id)?.state === 'up';
   if (isInUse && known!.address !== given.address)
     throw memberRefused(
       `node ${given.id} is running at ${known!.address}: give the one at ${given.address} another cluster.node`,

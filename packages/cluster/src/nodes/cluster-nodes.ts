@@ -136,7 +136,7 @@ export class ClusterNodes {
   #lastRefused: number | undefined;
   readonly #onTrial = new Set<NodeAddress>();
   #ownUrl: string | undefined;
-  #server: ChannelServer | undefined;
+  #listener: { readonly address: string; readonly server: ChannelServer } | undefined;
 
   private constructor(options: ClusterNodesOptions) {
     const { env, network, nodeId, nodes, onBug } = options;
@@ -152,14 +152,10 @@ export class ClusterNodes {
    */
   static async open(options: ClusterNodesOptions): Promise<ClusterNodes> {
     const nodes = new ClusterNodes(options);
-    const { network, listen, onBug } = options;
+    const { listen } = options;
     if (listen === undefined) return nodes;
     try {
-      nodes.#server = await serveChannels(listen, {
-        ...nodes.#channelOptions(),
-        network,
-        onBug: onBug,
-      });
+      await nodes.listenAt(listen);
     } catch (error) {
       await nodes.close();
       throw themisError('CONFIG_INVALID', {
@@ -168,6 +164,19 @@ export class ClusterNodes {
       });
     }
     return nodes;
+  }
+
+  /**
+   * Accepts connections from other nodes at `address` (`host:port`), and no longer at the previous address.
+   * @throws The network's error if the port cannot be opened. The previous address then stays in use.
+   */
+  async listenAt(address: string): Promise<void> {
+    const { network, onBug } = this.#options;
+    const previous = this.#listener;
+    if (previous?.address === address) return;
+    const server = await serveChannels(address, { ...this.#channelOptions(), network, onBug });
+    this.#listener = { address, server };
+    await previous?.server.close();
   }
 
   /** Replaces the nodes of the configuration: connects to new ones and disconnects from those no longer listed. */
@@ -422,9 +431,14 @@ export class ClusterNodes {
     return this.#byId.size > 0;
   }
 
+  /** Whether neither the configuration nor another node depends on this node's peer address. */
+  get canChangeAddress(): boolean {
+    return this.#options.listen === undefined && !this.hasOthers;
+  }
+
   /** Closes all channels; calls in progress fail. */
   async close(): Promise<void> {
-    await this.#server?.close();
+    await this.#listener?.server.close();
     await this.#peers.close();
   }
 

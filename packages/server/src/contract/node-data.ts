@@ -35,5 +35,8 @@ export interface NodeData extends DatabaseDeps {
   readonly coordinator: Coordinator;
   /** Whether a manager places the replicas and can add shards. */
   readonly isManaged: boolean;
+  /** Sets `isManaged` durably. */
+  makeManaged(): Promise<void>;
+
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }

@@ -1,4 +1,4 @@
-import type { NodeReport } from '@themisdb/cluster';
+import type { Manager, NodeAddress, NodeReport } from '@themisdb/cluster';
 
 /** The part of a sharded node that request handlers use. */
 export interface ShardingStatus {
@@ -6,4 +6,17 @@ export interface ShardingStatus {
   readonly latencies: { note(startMs: number, endMs: number): void };
   /** Returns the status fields that only the nodes of a sharded cluster have. */
   report(): NodeReport & { readonly shard_count: number };
+}
+
+/** The steps by which a standalone server becomes a cluster. They have no effect on a node that already is in one. */
+export interface ClusterGrowth {
+  /** Undefined until the node has a manager. */
+  readonly sharded: ShardingStatus | undefined;
+  /** Returns the manager, and starts it first if necessary. */
+  startManager(): Promise<Manager>;
+  /**
+   * Opens the peer port before a node is registered, provided that this node's own address is known by then.
+   * @throws MEMBER_CHANGE_REFUSED if the port is in use.
+   */
+  listenForPeers(registered: NodeAddress): Promise<void>;
 }

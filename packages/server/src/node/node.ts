@@ -57,7 +57,8 @@ import { SignedRequests } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { exitForBug } from './bug-exit.ts';
 import { watchCertificates } from './certificate-watch.ts';
-import { externalMetadata, ShardedNode, type ShardedNodeDeps } from './cluster/sharded-node.ts';
+import { Growth, withGrownCluster } from './cluster/growth.ts';
+import { externalMetadata, type ShardedNodeDeps } from './cluster/sharded-node.ts';
 import { keepLoginsAlive } from './keep-logins-alive.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
@@ -85,7 +86,7 @@ export interface NodeOptions extends Pick<
 }
 
 interface NodeServices extends Services {
-  readonly sharded: ShardedNode | undefined;
+  readonly growth: Growth;
 }
 
 /** Monitors the event loop of a node. */
@@ -158,7 +159,8 @@ export class DatabaseNode {
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
-    if (this.certificates && data.isManaged) prepareRevocation(this.#services);
+    this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
+
     keepLoginsAlive(this.#services);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
@@ -177,7 +179,7 @@ export class DatabaseNode {
    * @throws The errors of `open`, and CONFIG_INVALID if the cluster port is in use.
    */
   static async open(
-    config: ServerConfig,
+    settings: ServerConfig,
     options: NodeOptions,
     makeWatchdog?: (log: Log) => NodeWatchdog,
   ): Promise<DatabaseNode> {
@@ -188,17 +190,19 @@ export class DatabaseNode {
       isAllowed,
       ...given
     } = options;
-    const { historyMs, changesMs } = config.store;
-    const log = given.log ?? makeJsonLog({ level: config.logLevel });
-    const opening = { log, ...given, engine: config.engine };
-    const env = envOf(config.data, opening);
+    const { historyMs, changesMs } = settings.store;
+    const log = given.log ?? makeJsonLog({ level: settings.logLevel });
+    const opening = { log, ...given, engine: settings.engine };
+    const env = envOf(settings.data, opening);
     const onBug = (error: unknown): void => {
       const broken = brokenInvariant(error);
       if (broken !== undefined) onBrokenInvariant(broken);
     };
-    const external = externalMetadata(config);
-    const copy = config.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
-    const certificates = CertificateFolder.of(config, env);
+    const external = externalMetadata(settings);
+    const copy = settings.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
+    const certificates = CertificateFolder.of(settings, env);
+    const config = withGrownCluster(settings, copy.state, certificates?.current.identity.cluster);
+
     const network =
       givenNetwork ??
       (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes));
@@ -223,6 +227,8 @@ export class DatabaseNode {
         queryLimits: config.query,
         retention: { historyMs, changesMs },
         member: memberOf(nodes, config),
+        replication: replicationOf(nodes, config),
+
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,
         connectShards,
         leaderWaitMs,
@@ -319,7 +325,7 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#listener.idle();
-    await this.#services.sharded?.close();
+    await this.#services.growth.close();
     this.#services.access.close();
     this.#services.keyChanges.close();
     this.#services.auditHeads.close();
@@ -383,7 +389,7 @@ function notClosed(timeoutMs: number): Error {
   });
 }
 
-/** Opens the connections to other nodes. A standalone node (`cluster.node` 0) has none. */
+/** Opens the connections to other nodes. A standalone node (`cluster.node` 0) starts without any. */
 function openNodes(
   { cluster }: ServerConfig,
   world: Pick<ClusterNodesOptions, 'env' | 'network' | 'onBug' | 'limitsOf'>,
@@ -400,16 +406,24 @@ function openNodes(
 
 function memberOf(nodes: ClusterNodes, { cluster }: ServerConfig): OpenDataOptions['member'] {
   if (cluster.node === 0) return undefined;
-  const { nodeId, ids, transport } = nodes;
-  const { tickMs, heartbeatMs, electionMs, leaseMs, snapshotBytesPerSecond, replicas } = cluster;
+  const { nodeId, ids } = nodes;
+
   const listed = [...new Set([nodeId, ...cluster.peers.map(({ id }) => id)])];
   return {
     nodeId,
-
-    replicas,
+    replicas: cluster.replicas,
     // A node that is waiting to be added does not know the members yet.
     members: cluster.join ? [] : listed,
     peers: ids.filter((id) => id !== nodeId),
+  };
+}
+
+function replicationOf(
+  { transport }: ClusterNodes,
+  { cluster }: ServerConfig,
+): OpenDataOptions['replication'] {
+  const { tickMs, heartbeatMs, electionMs, leaseMs, snapshotBytesPerSecond } = cluster;
+  return {
     transport,
     snapshotBytesPerSecond,
     timing: { tickMs, heartbeatMs, electionMs, leaseMs },
@@ -451,9 +465,8 @@ function makeServices(
   const { isAllowed = access.isAllowed } = given;
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
-  const sharded = data.isManaged
-    ? new ShardedNode({ ...given, config, data, cluster, signedRequests, audit })
-    : undefined;
+  const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
+
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({
@@ -494,7 +507,7 @@ function makeServices(
     database,
     data,
     cluster,
-    sharded,
+    growth,
     access,
     authenticator,
     users: new Users(access, env.clock, {

@@ -70,7 +70,8 @@ export async function startNode({
     engine: 'memory',
     env,
     shards: shardCount,
-    member: { nodeId: id, replicas, members, peers, transport, timing },
+    member: { nodeId: id, replicas, members, peers },
+    replication: { transport, timing },
     connectShards: (opened, shardCount) => {
       access = new ShardAccess({
         env,

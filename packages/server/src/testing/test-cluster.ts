@@ -48,6 +48,7 @@ export class TestCluster {
   readonly #flags: ConfigInput['flags'];
   readonly #options: TestClusterOptions;
   readonly #peerPorts = new Map<TestNode, number>();
+  readonly #standalone = new Set<TestNode>();
   readonly #ownFlags = new Map<TestNode, ConfigInput['flags']>();
 
   private constructor(flags: ConfigInput['flags'], options: TestClusterOptions) {
@@ -97,6 +98,14 @@ export class TestCluster {
     return node;
   }
 
+  /** Starts a server without any cluster settings, also at each restart. */
+  async startStandalone(): Promise<TestNode> {
+    const node = await this.#addNode();
+    this.#standalone.add(node);
+    await this.startNode(node);
+    return node;
+  }
+
   /** Returns the node's cluster address. */
   addressOf(node: TestNode): string {
     return `127.0.0.1:${this.#peerPorts.get(node)}`;
@@ -138,7 +147,7 @@ export class TestCluster {
     flags: ConfigInput['flags'] = {},
   ): ServerConfig {
     const list = peers.map((peer) => `${peer.id}=${this.addressOf(peer)}=${peer.url}`);
-    return makeConfig({
+    const all = {
       port: Number(new URL(node.url).port),
       engine: 'memory',
       data: this.folderOf(node),
@@ -149,7 +158,10 @@ export class TestCluster {
       ...this.#flags,
       ...this.#ownFlags.get(node),
       ...flags,
-    });
+    };
+    const applies = ([name]: [string, unknown]): boolean =>
+      !this.#standalone.has(node) || !name.startsWith('cluster-');
+    return makeConfig(Object.fromEntries(Object.entries(all).filter(applies)));
   }
 
   async #untilConnected(node: TestNode, count: number): Promise<void> {

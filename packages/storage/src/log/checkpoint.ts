@@ -26,7 +26,7 @@ export class Checkpointer {
   #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
   #bytesAtLast = 0;
-    #isClosed = false;
+  #isClosed = false;
   /** Identifies the shard's current state. It is undefined while a snapshot replaces that state. */
   #generation: symbol | undefined = Symbol();
   flushedIndex: number;
@@ -58,7 +58,7 @@ export class Checkpointer {
     return this.#inFlight;
   }
 
-    /**
+  /**
    * Runs `install`, which replaces the shard's state and flushes the engine. A checkpoint that overlaps it
    * has no effect, because its index refers to the old state. The new index can even be lower: a replica
    * that its group has removed installs an empty state.
@@ -90,7 +90,7 @@ export class Checkpointer {
     const { engine, pipeline } = this.#context;
     pipeline.mustBeAlive();
     this.#bytesAtLast = pipeline.bytesLogged;
-        const generation = this.#generation;
+    const generation = this.#generation;
     const isOvertaken = (): boolean => generation === undefined || generation !== this.#generation;
     // Garbage collection uses log commands, which only the leader can propose.
     if (pipeline.isLeading) await this.#collect();
@@ -101,7 +101,7 @@ export class Checkpointer {
     const { index } = pipeline.applied;
     assert(index >= this.flushedIndex, 'the flushed index never decreases');
     await sharedFlush(engine);
-        if (isOvertaken()) return;
+    if (isOvertaken()) return;
     await pipeline.release(index);
     if (!isOvertaken()) this.flushedIndex = index;
   }

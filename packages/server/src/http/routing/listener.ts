@@ -131,7 +131,8 @@ export class Listener {
     if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();
     const endedMs = env.clock.monotonicMs();
     (target?.metrics ?? this.#unrouted).recordResponse(status, endedMs - startedMs);
-    if (target?.isInteractive === true) this.#services.sharded?.latencies.note(startedMs, endedMs);
+    if (target?.isInteractive === true)
+      this.#services.growth.sharded?.latencies.note(startedMs, endedMs);
   }
 
   /** Cancels the running requests whose principals have lost the required permission. */

@@ -9,7 +9,7 @@ export function managerOf({ services: { cluster } }: RequestContext): Manager {
   if (cluster.manager !== undefined) return cluster.manager;
   throw themisError('MOVE_REFUSED', {
     message:
-      'this server is not part of a cluster: start it with --cluster-node 1 --cluster-listen HOST:PORT, or with cluster.shards 2 or more; after that, nodes and shards can be added without a restart',
+      'this server has one shard and no other nodes: add a shard with themisdb add-shard, or prepare for more nodes with themisdb init-shard',
   });
 }
 

@@ -10,7 +10,7 @@ import type { Env, InvariantError, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
-import type { ShardingStatus } from '../../contract/sharding-status.ts';
+import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { NodeData } from '../../contract/node-data.ts';
@@ -30,8 +30,7 @@ export interface Services {
   /** The data of this node, for health, metrics and topology. */
   readonly data: NodeData;
   readonly cluster: Cluster;
-  /** Undefined for data that is not sharded. */
-  readonly sharded: ShardingStatus | undefined;
+  readonly growth: ClusterGrowth;
   /** Users and their credentials. */
   readonly access: AuthState;
   readonly authenticator: Authenticator;

@@ -50,7 +50,7 @@ async function untilBalanced(): Promise<void> {
 test('with one shard there is nothing to move, and the error suggests a remedy', async () => {
   const response = await server.send('POST', '/api/admin/rebalance');
   expect(response).toMatchObject({ status: 409, code: 'MOVE_REFUSED' });
-  expect(response.json.error.message).toMatch(/cluster\.shards/);
+  expect(response.json.error.message).toMatch(/themisdb add-shard/);
 });
 
 test('started again with more shards, it spreads its data while others write', async () => {

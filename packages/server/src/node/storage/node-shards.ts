@@ -31,7 +31,7 @@ export interface ShardMember {
 export class NodeShards {
   readonly replicas: Map<number, Replica> = new Map<number, Replica>();
   /** False for a standalone database with one shard, which has no manager. */
-  readonly isSharded: boolean;
+  isSharded: boolean;
   readonly #options: NodeShardsOptions;
   /** The minimum number of shards after `open`. */
   readonly #count: number;
@@ -96,6 +96,15 @@ export class NodeShards {
     while (this.#list.initialVoters.length < this.#count) this.#list = this.#withShard(voters);
     if (this.isSharded) await this.#saveList();
     await this.#openListed(false);
+  }
+
+  /** Prepares a standalone database with one shard for further shards and nodes. This is permanent. */
+  makeSharded(): Promise<void> {
+    return this.#changes.run(async () => {
+      const { disk } = this.#options;
+      if (disk !== undefined) await writeShardList(disk, this.#list);
+      this.isSharded = true;
+    });
   }
 
   /** Adds the next shard. Returns its replica if this node is one of the initial voters. */

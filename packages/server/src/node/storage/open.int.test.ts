@@ -21,11 +21,13 @@ test('a node that joined and is damaged asks the nodes of its configuration for 
       throw themisError('STORE_FAILED', { message: 'enough' });
     },
   } as unknown as RaftTransport;
-  const member = { nodeId: 3, members: [], peers: [2], transport };
+  const member = { nodeId: 3, members: [], peers: [2] };
   // The log must record that the node was once a member.
   await (await openData(folder, { member: { ...member, members: [3] } })).close();
   writeFileSync(mark, '');
-  await expect(openData(folder, { member })).rejects.toMatchObject({ code: 'STORE_FAILED' });
+  await expect(openData(folder, { member, replication: { transport } })).rejects.toMatchObject({
+    code: 'STORE_FAILED',
+  });
   expect(asked).toEqual([2]);
   expect(existsSync(mark)).toBe(true);
   rmSync(folder, { recursive: true });

@@ -66,7 +66,11 @@ export interface OpenDataOptions extends OpenOptions {
   /** The cluster clock, opened but not yet started. Default: the clock of a standalone server. */
   readonly clock?: ClusterClock | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
-  readonly member?: MemberOptions | undefined;
+  readonly member?: ShardMember | undefined;
+  /** The connection to other nodes. A standalone server has one too, because nodes can be added to it. */
+  readonly replication?:
+    Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'> | undefined;
+
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
   /** Only a restore may open a folder that is marked as half restored. */
@@ -85,9 +89,6 @@ export interface OpenDataOptions extends OpenOptions {
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
 }
-
-export type MemberOptions = ShardMember &
-  Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'>;
 
 /**
  * Opens the database in the folder `path` for use within this process, creating it if necessary.
@@ -169,7 +170,11 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     shards,
     replica,
     coordinator: store,
-    isManaged: held.isSharded,
+    get isManaged() {
+      return held.isSharded;
+    },
+    makeManaged: () => held.makeSharded(),
+
     addShard: (initialVoters) => held.add(initialVoters),
     acceptJoins: (listener) => held.acceptJoins(listener),
     get shardCount() {
@@ -251,6 +256,8 @@ async function openReplicasOn(
       engine,
       wal,
       ...member,
+      ...options.replication,
+
       onUnopened: (shard) => held.join(shard),
     });
     const { indexMemoryBytes: given = 0 } = options;

@@ -242,6 +242,7 @@ async function transfer(ctx: RequestContext, to: number | undefined): Promise<Ht
 function mustHaveOthers({ services }: RequestContext): void {
   if (services.cluster.nodes.hasOthers) return;
   throw themisError('MEMBER_CHANGE_REFUSED', {
-    message: 'this node is not in a cluster: its configuration has no cluster.node',
+    message:
+      'this node is not in a cluster: run themisdb init-shard, then add nodes with themisdb node add',
   });
 }

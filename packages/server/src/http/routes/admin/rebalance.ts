@@ -148,6 +148,7 @@ async function begin(
     const ranges = moves.map((move) => rangeBody(storedMove(move)));
     return json(200, { ...(await balanceOf(ctx.services)), ranges });
   }
+  if (wanted.type === 'split') await ctx.services.growth.startManager();
   await managerOf(ctx).reshard(
     wanted,
     {

@@ -52,12 +52,16 @@ export const scalingRoutes: readonly Route[] = [
     path: '/api/admin/nodes',
     summary: 'Register the address of a node with the cluster.',
     description:
-      'The node must be running. To make a new node a member, use `POST /api/admin/members`. The replicas of a shard are spread across machines, datacenters and racks where possible.',
+      'The node must be running. A standalone server is node 1, and opens its peer port when its own address is registered. To make a new node a member, use `POST /api/admin/members`. The replicas of a shard are spread across machines, datacenters and racks where possible.',
     body: { schema: nodeAddress },
     responses: { 200: { description: 'The registered node.', schema: nodeAddress } },
     errors: ['MEMBER_CHANGE_REFUSED', ...errors],
     async handle(ctx, { body }) {
-      await managerOf(ctx).registerNode({ ...body, url: new URL(body.url).origin }, waitOf(ctx));
+      const { growth } = ctx.services;
+      await growth.listenForPeers(body);
+      await (
+        await growth.startManager()
+      ).registerNode({ ...body, url: new URL(body.url).origin }, waitOf(ctx));
       return json(200, ctx.services.cluster.nodes.addressOf(body.id)!);
     },
   }),
@@ -80,11 +84,9 @@ export const scalingRoutes: readonly Route[] = [
     errors,
     async handle(ctx, { body: { shard_id } }) {
       const shard = shard_id === undefined ? ctx.services.data.shardCount + 1 : shardOf(shard_id);
-      await managerOf(ctx).addShard(
-        shard,
-        waitOf(ctx),
-        ctx.signedRequest && proofOf(ctx.signedRequest),
-      );
+      await (
+        await ctx.services.growth.startManager()
+      ).addShard(shard, waitOf(ctx), ctx.signedRequest && proofOf(ctx.signedRequest));
       return { ...json(200, { shard_id: shardName(shard) }), isLeadershipConfirmed: true };
     },
   }),

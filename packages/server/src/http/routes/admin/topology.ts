@@ -38,8 +38,8 @@ export function ownStatus(
     data,
     database,
     audit,
-    sharded,
-  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'sharded'>,
+    growth,
+  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'growth'>,
   knownShardsVersion?: string,
 ): NodeStatus {
   const { readiness, shardsVersion } = cluster;
@@ -54,7 +54,7 @@ export function ownStatus(
   };
   return {
     ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
-    ...sharded?.report(),
+    ...growth.sharded?.report(),
   };
 }
 

@@ -23,13 +23,13 @@ interface NodeBase {
 /** A whole query: prefix, WITH list and clauses. */
 export interface Query extends NodeBase {
   readonly type: 'Query';
-  /** `EXPLAIN` and `PROFILE` prefixes; `run` without one. */
+  /** The mode selected by an `EXPLAIN` or `PROFILE` prefix, or `run` if there is no prefix. */
   readonly mode: QueryMode;
   /** `LIVE FOR …`: the query stays open and follows changes. */
   readonly live: boolean;
   /** `WITH a, b`: collections named in advance; empty without the clause. */
   readonly withCollections: readonly CollectionRef[];
-  /** Never empty; ends with `Return` or a data modification. */
+  /** The clauses, of which there is at least one. The last is a `Return` or a data modification. */
   readonly clauses: readonly Clause[];
   /** Warnings about literals that the parser could not represent exactly. */
   readonly warnings: readonly ParseWarning[];
@@ -49,7 +49,9 @@ export interface CollectionName extends NodeBase {
   readonly name: string;
 }
 
-/** `@@name` (key `@name`), or `@name` (key `name`) where the grammar wants a collection. */
+/**
+ * A bind parameter that names a collection: `@@name`, or `@name` where the grammar expects a collection.
+ */
 export interface CollectionParameter extends NodeBase {
   readonly type: 'CollectionParameter';
   /** The name in the bind parameters object: `@name` for `@@name`. */
@@ -108,7 +110,10 @@ export type Modification = Insert | Update | Replace | Remove | Upsert;
 export interface For extends NodeBase {
   readonly type: 'For';
   readonly target: Target;
-  /** A collection by name is a `Reference` or a `CollectionParameter`. */
+  /**
+   * The collection or array to iterate over. A collection appears as a `Reference` or a
+   * `CollectionParameter`.
+   */
   readonly source: Expression;
   readonly search: Expression | undefined;
   /** `{indexHint, forceIndexHint, disableIndex, maxProjections, useCache, lookahead, …}`. */
@@ -147,7 +152,10 @@ export type PathKind = 'SHORTEST_PATH' | 'ALL_SHORTEST_PATHS' | 'K_SHORTEST_PATH
 export interface PathSearch extends NodeBase {
   readonly type: 'PathSearch';
   readonly kind: PathKind;
-  /** SHORTEST_PATH yields vertex and edge; the other kinds one path, held by `vertex`. */
+  /**
+   * The first loop variable. It holds the vertex for SHORTEST_PATH, and the whole path for the other
+   * kinds.
+   */
   readonly vertex: Variable;
   readonly edge: Variable | undefined;
   /** ArangoDB only allows a depth with K_PATHS, but this grammar accepts it with every kind. */
@@ -185,7 +193,7 @@ export interface Filter extends NodeBase {
   readonly condition: Expression;
 }
 
-/** One assignment: `LET a = 1, b = 2` gives two nodes. */
+/** A single LET assignment. `LET a = 1, b = 2` produces two nodes. */
 export interface Let extends NodeBase {
   readonly type: 'Let';
   readonly target: Target;
@@ -200,7 +208,10 @@ export interface Sort extends NodeBase {
 export interface SortKey extends NodeBase {
   readonly type: 'SortKey';
   readonly expression: Expression;
-  /** A bind parameter holds true or "ASC", false or "DESC". */
+  /**
+   * The sort direction. A bind parameter must hold true or "ASC" for ascending, and false or "DESC" for
+   * descending.
+   */
   readonly direction: 'ASC' | 'DESC' | BindParameter;
 }
 
@@ -241,7 +252,7 @@ export interface Aggregate extends NodeBase {
 /** `WINDOW {preceding, following} AGGREGATE …`, or `WINDOW range WITH {…} AGGREGATE …`. */
 export interface Window extends NodeBase {
   readonly type: 'Window';
-  /** The value whose distance bounds the window; `undefined` counts rows. */
+  /** The value on which a range-based window is defined, or `undefined` for a row-based window. */
   readonly range: Expression | undefined;
   readonly preceding: Expression | undefined;
   readonly following: Expression | undefined;
@@ -292,8 +303,8 @@ export interface Remove extends NodeBase {
 export interface Upsert extends NodeBase {
   readonly type: 'Upsert';
   /**
-   * Either an example (object or bind parameter), or with `searchKind` `filter` a condition in which
-   * `CURRENT` is the candidate document.
+   * The search. It is an example (an object or a bind parameter), or, if `searchKind` is `filter`, a
+   * condition in which `CURRENT` is the candidate document.
    */
   readonly search: Expression;
   readonly searchKind: 'example' | 'filter';
@@ -338,12 +349,12 @@ export interface BooleanLiteral extends NodeBase {
   readonly type: 'Boolean';
   readonly value: boolean;
 }
-/** Finite and never negative: `-1` is a `Unary`. */
+/** A number literal, which is finite and never negative. `-1` is parsed as a `Unary` node. */
 export interface NumberLiteral extends NodeBase {
   readonly type: 'Number';
   readonly value: Numeric;
 }
-/** Well-formed Unicode, escapes resolved. */
+/** A string literal. Its value is well-formed Unicode, with escape sequences already decoded. */
 export interface StringLiteral extends NodeBase {
   readonly type: 'String';
   readonly value: string;
@@ -462,7 +473,7 @@ export interface ArrayTest extends NodeBase {
 export interface Quantifier extends NodeBase {
   readonly type: 'Quantifier';
   readonly kind: QuantifierKind;
-  /** The number that belongs to AT LEAST and COUNT. */
+  /** The count for AT LEAST and COUNT. */
   readonly count: Expression | undefined;
 }
 export type QuantifierKind = 'ALL' | 'ANY' | 'NONE' | 'AT LEAST' | 'COUNT';
@@ -471,7 +482,7 @@ export type UnaryOperator = '!' | '-' | '+';
 
 export interface Unary extends NodeBase {
   readonly type: 'Unary';
-  /** `NOT x` is `!`. */
+  /** The operator. The keyword `NOT` is stored as `!`. */
   readonly operator: UnaryOperator;
   readonly operand: Expression;
 }
@@ -491,7 +502,7 @@ export type BinaryOperator =
   | '=~'
   | '!~';
 
-/** `AND` is `&&`, `OR` is `||`. */
+/** A binary operation. The keywords `AND` and `OR` are stored as `&&` and `||`. */
 export interface Binary extends NodeBase {
   readonly type: 'Binary';
   readonly operator: BinaryOperator;
@@ -508,7 +519,10 @@ export interface ArrayComparison extends NodeBase {
   readonly right: Expression;
 }
 
-/** `condition ? then : otherwise`; without `then` (`a ?: b`) the condition's own value. */
+/**
+ * `condition ? then : otherwise`. In the short form `a ?: b`, `then` is absent and the condition's value
+ * is used.
+ */
 export interface Ternary extends NodeBase {
   readonly type: 'Ternary';
   readonly condition: Expression;
@@ -524,7 +538,7 @@ export interface Range extends NodeBase {
 
 export interface FunctionCall extends NodeBase {
   readonly type: 'FunctionCall';
-  /** Upper case, with its namespaces: `LENGTH`, `MYAPP::SCORE`. */
+  /** The function name in upper case, including any namespaces, such as `LENGTH` or `MYAPP::SCORE`. */
   readonly name: string;
   readonly arguments: readonly Expression[];
 }

@@ -31,7 +31,7 @@ export type Element = Expression | Property;
 
 interface ParsedElement {
   readonly element: Element;
-  /** Index of the token after it. */
+  /** The index of the first token after the element. */
   readonly end: number;
   readonly height: number;
 }
@@ -51,8 +51,8 @@ export class Cursor {
   /** The end offset of the previous token. */
   lastEnd = 0;
   /**
-   * While set, an `IN` that can name the target collection of a data modification ends the
-   * expression. Unset inside brackets of any kind.
+   * Whether an `IN` followed by a collection ends the expression, as it must in `INSERT doc IN
+   * collection`. The flag is cleared inside brackets of any kind.
    */
   stopAtTarget = false;
   /** An upper bound on the height of the most recently parsed tree. Only `parseExpression` resets it. */
@@ -146,7 +146,10 @@ export class Cursor {
     this.step();
   }
 
-  /** Whether the token `ahead` is the contextual word, unquoted, in any case. */
+  /**
+   * Whether the token `ahead` positions further on is the given contextual word, unquoted and in any
+   * letter case.
+   */
   atWord(word: ContextualWord, ahead = 0): boolean {
     if (this.peek(ahead) !== T.Name) return false;
     const index = this.#index + ahead;
@@ -206,7 +209,7 @@ export class Cursor {
     return value;
   }
 
-  /** Null, with a warning, for a number that is too large. */
+  /** Consumes a number token. A number that is too large for a double becomes null, with a warning. */
   number(): Numeric | null {
     const decoded = decodeNumber(this.text, this.start, this.end);
     const value = this.#decoded(decoded);

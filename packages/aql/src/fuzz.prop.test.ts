@@ -5,9 +5,10 @@ import { expect, test } from 'vitest';
 import { parse, print, reservedWords, contextualWords, type Query } from './index.ts';
 
 /**
- * Strategy: queries of the scripts, mutated by dropping, doubling, swapping and splicing pieces, and
- * noise. Invariants: nothing but ThemisError comes out, with a position inside the text; what
- * parses prints to a text that parses to the same tree.
+ * Fuzzes the parser with random noise, and with queries from the test scripts that are mutated by
+ * dropping, duplicating, swapping and splicing pieces. Two invariants are checked. The parser throws
+ * only ThemisError, with a position inside the text. Any query that parses prints to a text that parses
+ * to the same tree.
  */
 const corpus = ['clauses.txt', 'graph.txt', 'modifications.txt', 'expressions.txt'].flatMap(
   (file) => {
@@ -91,7 +92,7 @@ test(`mutated queries, seed ${seed}`, () => {
     for (let n = random.between(1, 4); n > 0; n--) text = mutate(random, text);
     if (checkOne(text)) accepted++;
   }
-  // Enough stay valid to make the second invariant mean something.
+  // Enough mutated queries must remain valid for the round-trip check to be meaningful.
   expect(accepted).toBeGreaterThan(300);
 });
 

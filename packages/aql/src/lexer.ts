@@ -144,7 +144,7 @@ class Lexer implements Tokens {
     let hash = 0;
     let code = first;
     if (first === 36) {
-      // $CURRENT and the like: one dollar before a letter.
+      // A name may start with one dollar sign, as in $CURRENT, if a letter follows.
       code = text.charCodeAt(++at);
       if ((classOf(code) & letter) === 0) {
         return this.#invalid(start, 'a letter must follow "$" in a name');
@@ -195,7 +195,10 @@ class Lexer implements Tokens {
     return at;
   }
 
-  /** Integer part, `.` and fraction when a digit follows the dot (`1..3` is a range), exponent. */
+  /**
+   * Scans a decimal number with an optional fraction and exponent. A dot starts a fraction only if a
+   * digit follows it, because `1..3` is a range.
+   */
   #decimal(start: number): number {
     const { text } = this;
     let at = this.#digits(start, digit);
@@ -340,7 +343,10 @@ class Lexer implements Tokens {
   }
 }
 
-/** Space, tab, CR and LF, and two invisible characters that get pasted: no-break space and byte order mark. */
+/**
+ * Whether a character is white space. Besides space, tab, CR and LF, this includes the no-break space
+ * and the byte order mark, which often come with pasted text.
+ */
 function isSpace(code: number): boolean {
   return (
     code === 32 ||

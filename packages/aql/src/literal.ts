@@ -11,7 +11,7 @@ export type Decoded<T> =
   | { readonly ok: true; readonly value: T; readonly warning?: string }
   | ({ readonly ok: false } & LiteralFault);
 
-/** The text between the quotes at `start` and `end - 1`, escapes resolved. */
+/** Decodes the text between the quotes at `start` and `end - 1`, including its escape sequences. */
 export function decodeQuoted(text: string, start: number, end: number): Decoded<string> {
   const raw = text.slice(start + 1, end - 1);
   if (!raw.includes('\\')) return wellFormed(raw, start, start + 1);

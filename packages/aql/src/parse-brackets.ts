@@ -57,7 +57,7 @@ export function parseArray(cursor: Cursor): Expression {
   return Object.freeze({ type: 'Array', span: cursor.span(start), elements });
 }
 
-/** A comma after the last element is allowed, in objects too. */
+/** Parses the elements of an array. As in objects, a trailing comma is allowed. */
 function parseElements(cursor: Cursor): readonly Expression[] {
   const elements: Expression[] = [];
   while (cursor.kind !== T.BracketClose) {

@@ -205,7 +205,7 @@ function parsePrune(cursor: Cursor): Prune | undefined {
   return Object.freeze({ type: 'Prune', span: cursor.span(start), variable, condition });
 }
 
-/** The graph, with `TYPE "label", …` before or after it. */
+/** Parses the graph of a traversal, with an optional `TYPE "label", …` before or after it. */
 function parseTypedGraph(cursor: Cursor): {
   graph: GraphSource;
   edgeTypes: readonly Expression[];
@@ -218,7 +218,7 @@ function parseTypedGraph(cursor: Cursor): {
 
 function parseEdgeTypes(cursor: Cursor): Expression[] {
   const types: Expression[] = [];
-  // A collection may be named `type`, but then no label follows.
+  // `type` is the keyword only if a label follows. Otherwise it is the name of a collection.
   if (!cursor.atWord('TYPE') || !isLabel(cursor.peek(1))) return types;
   cursor.step();
   do types.push(parseLabel(cursor));

@@ -34,7 +34,7 @@ export function* parseIncrementally(
 }
 
 interface OpenBracket {
-  /** Index of the token that closes it. */
+  /** The index of the matching closing bracket. */
   readonly close: number;
   /** Parses one comma-separated element. `undefined` if the bracket does not open a list. */
   readonly parse: ((cursor: Cursor) => Element) | undefined;
@@ -66,7 +66,10 @@ function* parseLongLists(
   }
 }
 
-/** Returns false for an invalid element. The final parse reports the error, unless it finds an earlier one. */
+/**
+ * Parses one list element, and returns false if it is invalid. The error is left for the final parse to
+ * report, which may find an earlier one.
+ */
 function parseElement(cursor: Cursor, { parse, elementStart }: OpenBracket, end: number): boolean {
   if (parse === undefined || elementStart === end) return true;
   try {

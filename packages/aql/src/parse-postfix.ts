@@ -43,7 +43,10 @@ function close(
   return body;
 }
 
-/** The source of an expansion or array test. With several levels, it is the result of the whole preceding chain. */
+/**
+ * Returns the source of an expansion or array test. With several levels, as in `[**]`, the source is the
+ * whole preceding chain.
+ */
 function sourceOf(
   cursor: Cursor,
   open: OpenExpansion[],
@@ -75,7 +78,10 @@ function parseIndex(cursor: Cursor, object: Expression, start: number): Expressi
     : Object.freeze({ type: 'Index', span, object, index });
 }
 
-/** A string that starts with a digit may be an array position, so it remains an index. */
+/**
+ * Whether `object["text"]` can be treated as `object.text`. A string that starts with a digit cannot,
+ * because it may be an array position.
+ */
 function isAttributeName(text: string): boolean {
   return text !== '' && !(text >= '0' && text < ':');
 }

@@ -56,7 +56,10 @@ function parseAttribute(cursor: Cursor): PatternPart {
   return Object.freeze({ type: 'PatternPart', span: cursor.span(start), step, target });
 }
 
-/** A reserved word before ":" cannot be anything but an attribute name. */
+/**
+ * Parses an attribute name in an object pattern. Reserved words are allowed, because the following ":"
+ * makes them unambiguous.
+ */
 function parseAttributeName(cursor: Cursor): string {
   if (cursor.kind === T.String) return cursor.string();
   if (isWord(cursor.kind)) return cursor.rest(0);

@@ -133,7 +133,7 @@ describe('hostile size', () => {
     'array tests': (n) => `${'a[? AT LEAST ('.repeat(n)}1${') FILTER 1]'.repeat(n)}`,
     conditions: (n) => `${'ANY x IN y SATISFIES '.repeat(n)}1`,
     'open ends': (n) => '(['.repeat(n),
-    // Chains nest the tree, not the text.
+    // Operator chains make the syntax tree deep without any nesting in the text.
     sums: (n) => `1${'+1'.repeat(n)}`,
     alternatives: (n) => `a${' || a'.repeat(n)}`,
     members: (n) => `a${'.a'.repeat(n)}`,

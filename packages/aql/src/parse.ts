@@ -9,7 +9,7 @@ import { K, T } from './token.ts';
 
 export type ParseOptions = Partial<ParseLimits>;
 
-/** The default limits of `parse`, which needs about 250 ms for a million words and symbols. */
+/** The default limits of `parse`. Parsing a million tokens takes about 250 ms. */
 export const parseLimits: ParseLimits = Object.freeze({
   textLengthMax: 4_194_304,
   tokensMax: 600_000,
@@ -96,7 +96,7 @@ function parseMode(cursor: Cursor): QueryMode {
   return cursor.acceptWord('PROFILE') ? 'profile' : 'run';
 }
 
-/** `WITH a, b c`: the commas may be left out, as in ArangoDB. */
+/** Parses `WITH a, b`. As in ArangoDB, the commas are optional. */
 function parseWith(cursor: Cursor): readonly CollectionRef[] {
   const collections: CollectionRef[] = [];
   if (cursor.accept(K.WITH)) {

@@ -1,6 +1,9 @@
 import type { TextPosition } from '@themisdb/base';
 
-/** Line and column (from 1, UTF-16 units) of an offset. A line ends with LF. */
+/**
+ * Converts an offset to a line and column, both counted from 1. Columns are in UTF-16 units, and lines
+ * end with LF.
+ */
 export function positionAt(text: string, offset: number): TextPosition {
   let line = 1;
   let lineStart = 0;

@@ -156,7 +156,10 @@ export class ExpressionPrinter {
     return accessible.has(node.type) ? this.#tight(node) : `(${this.print(node)})`;
   }
 
-  /** An expansion in the body of another one continues the chain. */
+  /**
+   * Prints the source of an expansion. A source that is itself an expansion in the same chain gets no
+   * parentheses.
+   */
   #source(node: Expression): string {
     return node.type === 'Expansion' && isInChain(node) ? this.#tight(node) : this.#object(node);
   }
@@ -247,7 +250,7 @@ function powerOf(node: Expression): BindingPower | undefined {
 
 const plainName = /^(?:\$?[a-zA-Z][a-zA-Z0-9_]*|_+[a-zA-Z][a-zA-Z0-9_]*)$/;
 
-/** A name, in backticks when it is reserved or has characters a bare name cannot have. */
+/** Prints a name, in backticks if it is reserved or contains characters that require quoting. */
 export function printName(name: string): string {
   if (plainName.test(name) && !isReserved(name)) return name;
   return `\`${name.replaceAll(/[`\\]/g, '\\$&')}\``;

@@ -20,7 +20,9 @@ import type {
 import { ExpressionPrinter, printKey, printName } from './print-expression.ts';
 
 export interface PrintOptions {
-  /** Each clause of the outermost query on a line of its own; otherwise all on one line. */
+  /**
+   * Whether to put each clause of the outermost query on its own line. By default the query is one line.
+   */
   readonly lines?: boolean;
 }
 
@@ -122,7 +124,10 @@ export function printExpression(node: Expression): string {
   return expressions.print(node);
 }
 
-/** Right after IN the quantifier of SATISFIES would be read as the direction of a traversal. */
+/**
+ * Prints the expression after the IN of a FOR. A SATISFIES expression gets parentheses, because its
+ * leading ANY would be read as a traversal direction.
+ */
 function afterIn(node: Expression): string {
   const text = printExpression(node);
   return node.type === 'Satisfies' ? `(${text})` : text;

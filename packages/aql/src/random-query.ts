@@ -534,7 +534,10 @@ export class RandomQuery {
     };
   }
 
-  /** A chain on `ExpansionItem`; only single stars and question marks stay inside a chain. */
+  /**
+   * Generates the body of an expansion. It nests only `[*]` and `[?]`, because `[**]` would end the
+   * chain.
+   */
   #body(): Expression {
     let body = this.#accesses();
     const nested = this.#random.between(0, Math.min(2, this.#budget));

@@ -5,9 +5,9 @@ import { expect, test } from 'vitest';
 import { children, parse, parseExpression, type Expression, type Node } from './index.ts';
 
 /**
- * Scripts under testdata: `expression` shows how an expression groups, `query` the clauses of a
- * query, `error` the refusal. UPDATE_SCRIPTS=1 writes what is printed into the files; read the
- * difference before committing it.
+ * The scripts under testdata. The command `expression` shows how an expression is grouped, `query` shows
+ * the clauses of a query, and `error` shows the error message. UPDATE_SCRIPTS=1 rewrites the expected
+ * output; review the diff before committing it.
  */
 const files = ['clauses.txt', 'graph.txt', 'modifications.txt', 'expressions.txt', 'errors.txt'];
 
@@ -24,7 +24,7 @@ function run({ name, input }: { name: string; input: string }): string {
   return [...head, ...query.clauses.map(show)].join('\n');
 }
 
-/** The input of `error` may hold JSON's escapes, for characters that do not show. */
+/** Returns the error for an invalid query. The input may use JSON escapes for invisible characters. */
 function refusal(input: string): string {
   try {
     parse(unescape(input));
@@ -43,7 +43,10 @@ function unescape(input: string): string {
   return JSON.parse(`"${escaped}"`) as string;
 }
 
-/** A node on one line: operators in full parentheses, the rest as `Type(property=…)`. */
+/**
+ * Prints a node on one line. Operators are fully parenthesized, and other nodes appear as
+ * `Type(property=…)`.
+ */
 function show(node: Node): string {
   switch (node.type) {
     case 'Reference':

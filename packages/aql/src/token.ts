@@ -1,6 +1,6 @@
 import { reservedWords, type ReservedWord } from './keywords.ts';
 
-/** Token kinds that are not words. Words follow: see `wordKind`. */
+/** The token kinds other than reserved words, which are numbered after these (see `wordKind`). */
 export const T = {
   End: 0,
   /** Invalid text. `Tokens.problem` has the reason. */

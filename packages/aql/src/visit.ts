@@ -7,8 +7,8 @@ type ChildKey<N> = {
 }[keyof N];
 
 /**
- * The properties with children of each node type, in the order of the query text. The type makes the
- * table complete: a property left out, or one too many, does not compile.
+ * For each node type, the properties that hold child nodes, in the order of the query text. The table's
+ * type makes a missing or superfluous property a compile error.
  */
 const childTable: { readonly [T in NodeType]: Readonly<Record<ChildKey<NodeOf<T>>, true>> } = {
   Query: { withCollections: true, clauses: true },
@@ -107,7 +107,7 @@ export function children(node: Node): Node[] {
   const values = node as unknown as Readonly<Record<string, unknown>>;
   for (const key of keys) {
     const value = values[key];
-    // SortKey.direction holds a word or a node.
+    // `SortKey.direction` holds either a string, which is skipped, or a node.
     if (typeof value !== 'object' || value === null) continue;
     if (!Array.isArray(value)) out.push(value as Node);
     else for (const child of value as readonly Node[]) out.push(child);

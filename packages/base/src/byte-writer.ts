@@ -45,7 +45,7 @@ export class ByteWriter {
     this.u16(value);
   }
 
-  /** The low 64 bits, two's complement. */
+  /** Writes the low 64 bits of a value, in two's complement. */
   u64(value: bigint): void {
     this.reserve(8);
     this.view.setBigUint64(this.length, value);
@@ -66,7 +66,7 @@ export class ByteWriter {
     this.length += 8;
   }
 
-  /** LEB128 of a safe integer that is not negative. */
+  /** Writes a non-negative safe integer as a LEB128 varint. */
   varint(value: number): void {
     this.reserve(8);
     let rest = value;
@@ -88,7 +88,7 @@ export class ByteWriter {
     this.length += source.length;
   }
 
-  /** The length as a varint, then the bytes. */
+  /** Writes the length as a varint, followed by the bytes. */
   sized(source: Uint8Array): void {
     this.varint(source.length);
     this.raw(source);

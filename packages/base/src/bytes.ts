@@ -48,7 +48,10 @@ const argumentsMax = 4096;
  */
 const codeLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
 
-/** One character for each byte from `start` to `end`. Such strings compare like their bytes. */
+/**
+ * Decodes the bytes from `start` to `end` as Latin-1. The resulting strings sort in the same order as
+ * the bytes.
+ */
 export function latin1Slice(bytes: Uint8Array, start: number, end: number): string {
   const length = end - start;
   if (length >= codeLists.length) return latin1Decode(bytes.subarray(start, end));
@@ -116,7 +119,7 @@ export function toHex(bytes: Uint8Array): string {
   return out;
 }
 
-/** Undefined unless `text` is an even number of hexadecimal digits. */
+/** Decodes hexadecimal digits. Returns undefined unless `text` is an even number of such digits. */
 export function tryFromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
   const out = new Uint8Array(text.length / 2);

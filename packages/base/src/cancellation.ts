@@ -22,8 +22,8 @@ export class Cancellation implements Abortable {
   #undo: (() => void)[] = [];
 
   /**
-   * Created lazily, because it is expensive. A function that accepts an `Abortable` can take the
-   * cancellation itself.
+   * An AbortSignal for this cancellation. It is created on first use, because that is expensive. Where
+   * an `Abortable` is accepted, pass the cancellation itself instead.
    */
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;

@@ -1,8 +1,8 @@
 import { assert } from './assert.ts';
 
 /**
- * Paths as `Disk` takes them: relative to the root folder, parts joined by `/`, none of them empty,
- * `.` or `..`. The empty string names the root folder itself.
+ * Asserts that a path is valid for `Disk`: it is relative to the root folder, its parts are separated by
+ * `/`, and no part is empty, `.` or `..`. The empty string names the root folder itself.
  */
 export function assertDiskPath(path: string): void {
   if (path === '') return;

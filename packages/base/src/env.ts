@@ -22,13 +22,18 @@ export interface Clock {
    * deadlines.
    */
   monotonicMs(): number;
-  /** Present if `nowMs` is cluster time instead of the machine's wall clock. */
+  /**
+   * Present if `nowMs` returns the time agreed within the cluster, rather than the machine's wall clock.
+   */
   readonly cluster?: ClusterTime;
 }
 
-/** What a node knows about its cluster time. */
+/** The state of a node's synchronization with cluster time. */
 export interface ClusterTime {
-  /** False until the node has compared its clock with another server's, unless it is alone. */
+  /**
+   * False until the node has compared its clock with another server's. A single node needs no
+   * comparison.
+   */
   readonly isSet: boolean;
   /** How far a correct clock may differ from cluster time. */
   readonly maxOffsetMs: number;
@@ -39,8 +44,9 @@ export interface ClusterTime {
 export const maxClockOffsetMsDefault = 500;
 
 /**
- * The time by which stored data expires. Use it instead of `nowMs` for whatever cannot be undone: it is never
- * ahead of `nowMs`, and stays behind after a forward jump until that is confirmed.
+ * Returns the time used to expire stored data. Use it instead of `nowMs` for anything irreversible. It
+ * is never ahead of `nowMs`, and it does not follow a forward jump of the clock until the jump is
+ * confirmed.
  */
 export function retentionNowMs(clock: Pick<Clock, 'nowMs' | 'cluster'>): number {
   return clock.cluster?.retentionMs() ?? clock.nowMs();
@@ -86,7 +92,7 @@ export interface Disk {
   exists(path: string): Promise<boolean>;
   /** Creates a folder and any missing parents. Each is durable once its parent is synced. */
   makeDirectory(path: string): Promise<void>;
-  /** Atomic; replaces the target. */
+  /** Renames a file atomically, replacing the target if it exists. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
   remove(path: string): Promise<void>;
@@ -96,7 +102,7 @@ export interface Disk {
 }
 
 export interface OpenOptions {
-  /** Create the file when absent; without it an absent file rejects with `FILE_NOT_FOUND`. */
+  /** Whether to create a missing file. Otherwise, opening a missing file fails with `FILE_NOT_FOUND`. */
   readonly create?: boolean;
   readonly readOnly?: boolean;
 }

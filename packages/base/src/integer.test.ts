@@ -20,6 +20,6 @@ test('integers in between are bigints, however they were created', () => {
 test('integers beyond 64 bits become the nearest double', () => {
   expect(fromInteger(2n ** 64n + 1n)).toBe(2 ** 64);
   expect(fromInteger(2n ** 2000n)).toBe(Infinity);
-  // The double nearest to this value is within the 64-bit range again.
+  // This value is just outside the 64-bit range, but rounds to a double that is inside it.
   expect(fromInteger(-(2n ** 63n) - 1n)).toBe(-(2n ** 63n));
 });

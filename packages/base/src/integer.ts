@@ -1,8 +1,9 @@
 /**
- * Numbers of AQL are doubles and the integers of 64 bits, signed and unsigned. Each number has one
- * representation: an integer beyond the safe ones of JavaScript (±(2^53 − 1)) and within 64 bits is a
- * `bigint`, whether or not a double could hold it; everything else is a `number`. So equal numbers are
- * identical (`===`, keys of Map and Set), and `<` between the two types compares their exact values.
+ * An AQL number: a double, or a signed or unsigned 64-bit integer. Each number has exactly one
+ * representation. An integer that is outside JavaScript's safe range (±(2^53 − 1)) but fits in 64 bits
+ * is a `bigint`, even if a double could hold it. Every other number is a `number`. Equal numbers are
+ * therefore identical under `===` and as Map or Set keys, and `<` compares exact values across the two
+ * types.
  */
 export type Numeric = number | bigint;
 
@@ -19,7 +20,10 @@ export function fromDouble(value: number): Numeric {
   return value >= int64MinAsDouble && value < pastUint64Max ? BigInt(value) : value;
 }
 
-/** The AQL number of an integer: exact up to 64 bits, beyond them the nearest double. */
+/**
+ * Converts an integer to an AQL number. It stays exact up to 64 bits, and otherwise becomes the nearest
+ * double.
+ */
 export function fromInteger(value: bigint): Numeric {
   const near = Number(value);
   if (Number.isSafeInteger(near)) return near;

@@ -39,8 +39,8 @@ export function lazyTimers(
       if (delayMs < 2 * sweepMs) return after(delayMs, run);
       const nowMs = clock.monotonicMs();
       const timer = new LazyTimer(nowMs + delayMs, run);
-      // Reschedule a sweep that is far from the current time: it may never run, because applications
-      // fake timers in their tests.
+      // Schedule a new sweep if the pending one is due far from the current time. That happens when an
+      // application's tests use fake timers, and the pending sweep may then never run.
       if (fresh.push(timer) === 1 || Math.abs(nowMs - sweepAtMs) > 2 * sweepMs) {
         sweepAtMs = nowMs + sweepMs;
         after(sweepMs, sweep);

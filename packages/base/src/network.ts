@@ -5,8 +5,7 @@ import type { ThemisError } from './error.ts';
  * passed only to the components that need it.
  *
  * - **Addresses** have the form `host:port`, with an IPv6 host in brackets. Port 0 in `listen` selects a
- * free
- *   port, which `NetworkListener.address` reports.
+ *   free port, which `NetworkListener.address` reports.
  * - **Errors** are `CONNECTION_FAILED` (unavailable, retryable): refused, unreachable, timed out, reset, or
  *   address in use. An aborted `connect` rejects with the signal's reason.
  * - Handlers are never invoked synchronously from a call.
@@ -38,21 +37,16 @@ export interface NetworkListener {
  *
  * - **Start**: no data and no close event is delivered before `start`, which is called once.
  * - **Order**: bytes arrive in the order they were written, without gaps or duplicates, but in arbitrary
- * chunks.
- *   Written bytes may be lost if the connection breaks.
+ *   chunks. Written bytes may be lost if the connection breaks.
  * - **Backpressure**: `write` always accepts the data, but returns false when the writer should wait for
- * `drain`.
- *   Further writes only grow `bufferedBytes`. `pause` stops delivery, which eventually blocks the remote
- * writer.
- *   The connection can close while paused, in which case undelivered bytes are lost.
+ *   `drain`. Further writes only grow `bufferedBytes`. `pause` stops delivery, which eventually blocks the
+ *   remote writer. The connection can close while paused, in which case undelivered bytes are lost.
  * - **Ownership**: the caller must not modify bytes after writing them. Delivered bytes belong to
  *   the receiver, and may be a view of a larger buffer.
- * - **End**: the `close` handler of a started connection is called exactly once, last. It gets no error
- * after a local
- *   `end` or `destroy` or a remote `end`, and `CONNECTION_FAILED` otherwise. Later writes are dropped
- * and return
- *   false. There are no half-open connections: once one side has ended, the other side's writes may be
- * lost.
+ * - **End**: the `close` handler of a started connection is called exactly once, after all other handlers.
+ *   It gets no error after a local `end` or `destroy` or a remote `end`, and `CONNECTION_FAILED` otherwise.
+ *   Later writes are dropped and return false. There are no half-open connections: once one side has
+ *   ended, the other side's writes may be lost.
  */
 export interface NetworkConnection {
   /** A human-readable address of the peer, for logs. */

@@ -1,4 +1,4 @@
-/** The party whose share of a quota a lease counts against. */
+/** The user and credential to which a lease is charged. */
 export interface Holder {
   readonly user: string;
   /** One of the user's credentials, such as an API key. */
@@ -8,11 +8,11 @@ export interface Holder {
 /**
  * A limited resource that callers share, such as bytes of memory or slots for cursors.
  *
- * Shares follow the dynamic threshold rule of Choudhury and Hahne (1998): a party may hold a fixed
- * multiple of the amount that is still free. An idle resource therefore goes mostly to the first party
- * that asks, and a few greedy parties always leave room for a modest one. The rule applies at three
- * levels. A lone lease or credential can reach `share` of the total, and a user half of the rest as well,
- * so that one API key does not lock out its owner.
+ * Shares follow the dynamic threshold rule of Choudhury and Hahne (1998): each consumer may hold a fixed
+ * multiple of the amount that is still free. A single consumer can thus use most of an idle resource, but
+ * heavy consumers always leave room for a light one. The rule is applied per lease, per credential and per
+ * user. With no other load, a lease or credential can take `share` of the total. A user can also take half
+ * of the remainder, so that one busy API key does not lock out its owner.
  *
  * @example
  * const slots = new Quota(1000);
@@ -42,7 +42,7 @@ export class Quota {
     return this.max - this.#ledger.free;
   }
 
-  /** Returns an empty lease. Without a holder, only the limit of a single lease applies. */
+  /** Returns an empty lease. Without a holder, the per-credential and per-user limits do not apply. */
   lease(holder?: Holder): Lease {
     return new Lease(this, this.#ledger, holder);
   }
@@ -80,10 +80,10 @@ export class Lease {
     return this.#peak;
   }
 
-  /** Whether the total, or a share that this lease counts against, is exceeded. */
+  /** Whether the quota's total is exceeded, or the share of this lease, its credential or its user. */
   get isOverdrawn(): boolean {
     const { free, ratio, users, credentials } = this.#ledger;
-    // The added unit lets a party that holds nothing else take the last slot.
+    // The extra 1 allows a consumer that holds nothing else to take the last slot.
     if (free < 0 || this.#used > ratio * free + 1) return true;
     const holder = this.#holder;
     if (holder === undefined) return false;
@@ -93,7 +93,10 @@ export class Lease {
     );
   }
 
-  /** Whether other leases hold so little that waiting for them would hardly help this one. */
+  /**
+   * Whether this lease holds most of the used amount, so that waiting for other leases would hardly help
+   * it.
+   */
   get isDominant(): boolean {
     return this.quota.used - this.#used < this.#used / 8;
   }
@@ -124,7 +127,10 @@ export class Lease {
   }
 }
 
-/** Amounts by name. Zeros are swept in bulk, because most names return with the next request. */
+/**
+ * The amount held by each user or credential. Entries at zero are removed in bulk rather than at once,
+ * because most are needed again by the next request.
+ */
 class Tally {
   readonly #amounts = new Map<string, number>();
   #sweepSize = 1024;

@@ -22,7 +22,10 @@ export function suggest(given: string, candidates: Iterable<string>): string | u
 
 const lengthMax = 100;
 
-/** Optimal string alignment distance, or some number >= `limit` when it is not below `limit`. */
+/**
+ * Computes the optimal string alignment distance. If it is at least `limit`, any value >= `limit` may be
+ * returned.
+ */
 export function editDistance(a: string, b: string, limit: number = Infinity): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, j) => j);

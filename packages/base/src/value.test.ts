@@ -10,7 +10,7 @@ import {
 import { utf8Encode, compareBytes } from './bytes.ts';
 import { Prng } from './prng.ts';
 
-// "Type and value order" of the AQL manual, smallest first; entries of one row are equal.
+// Values in AQL's order, smallest first. The values within one row are equal.
 const ordered: Value[][] = [
   [null],
   [false],

@@ -15,7 +15,8 @@ export interface MutableObject {
   [attribute: string]: Value;
 }
 
-// `new` on a function with an empty prototype gives fast-mode objects; Object.create(null) does not.
+// Calling `new` on a function with an empty prototype creates objects in V8's fast mode, whereas
+// `Object.create(null)` creates slower dictionary-mode objects.
 const Plain = function () {} as unknown as new () => MutableObject;
 // The only member is keyed by a symbol, so it cannot clash with an attribute. It makes Node print these
 // objects normally.
@@ -33,7 +34,9 @@ export function makeObject(): MutableObject {
   return new Plain();
 }
 
-/** An engine object with the own enumerable attributes of `source`, values as they are. */
+/**
+ * Creates an engine object with the own enumerable attributes of `source`. The values are not converted.
+ */
 export function objectFrom(source: Readonly<Record<string, Value>>): MutableObject {
   const out = makeObject();
   for (const key of Object.keys(source)) out[key] = source[key]!;
@@ -73,11 +76,9 @@ export function typeRank(value: Value): number {
 }
 
 /**
- * Compares in AQL's total order ("Type and value order" in the AQL manual), which is also the order of
- * index keys.
- * Strings compare by code point (bytewise UTF-8), without collation. Arrays compare element by element,
- * and objects by the sorted union of their attribute names. Missing elements and attributes count as
- * null.
+ * Compares two values in AQL's total order, which is also the order of index keys. Strings compare by code
+ * point (bytewise UTF-8), without collation. Arrays compare element by element, and objects by the sorted
+ * union of their attribute names. Missing elements and attributes count as null.
  */
 export function compareValues(a: Value, b: Value): number {
   if (a === b) return 0;
@@ -88,7 +89,7 @@ export function compareValues(a: Value, b: Value): number {
     case 1:
       return a === false ? -1 : 1;
     case 2:
-      // Exact, also between a double and a bigint.
+      // JavaScript compares a double and a bigint by their exact values.
       return (a as number) < (b as number) ? -1 : (a as number) > (b as number) ? 1 : 0;
     case 3:
       return compareStrings(a as string, b as string);
@@ -103,7 +104,10 @@ export function equalValues(a: Value, b: Value): boolean {
   return a === b || compareValues(a, b) === 0;
 }
 
-/** Code point order, which is bytewise UTF-8 order; UTF-16 order differs only around surrogates. */
+/**
+ * Compares strings by code point, which equals bytewise UTF-8 order. UTF-16 order differs only for
+ * surrogates.
+ */
 export function compareStrings(a: string, b: string): number {
   if (a === b) return 0;
   const length = Math.min(a.length, b.length);
@@ -137,8 +141,8 @@ function compareObjects(a: ValueObject, b: ValueObject): number {
 }
 
 /**
- * The extra heap bytes of an object with this attribute. V8 stores an attribute named "404" in a backing
- * array of about 1.5 times that length, up to about 1,024.
+ * Estimates the extra heap bytes that an attribute with a numeric name costs. For a name such as "404",
+ * V8 allocates a backing array of about 1.5 × 404 slots. It does so for numbers up to about 1,024.
  */
 export function indexBytes(name: string): number {
   if (name.charCodeAt(0) > 0x39) return 0;

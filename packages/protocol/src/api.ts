@@ -2,9 +2,10 @@ import type { EncryptedSearch } from './encrypted-value.ts';
 import type { TextPosition, Value, ValueObject } from '@themisdb/base';
 import type { Model } from './names.ts';
 
-// The bodies of the HTTP API. Envelope members are snake_case; declarations (collections, indexes),
-// query options and statistics keep the camelCase names that users of ArangoDB know. Timestamps of
-// versions are 16 hexadecimal digits (`_rev`); durations end in _ms.
+// The request and response bodies of the HTTP API. Envelope members use snake_case. Declarations (of
+// collections and indexes), query options and statistics keep ArangoDB's camelCase names. Version
+// timestamps
+// (`_rev`) are 16 hexadecimal digits, and the names of durations end in `_ms`.
 
 /** Names an entity in a body: a URN, or `collection/key`. */
 export type EntityReference = string;
@@ -113,10 +114,10 @@ export interface QueryRequestBody {
 export interface QueryOptionsBody {
   readonly batchSize?: number;
   readonly fullCount?: boolean;
-  /** Seconds. */
+  /** The timeout in seconds. */
   readonly maxRuntime?: number;
   readonly maxRuntimeMs?: number;
-  /** Bytes. */
+  /** The memory limit in bytes. */
   readonly memoryLimit?: number;
   readonly maxRows?: number;
   readonly failOnWarning?: boolean;
@@ -127,9 +128,15 @@ export interface QueryOptionsBody {
   /** A version timestamp (16 hexadecimal digits), milliseconds since 1970, or an ISO 8601 date. */
   readonly asOf?: string | number;
   readonly isolation?: 'serializable' | 'snapshot';
-  /** strong, bounded, bounded=<ms>, eventual, at-least=<token>; in place of X-Themis-Consistency. */
+  /**
+   * The read consistency: strong, bounded, bounded=<ms>, eventual or at-least=<token>. An alternative to
+   * the header X-Themis-Consistency.
+   */
   readonly consistency?: string;
-  /** Runs the query on the leader of this shard key value. It never filters rows. */
+  /**
+   * Routes the query to the leader of the shard with this shard key value. This is only a hint, and does
+   * not filter rows.
+   */
   readonly shardKey?: string | number;
   readonly optimizer?: { readonly rules?: readonly string[] };
 }
@@ -191,13 +198,14 @@ export interface RunningQueryBody {
 }
 
 /**
- * The body of PATCH /collections/{name}. Omitted properties stay as they are. Columns are dropped, renamed,
- * replaced, altered and added in that order, so the later properties use the new names.
+ * The body of PATCH /collections/{name}. Omitted properties are left unchanged. Columns are dropped,
+ * renamed,
+ * replaced, altered and added in that order, so the later steps refer to columns by their new names.
  */
 export interface CollectionChangeBody {
   readonly name?: string;
   readonly dropColumns?: readonly string[];
-  /** The new name by the old one. */
+  /** Maps old column names to new ones. */
   readonly renameColumns?: Readonly<Record<string, string>>;
   /** Replaces all columns. Those that are missing from the list are dropped with their values. */
   readonly columns?: readonly ColumnBody[];
@@ -224,9 +232,15 @@ export interface CollectionSpecBody {
   readonly retention?: string;
   /** Which attributes are encrypted before they are stored. */
   readonly encryption?: EncryptionBody;
-  /** The attribute whose value places an entity. Entities with equal values share a shard, across collections. */
+  /**
+   * The attribute that determines an entity's shard. Entities with equal values share a shard, even
+   * across collections.
+   */
   readonly shardKey?: string;
-  /** For edges with a shard key: whether both ends must have the edge's value. Default: only `_from`. */
+  /**
+   * For an edge collection with a shard key: whether both endpoints must have the edge's shard key
+   * value. By default only `_from` must.
+   */
   readonly disjoint?: boolean;
 }
 
@@ -236,7 +250,7 @@ export interface EncryptionBody {
    * matches all other attributes.
    */
   readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
-  /** With `client` the server has no key, and refuses plaintext. Default `server`. */
+  /** Who holds the keys. With `client`, the server has no key and rejects plaintext. Default `server`. */
   readonly keys?: 'server' | 'client' | undefined;
 }
 
@@ -262,7 +276,10 @@ export interface ColumnBody {
   readonly notNull?: boolean;
   readonly unique?: boolean;
   readonly default?: Value;
-  /** For `decimal`: the total number of digits. Up to 15 the values are numbers, and otherwise strings. */
+  /**
+   * For `decimal`: the total number of digits. With up to 15 digits the values are numbers, and with
+   * more they are strings.
+   */
   readonly precision?: number;
   /** For `decimal` with a precision: the digits after the point. Default 0. */
   readonly scale?: number;
@@ -274,12 +291,18 @@ export interface ColumnBody {
 
 type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
 
-/** The properties to change in a column. Null removes one, and a new type also replaces the precision and the scale. */
+/**
+ * The properties to change in a column. Null removes a property. A new type also replaces the precision
+ * and the scale.
+ */
 export type ColumnChangeBody = Pick<ColumnBody, 'name'> &
   Partial<Omit<ColumnBody, Removable>> & { readonly [Name in Removable]?: ColumnBody[Name] | null };
 
 export interface ForeignKeyBody {
-  /** Whether the referenced entity must have the same shard key value, so that one shard checks the key. */
+  /**
+   * Whether the referenced entity must have the same shard key value, so that the foreign key can be
+   * checked on one shard.
+   */
   readonly includesShardKey?: boolean;
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string };
@@ -321,7 +344,7 @@ export interface GraphVisitBody {
   /** A named graph. Default: the edge collections in `edges`, or else all edge collections. */
   readonly graph?: string;
   readonly edges?: readonly string[];
-  /** An edge collection, or a value of the attribute `type` of edges: only such edges are followed. */
+  /** Follow only the edges in this edge collection, or those whose attribute `type` has this value. */
   readonly edge_type?: string | null;
   /** Default `outbound`. */
   readonly direction?: 'outbound' | 'inbound' | 'any';
@@ -352,7 +375,10 @@ export interface ShortestPathRequest extends GraphVisitBody {
   readonly target: EntityReference;
   /** The attribute that holds the weight of an edge. By default, every edge has weight 1. */
   readonly weight?: string;
-  /** The weight of edges that have no number there. Without it they weigh 1, with a warning. */
+  /**
+   * The weight of edges whose weight attribute is not a number. By default they have weight 1, and raise
+   * a warning.
+   */
   readonly default_weight?: number;
   /** Maximum number of paths, in order of increasing weight; default 1. */
   readonly k?: number;
@@ -422,7 +448,10 @@ export interface FulltextSearchRequest {
   readonly fields?: readonly string[];
   /** Whether an entity must have all words (default) or any of them. */
   readonly match?: 'all' | 'any';
-  /** The typing errors allowed per word. True allows one from four characters on, and two from eight. */
+  /**
+   * The number of typos allowed per word. `true` allows one in words of 4 to 7 characters, and two in
+   * longer words.
+   */
   readonly fuzzy?: boolean | 0 | 1 | 2;
   /** Maximum number of results; default 10. */
   readonly limit?: number;
@@ -532,7 +561,7 @@ export interface IndexBody extends IndexSpecBody {
   readonly type: string;
   readonly state: 'building' | 'ready';
   readonly entries: number;
-  /** Distinct keys divided by entries; 1 is unique. */
+  /** The number of distinct keys divided by the number of entries. It is 1 if all keys are unique. */
   readonly selectivity: number;
   /** The state of an in-memory index on the responding node. */
   readonly inMemory?: InMemoryIndexBody;
@@ -559,7 +588,10 @@ export interface TransactionBeginRequest {
   readonly timeout_ms?: number;
   /** Id of an attempt that failed with WRITE_CONFLICT. The new attempt gets retry priority. */
   readonly retry_of?: string;
-  /** Runs the transaction on the leader of this shard key value. It never filters rows. */
+  /**
+   * Routes the transaction to the leader of the shard with this shard key value. This is only a hint,
+   * and does not filter rows.
+   */
   readonly shard_key?: string | number;
 }
 
@@ -578,7 +610,7 @@ export interface TransactionResponse {
 
 export interface ChangefeedResponse {
   readonly changes: readonly ChangeBody[];
-  /** Pass it as `after` to continue, even if `changes` is empty. */
+  /** The resume token. Pass it as `after` in the next request, even if `changes` is empty. */
   readonly next: string;
   /** True if more changes may already follow `next`; false if the client has caught up. */
   readonly has_more: boolean;
@@ -611,7 +643,7 @@ export type TimeBody = number | string;
 
 export type TagValue = string | number | boolean;
 
-/** Points of one series in columns of the same length. */
+/** The points of one series, as parallel arrays of the same length. */
 export interface SeriesPointsBody {
   readonly tags?: Readonly<Record<string, TagValue>>;
   readonly times: readonly TimeBody[];
@@ -640,8 +672,9 @@ export interface SeriesPutResponse {
     readonly error: ErrorBody;
   }[];
   /**
-   * Points that replaced another point in the same millisecond: an earlier one of the request, or a
-   * stored one if their time was rounded. They do not count as `written`. Absent if there are none.
+   * The points that replaced another point in the same millisecond. The replaced point is either an
+   * earlier one in this request or, if the new point's time had to be rounded, a stored one. These
+   * points do not count as `written`. Absent if there are none.
    */
   readonly merged?: readonly { readonly series?: number; readonly point: number }[];
 }
@@ -674,7 +707,10 @@ export interface SeriesQueryResponse {
 }
 
 export interface SeriesAggregateRequest extends SeriesPlaceBody {
-  /** The size of a bucket: an ISO 8601 duration, or milliseconds. Default: one bucket for all. */
+  /**
+   * The size of a bucket, as an ISO 8601 duration or in milliseconds. By default, all points go into one
+   * bucket.
+   */
   readonly every?: string | number;
   /** The IANA time zone of the buckets, and of a `from` or `to` without an offset. Default: UTC. */
   readonly timezone?: string;
@@ -686,7 +722,10 @@ export interface SeriesAggregateRequest extends SeriesPlaceBody {
   readonly fill?: 'none' | 'null' | 'previous' | 'linear' | number;
 }
 
-/** For each group its tags, the starts of its buckets, and a column for each function. */
+/**
+ * The result of an aggregation. Each group has its tags, the start times of its buckets, and one column
+ * per function.
+ */
 export interface SeriesAggregateResponse {
   readonly series: readonly {
     readonly tags: Readonly<Record<string, TagValue>>;

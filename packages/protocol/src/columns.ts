@@ -23,12 +23,18 @@ interface Typed {
   readonly scale?: number | undefined;
 }
 
-/** Whether a column holds decimals that a double cannot keep. Its values are then strings of digits. */
+/**
+ * Whether a column holds decimals with more digits than a double can represent. Such values are stored
+ * as strings.
+ */
 export function isWideDecimal({ type, precision = Infinity }: Typed): boolean {
   return type === 'decimal' && precision > doubleDigits;
 }
 
-/** The type as SQL writes it, such as `decimal(10,2)`. Columns with equal texts hold the same values. */
+/**
+ * Formats a column type as in SQL, such as `decimal(10,2)`. Two columns with the same text accept the
+ * same values.
+ */
 export function columnTypeText({ type, precision, scale = 0 }: Typed): string {
   return precision === undefined ? type : `${type}(${precision},${scale})`;
 }

@@ -1,5 +1,7 @@
-// The proleptic Gregorian calendar on milliseconds since 1970-01-01T00:00Z, without leap seconds.
-// Days to dates and back after Howard Hinnant, "chrono-compatible low-level date algorithms".
+// Date arithmetic in the proleptic Gregorian calendar, on milliseconds since 1970-01-01T00:00Z and without
+// leap seconds. Conversions between days and dates follow Howard Hinnant's "chrono-compatible low-level
+// date
+// algorithms".
 
 export const millisPerSecond = 1_000;
 export const millisPerMinute = 60_000;

@@ -8,8 +8,8 @@ import {
   millisPerSecond,
 } from './date-math.ts';
 
-// YYYY, YYYY-MM or YYYY-MM-DD, leading zeroes optional; then a time after T or a blank; then Z or an
-// offset ("Date and time representations").
+// The accepted syntax is YYYY, YYYY-MM or YYYY-MM-DD, with optional leading zeroes. A time may follow after
+// T or a space, and then Z or a UTC offset.
 const dateText =
   /^[ \t\r\n]*\+?(\d+)(?:-(\d{1,2})(?:-(\d{1,2}))?)?(?:[T ](\d{1,2}):(\d{1,2})(?::(\d{1,2})(?:\.(\d+))?)?)?(?:[zZ]|([+-])(\d{1,2}):(\d{1,2}))?[ \t\r\n]*$/;
 

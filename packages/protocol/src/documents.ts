@@ -8,8 +8,7 @@ export type Entity<T = Record<string, unknown>> = T & {
 
 /**
  * A document to write to a collection of `T`: a complete `T` with an optional `_key`, which is generated
- * if absent.
- * An untyped collection accepts any object.
+ * if absent. An untyped collection accepts any object.
  */
 export type DocumentInput<T extends object = Record<string, unknown>> =
   (Readonly<T> & { readonly _key?: string | undefined }) | AnyObject<T>;
@@ -18,5 +17,8 @@ export type DocumentInput<T extends object = Record<string, unknown>> =
 export type PatchInput<T extends object = Record<string, unknown>> =
   Readonly<Partial<T>> | AnyObject<T>;
 
-/** `object` if `T` declares no attributes. A record would not do: TypeScript does not accept interfaces as one. */
+/**
+ * Resolves to `object` if `T` declares no attributes. A `Record` type would not work, because TypeScript
+ * does not let interfaces be assigned to it.
+ */
 type AnyObject<T extends object> = string extends keyof T ? object : never;

@@ -10,10 +10,15 @@ export type EncryptedSearch = keyof typeof tokenNames;
 /** The wildcard for all attributes that are not listed by name. */
 export const otherAttributes = '*';
 
-/** Never encrypted, because they locate the entity or are derived from its location. */
+/**
+ * The attributes that are never encrypted, because they locate the entity or are derived from its
+ * location.
+ */
 const systemAttributes = ['_key', '_from', '_to', '_id', '_rev', '_urn'];
 
-/** How an attribute can be searched if it is encrypted; undefined if it is not. */
+/**
+ * Returns the kinds of search that an encrypted attribute supports, or undefined if it is not encrypted.
+ */
 export function searchesOf(
   fields: Readonly<Record<string, readonly EncryptedSearch[]>>,
   attribute: string,

@@ -1,7 +1,7 @@
 /** The parts of an `_id`, `collection/key`. */
 export interface EntityId {
   readonly collection: string;
-  /** Not checked; may be empty. */
+  /** The key, which is not validated and may be empty. */
   readonly key: string;
 }
 

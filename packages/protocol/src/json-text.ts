@@ -1,4 +1,4 @@
-/** Offset of the first byte that does not fit the UTF-8 grammar (Unicode 15, table 3-7). */
+/** Returns the offset of the first byte that is not well-formed UTF-8 (Unicode 15, table 3-7). */
 export function firstInvalidUtf8(bytes: Uint8Array): number {
   let at = 0;
   while (at < bytes.length) {
@@ -23,7 +23,7 @@ function sequenceLength(bytes: Uint8Array, at: number): number {
   return length;
 }
 
-/** Offset in UTF-16 code units of the first surrogate without a partner; undefined when all have one. */
+/** Returns the UTF-16 offset of the first unpaired surrogate, or undefined if there is none. */
 export function firstLoneSurrogate(text: string): number | undefined {
   if ((text as WellFormedText).isWellFormed?.() === true) return undefined;
   const at = text.search(loneSurrogate);

@@ -1,7 +1,8 @@
 import { fromDouble } from '@themisdb/base';
 
-// JSON.stringify is fastest, but throws on a bigint, and the exception costs more than serializing.
-// Values with large integers tend to come in runs, so after one such value, this many skip
+// JSON.stringify is fastest, but it throws on a bigint, and the exception costs more than serializing.
+// Values
+// with bigints tend to come in runs, so after one is seen, this many following values bypass
 // JSON.stringify.
 const rememberedValues = 100;
 let expected = 0;
@@ -16,7 +17,7 @@ export function stringifyJson(value: unknown): string {
     try {
       return JSON.stringify(value) ?? 'null';
     } catch (error) {
-      // Any other TypeError is about an object that contains itself.
+      // Any other TypeError means that the object contains a cycle.
       if (!(error instanceof TypeError && error.message.includes('BigInt'))) throw error;
     }
   } else expected--;

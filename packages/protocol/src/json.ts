@@ -14,7 +14,7 @@ import { themisError, type ErrorCode } from './errors.ts';
 import { NameTrie, type NameNode } from './json-names.ts';
 import { firstLoneSurrogate, firstInvalidUtf8 } from './json-text.ts';
 
-/** Both bounds are stated in the error text when they are hit. */
+/** The limits of the JSON parser. The error message for an exceeded limit includes its value. */
 export interface JsonLimits {
   /** Maximum nesting depth of arrays and objects; at most 1,000. */
   readonly depthMax: number;
@@ -84,7 +84,7 @@ function parserFor(limits: Partial<JsonLimits> = jsonLimits): JsonParser {
   return parser;
 }
 
-/** Throws BAD_UTF8 with the offset of the first byte that does not fit. */
+/** Decodes UTF-8. Throws BAD_UTF8 with the offset of the first invalid byte. */
 export function decodeUtf8(bytes: Uint8Array): string {
   try {
     return utf8Decode(bytes);
@@ -502,7 +502,7 @@ export class JsonParser {
     this.#raise('NUMBER_OUT_OF_RANGE', why, start);
   }
 
-  /** At the "." or "e". */
+  /** Parses the fraction and exponent of a number. The parser is positioned at the "." or "e". */
   #fraction(start: number): Numeric {
     const text = this.#text;
     if (text.charCodeAt(this.#at) === 0x2e) {
@@ -579,13 +579,20 @@ function flatCopy(text: string): string {
   return ` ${text}`.slice(1);
 }
 
-/** V8 copies shorter substrings anyway. */
+/**
+ * The minimum length at which V8 represents a substring as a slice. Shorter substrings are always
+ * copied.
+ */
 const sliceLengthMin = 13;
 const sharedTextMax = 8 * 1024;
-/** Each piece of a rope takes 32 bytes or more, so a string of many escapes is flattened as it grows. */
+/**
+ * The number of concatenations after which a string with many escapes is flattened. Each piece of a V8
+ * rope takes at least 32 bytes.
+ */
 const ropePiecesMax = 4096;
 
-// Estimated heap sizes in V8. An element is a slot, with a boxed number or the header of a string.
+// Estimated heap sizes in V8. The size of an element covers its slot, and a boxed number or a string
+// header.
 const containerBytes = 48;
 const elementBytes = 24;
 const newNameBytes = 96;

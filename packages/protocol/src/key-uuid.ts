@@ -14,9 +14,10 @@ export function collectionUuidNamespace(namespace: string, collection: string): 
 }
 
 /**
- * The uuid of a `_key` in a collection without a shard key: the key itself, lower-cased, when it is a
- * UUID; else its UUIDv5 in the collection's namespace. No mapping table exists; every SDK computes the same.
- * `uuidOfKey` of `@themisdb/sharding` serves all collections.
+ * Computes the uuid of a `_key` in a collection without a shard key. If the key is itself a UUID, this
+ * is the key in lower case. Otherwise it is the key's UUIDv5 in the collection's UUID namespace. Every
+ * SDK computes the same value, so no mapping table is needed. For collections in general, use
+ * `uuidOfKey` in `@themisdb/sharding`.
  */
 export function uuidOfPlainKey(uuidNamespace: Uint8Array, key: string): Uuid {
   if (last?.key === key && last.uuidNamespace === uuidNamespace) return last.uuid;
@@ -37,7 +38,10 @@ const made = new Uint8Array(16);
 /** Caches the last result, because each layer of the write path computes the UUID of the same key. */
 let last: { uuidNamespace: Uint8Array; key: string; uuid: Uuid } | undefined;
 
-/** Namespace, a key of at most 254 bytes, and the padding of the hash. */
+/**
+ * The hash input buffer, with room for the UUID namespace, a key of at most 254 bytes, and SHA-1
+ * padding.
+ */
 const scratch = new Uint8Array(16 + 256 + 72);
 
 /**

@@ -1,7 +1,7 @@
 import type { Lease, ThemisError } from '@themisdb/base';
 import { themisError } from './errors.ts';
 
-/** The retryable error for a lease of the server's working memory that does not fit at present. */
+/** Builds the retryable error for a request that the server's working memory cannot hold at the moment. */
 export function memoryExhausted({ quota }: Lease): Error {
   return themisError('TOO_MANY_REQUESTS', {
     message: `Requests, queries, cursors and transactions share ${quota.max} bytes of memory, and this caller's share of it is used up: retry when some have finished.`,
@@ -27,8 +27,8 @@ export function chargeBody(memory: Lease, bytes: number): void {
 }
 
 /**
- * The typed error for the engine's refusal to build a string of more than about 500 million characters,
- * which any serialization of a large value can meet. Undefined for other errors.
+ * Converts V8's error for a string of more than about 500 million characters to a typed error.
+ * Serializing any large value can cause it. Returns undefined for other errors.
  */
 export function asStringTooLong(error: unknown): ThemisError | undefined {
   if (

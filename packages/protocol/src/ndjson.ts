@@ -12,7 +12,7 @@ export interface NdjsonSink {
   /** Called before a line is parsed; return true to handle it yourself. `bytes` belongs to the reader. */
   take?(line: number, bytes: Uint8Array, start: number, end: number): boolean;
   add(line: NdjsonLine): void;
-  /** Receives the memory that the next line takes, while the line is collected and parsed. */
+  /** Called with the memory that the next line uses, while that line is buffered and parsed. */
   readonly charge?: ChargeBytes | undefined;
 }
 
@@ -20,9 +20,9 @@ export interface NdjsonSink {
  * Parses newline-delimited JSON from arbitrarily split chunks. `push` returns the lines that a chunk
  * completes, and `finish` returns any line after the last newline. Line numbers start at 1.
  *
- * An invalid line is reported and skipped, with an error position relative to the start of the line. So
- * is a line that is still incomplete after `lineBytesMax` bytes (LIMIT_EXCEEDED). The reader may hold on
- * to a chunk until its last line is complete.
+ * An invalid line is reported and skipped, with an error position relative to the start of the line. A line
+ * that exceeds `lineBytesMax` bytes is also skipped, and reported as LIMIT_EXCEEDED. The reader may keep a
+ * reference to a chunk until the chunk's last line is complete.
  */
 export class NdjsonReader {
   readonly #parser: JsonParser;
@@ -80,7 +80,7 @@ export class NdjsonReader {
     this.#openBytes = 0;
   }
 
-  /** The bytes after the end of the line that was too long. */
+  /** Skips the rest of a line that is too long, and returns the bytes after its end. */
   #skip(sink: NdjsonSink, chunk: Uint8Array): Uint8Array {
     const end = chunk.indexOf(newline);
     if (end === -1) return new Uint8Array(0);
@@ -98,7 +98,7 @@ export class NdjsonReader {
     sink.add({ line, error });
   }
 
-  /** The kept chunks and `tail`, joined. */
+  /** Concatenates the buffered chunks and `tail`, and empties the buffer. */
   #take(tail: Uint8Array): Uint8Array {
     if (this.#open.length === 0) return tail;
     const block = new Uint8Array(this.#openBytes + tail.length);
@@ -125,7 +125,10 @@ export class NdjsonReader {
       }
   }
 
-  /** Decodes all lines at once, and line by line only if a byte is invalid, to find the line that has it. */
+  /**
+   * Parses a block of lines. The block is decoded in one call, or line by line if it contains invalid
+   * UTF-8, so that only the affected line fails.
+   */
   #parseBlock(block: Uint8Array, sink: NdjsonSink): void {
     let text: string;
     try {
@@ -169,7 +172,7 @@ export class NdjsonReader {
 }
 
 const newline = 0x0a;
-/** The heap size of the objects behind one chunk. */
+/** The estimated heap overhead of one buffered chunk, in bytes. */
 const chunkBytes = 256;
 
 function isBlank(text: string, start: number, end: number): boolean {

@@ -125,7 +125,7 @@ function readHeaders(input: ByteReader): Record<string, string> {
   return headers;
 }
 
-/** Latin-1, as in HTTP. False if the text has other characters or is too long. */
+/** Writes a text as Latin-1, as in HTTP. Returns false if the text has other characters or is too long. */
 function writeText(out: ByteWriter, text: string): boolean {
   const { length } = text;
   if (length > 0xffff) return false;

@@ -3,8 +3,8 @@ import { utf8Encode, type Value } from '@themisdb/base';
 /**
  * Search tokens for prefix and range queries on encrypted values. A value is encoded as a string of
  * symbols, and its token concatenates a truncated MAC of each prefix of that string. Two tokens therefore
- * share a prefix as far as their symbol strings do, but their sort order reveals nothing. All values with
- * a given prefix form one contiguous index range, so each entity needs only one index entry.
+ * have a common prefix exactly as long as their symbol strings do, but their sort order reveals nothing. All
+ * values with a given prefix form one contiguous index range, so each entity needs only one index entry.
  *
  * Symbol strings and MACs are truncated, so an index scan returns false positives. The query rechecks
  * its filter on each hit.
@@ -49,8 +49,8 @@ export function rangeCover(mac: Mac, lower: Value, upper: Value | undefined): re
 }
 
 /**
- * The smallest set of extensions of `row` that covers the suffixes `lower` to `upper`. An empty suffix
- * is unbounded.
+ * Returns the smallest set of prefixes that covers the strings from `row + lower` to `row + upper`. An
+ * empty `lower` or `upper` leaves that side unbounded.
  */
 function between(row: string, lower: string, upper: string): string[] {
   if (row !== '' && /^0*$/.test(lower) && /^3*$/.test(upper)) return [row];

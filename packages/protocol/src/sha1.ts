@@ -1,7 +1,6 @@
-// SHA-1 (RFC 3174), for UUIDv5 and checksums. Implemented here because browsers offer it only
-// asynchronously.
-// Bulk imports compute one hash per key, so the code reuses scratch memory and avoids views of small
-// arrays, which cost more than the hash.
+// SHA-1 (RFC 3174), for UUIDv5 and checksums. It is implemented here because browsers offer only an
+// asynchronous API. Bulk imports compute one hash per key, so the code reuses scratch memory and avoids
+// creating views of small arrays, which would cost more than the hash.
 const words = new Int32Array(80);
 const state = new Int32Array(5);
 const shortPadded = new Uint8Array(192);
@@ -38,7 +37,7 @@ function digest(padded: Uint8Array, length: number): void {
   for (let block = 0; block < blocks; block++) compress(padded, block * 64);
 }
 
-/** The message, a one bit, zeros, and the length in bits. */
+/** Pads a message as SHA-1 requires: with a one bit, zeros, and the message length in bits. */
 function pad(message: Uint8Array): Uint8Array {
   const { length } = message;
   const bytes = (((length + 8) >> 6) + 1) * 64;

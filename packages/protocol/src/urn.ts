@@ -55,7 +55,7 @@ export function parseUrn(text: string): Urn {
   return { model: model as Model, namespace: parts[3]!, collection: parts[4]!, uuid: uuid! };
 }
 
-/** Whether `text` is meant as a URN: decides between a URN and a `collection/key` id. */
+/** Whether `text` should be parsed as a URN rather than as a `collection/key` id. */
 export function looksLikeUrn(text: string): boolean {
   return /^urn:/i.test(text);
 }

@@ -1,7 +1,7 @@
 import { utf8Encode } from '@themisdb/base';
 import { sha1 } from './sha1.ts';
 
-/** 36 characters, lower case, of any RFC 9562 version. */
+/** A UUID of any RFC 9562 version, as 36 lower-case characters. */
 export type Uuid = string & { readonly __uuid: unique symbol };
 
 const uuidPattern = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
@@ -45,7 +45,7 @@ export function uuidBytes(uuid: Uuid): Uint8Array {
   return out;
 }
 
-/** RFC 9562 §5.5: name-based, SHA-1. */
+/** Computes a name-based version 5 UUID, which uses SHA-1 (RFC 9562, section 5.5). */
 export function uuidV5(namespace: Uint8Array, name: string): Uuid {
   const text = utf8Encode(name);
   const input = new Uint8Array(16 + text.length);
@@ -91,7 +91,7 @@ function digitOf(code: number): number {
 
 const hexCodes: readonly number[] = Array.from('0123456789abcdef', (each) => each.charCodeAt(0));
 
-/** The text of the uuid at `source[at, at + 16)`, as 36 bytes. */
+/** Writes the 36-byte text form of the 16-byte uuid at `source[at]`. */
 export function writeUuidText(
   source: Uint8Array,
   at: number,

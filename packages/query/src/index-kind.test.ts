@@ -5,7 +5,7 @@ import { valueAt } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { TestDatabase } from './testing/test-database.ts';
 
-// Two complete index kinds that no other code knows about.
+// Defines two complete index kinds, to show that a new kind needs no changes to the query engine.
 
 const define: PlannedIndexKind['define'] = ({ fields }) => {
   const plain = { unique: false, sparse: false, deduplicate: true };

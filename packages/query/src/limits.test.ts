@@ -230,7 +230,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
         expect(new Set(codes)).toEqual(new Set(['TOO_MANY_REQUESTS', 'no error']));
         expect(await database.query(text)).toEqual([100_000]);
       },
-      // One query may take three quarters, which is 10 MB.
+      // One query may use three quarters of this total, which is 10 MB.
       { memoryBytesTotalMax: 13_300_000 },
     );
   });

@@ -15,16 +15,17 @@ import { TestDatabase } from './testing/test-database.ts';
 /**
  * Scripts under testdata, each on a fresh database. Commands:
  *
- * - `load NAME [edges | series]`: a collection of the documents (or points) below, one a line.
+ * - `load NAME [edges | series]`: creates a collection from the documents or points below it, one per line.
  * - `graph NAME edges=(a,b) vertices=(c,d)`: a named graph.
  * - `index COLLECTION fields=(a,b) type=geo unique sparse stored=(c) name=n`; for a vector index
  *   `dimension=2 metric=l2`.
- * - `query [unordered] [stats=(name,…)]`: the results, one a line, then warnings and statistics. The
- *   text may begin with lines `params {…}` and `options {…}`. A query that reads is run again with
- *   every optimizer rule off and with batches of one row, and must give the same.
+ * - `query [unordered] [stats=(name,…)]`: prints the results, one per line, and then warnings and
+ * statistics.
+ *   The text may begin with the lines `params {…}` and `options {…}`. A read-only query is run again with
+ *   all optimizer rules disabled and with batches of one row, and must give the same results.
  * - `explain`: the plan.
  *
- * UPDATE_SCRIPTS=1 writes what is printed into the files; read the difference before committing it.
+ * UPDATE_SCRIPTS=1 rewrites the expected output; review the diff before committing it.
  */
 const folder = new URL('../testdata/', import.meta.url);
 const files = ['query', 'explain'].flatMap((kind) =>

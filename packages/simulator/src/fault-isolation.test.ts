@@ -32,7 +32,7 @@ function onCluster(
     const client = cluster.client();
     await client.createCollection({ name: 'notes' });
     await client.batchPut(keys.map((ref) => ({ ref, entity: { n: 0 } })));
-    // The leaders spread over the nodes.
+    // Wait until the leaders have been balanced over the nodes.
     await cluster.sleep(5000);
     await body(cluster, client);
   });
@@ -62,7 +62,7 @@ async function untilBalanced(cluster: ServerCluster, client: ThemisClient): Prom
 test('a stuttering node does not slow requests for the shards that other nodes lead', () =>
   onCluster({ nodes: 5, shards: 10 }, async (cluster, client) => {
     const located = await locate(client);
-    // The leader of shard 1 is the worst choice, because it is also the manager.
+    // Choose the leader of shard 1, which is the worst case because it is also the cluster manager.
     const { leader: id } = await client.request<{ leader: number }>('GET', '/api/admin/cluster');
     const { host, env } = cluster.servers[id - 1]!;
     const others = cluster.servers.map((each) => each.host).filter((each) => each !== host);
@@ -110,7 +110,8 @@ test('without shard 1, a node restarts and serves all other data, and schema cha
     await expect(direct.createCollection({ name: 'more' })).rejects.toMatchObject({
       code: 'NO_LEADER',
     });
-    // Planning needs no more than running does. A strong read of the catalog names what it lacks.
+    // Planning a query does not need shard 1. A strong read of the catalog does, and its error names
+    // that shard.
     const startMs = cluster.nowMs;
     await direct.explain('FOR d IN notes RETURN d');
     await direct.request('GET', '/v1/shard-for-key?key=acme');

@@ -17,17 +17,20 @@ export interface PlannedIndexKind extends IndexKind {
 }
 
 /**
- * Tells the query engine which conditions and orders an index can serve, and reads it. From this the engine makes
- * the optimizer rules `use-TYPE-index` and `use-TYPE-index-for-sort`, estimates, EXPLAIN and PROFILE, and runs the
- * scan on the shards.
+ * Tells the query engine which conditions and sort orders an index can serve, and executes the resulting
+ * plans. The engine derives the optimizer rules `use-TYPE-index` and `use-TYPE-index-for-sort`, cost
+ * estimates, and EXPLAIN and PROFILE output from it, and runs the scan on the shards.
  */
 export interface IndexPlanner {
-  /** A plan that finds at least the rows for which a condition holds. The engine still tests the condition. */
+  /**
+   * Returns a plan that finds at least the rows that satisfy a condition. The engine still rechecks the
+   * condition.
+   */
   forFilter?(condition: Expression, scope: IndexScope): IndexPlan | undefined;
   /**
-   * A plan that returns rows in the exact order of a SORT before a LIMIT, so that the SORT can be
-   * removed. It must find all rows, or those of `filtered` if `forFilter` produced that plan for the
-   * same index.
+   * Returns a plan that produces rows in the exact order of a SORT with LIMIT, so that the SORT can be
+   * removed. If `forFilter` produced a plan for the same index, it is passed as `filtered`, and the new
+   * plan need only find its rows. Otherwise the plan must find all rows.
    */
   forSort?(key: SortKey, scope: IndexScope, filtered: IndexPlan | undefined): IndexPlan | undefined;
   /** Executes a plan with the values of its inputs, and yields each record once. */
@@ -44,13 +47,16 @@ export interface IndexScope {
   readonly index: IndexInfo;
   /** Whether the expressions are the indexed attributes of the row, in their order. */
   areFields(expressions: readonly Expression[]): boolean;
-  /** Whether the value of an expression is known before the scan begins. Only these can be inputs. */
+  /**
+   * Whether an expression can be evaluated before the scan begins. Only such expressions can be plan
+   * inputs.
+   */
   isKnown(expression: Expression): boolean;
   /** The expression as EXPLAIN prints it. */
   show(expression: Expression): string;
 }
 
-/** Plain data, so that it can be sent to other shards. */
+/** A plan for an index scan. It is plain data, so that it can be sent to other shards. */
 export interface IndexPlan {
   readonly inputs: Readonly<Record<string, Expression>>;
   /** The estimated share of the collection that is read, from 0 to 1. */

@@ -26,7 +26,7 @@ export type Validate = (value: Value, pointer: string) => Violation | undefined;
 
 const depthMax = 64;
 const recursionMax = 500;
-/** Limits the call stack of compilation, which follows references. */
+/** The maximum nesting of subschemas and references during compilation, which prevents a stack overflow. */
 const compileDepthMax = 300;
 
 /**
@@ -91,7 +91,10 @@ class SchemaCompiler {
     return this.#counted(schema, all(checks));
   }
 
-  /** Counts each use of a subschema: its own size, and the size of the value if a keyword walks it. */
+  /**
+   * Wraps a validator so that each call is charged for the size of the subschema, and for the size of
+   * the value if a keyword iterates over it.
+   */
   #counted(schema: ValueObject, validate: Validate): Validate {
     const work = this.#work;
     let steps = 1;
@@ -132,7 +135,10 @@ class SchemaCompiler {
     );
   }
 
-  /** References may be recursive, so the target is compiled once and looked up at run time. */
+  /**
+   * Compiles a `$ref`. References may be recursive, so the target is compiled once and looked up at run
+   * time.
+   */
   #reference(value: Value, at: string): Validate {
     if (typeof value !== 'string' || !value.startsWith('#')) {
       refuse(at, '$ref must point inside the schema: "#" or "#/$defs/name"');

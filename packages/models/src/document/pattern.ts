@@ -50,7 +50,7 @@ function compileCost(source: string): number {
 }
 
 const rangeEnds = /-(?:\\x\{([0-9a-fA-F]+)\}|([^\0-\x7f]))/gu;
-/** The last code point that has another case. */
+/** The highest code point that has an upper-case or lower-case counterpart. */
 const foldedMax = 0x1e943;
 
 /**

@@ -1,14 +1,19 @@
 import { isArray, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-/** The steps that every validation may take. A step is 50 to 100 ns. */
+/** The base budget of steps for every validation. A step takes 50 to 100 ns. */
 const baseSteps = 50_000;
-/** The further steps per nested value and per sixteen characters of the instance. */
+/**
+ * The additional budget for each nested value, and for every sixteen characters, of the validated value.
+ */
 const stepsPerValue = 500;
-/** A validation cannot pause, so this bounds the time for which it blocks the event loop. */
+/**
+ * The absolute limit on steps. A validation cannot yield, so this bounds how long it blocks the event
+ * loop.
+ */
 const stepsMax = 8_000_000;
 const compileStepsMax = 2_000_000;
-/** Limits the call stack. */
+/** The maximum nesting of subschemas during validation, which prevents a stack overflow. */
 const depthMax = 1200;
 
 /**
@@ -19,7 +24,10 @@ export class SchemaWork {
   #steps = 0;
   #limit = 0;
   #depth = 0;
-  /** The instance, until its size has been added to the limit. Most validations never need the size. */
+  /**
+   * The value being validated, if its size has not been added to the budget yet. It is measured lazily,
+   * because most validations stay within the base budget.
+   */
   #unmeasured: Value | undefined;
   #isCompiling = false;
 
@@ -58,7 +66,11 @@ export class SchemaWork {
     this.#depth--;
   }
 
-  /** Call before the work is done. @throws INVALID_SCHEMA, LIMIT_EXCEEDED */
+  /**
+   * Charges steps against the budget. Call this before doing the work.
+   *
+   * @throws INVALID_SCHEMA or LIMIT_EXCEEDED.
+   */
   add(steps: number): void {
     this.#steps += steps;
     if (this.#steps <= this.#limit) return;
@@ -75,7 +87,10 @@ export class SchemaWork {
     });
   }
 
-  /** Counts a pattern search. The estimate is a worst case, so only the highest budget applies to it. */
+  /**
+   * Charges for a regular expression search. `steps` is a worst-case estimate, so it counts only against
+   * `stepsMax`.
+   */
   addSearch(steps: number): void {
     this.#raiseLimit(steps);
     this.add(steps + 1);
@@ -87,8 +102,8 @@ export class SchemaWork {
 }
 
 /**
- * The number of nested values, where sixteen characters count as one. Counting stops beyond the highest
- * budget, because a value that shares its parts can be exponentially large.
+ * Counts the nested values of a value, where sixteen characters count as one. Counting stops after
+ * `room`, because a value that shares its parts can be exponentially large.
  */
 export function sizeOf(value: Value, room: number = stepsMax): number {
   if (typeof value === 'string') return 1 + (value.length >> 4);

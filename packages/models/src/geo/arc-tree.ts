@@ -22,7 +22,7 @@ export interface Edge extends Arc {
 
 const arcsPerLeaf = 4;
 
-/** The tree of a single point, which counts as an arc without length. */
+/** Builds the tree of a single point, which is treated as an arc of length zero. */
 export function treeOfPoint(point: Vector): ArcTree {
   return { centre: point, radius: 0, path: [point, point], from: 0, to: 1 };
 }
@@ -60,7 +60,7 @@ export function* joinTrees(trees: readonly ArcTree[], meter: Meter): Steps<ArcTr
   return level[0]!;
 }
 
-/** The smallest ball that encloses both. */
+/** Returns the smallest ball that encloses two balls. */
 function around(a: Ball, b: Ball): Ball {
   const apart = chord(a.centre, b.centre);
   if (apart + b.radius <= a.radius) return a;
@@ -96,7 +96,7 @@ export function edgesNear(tree: ArcTree, arc: Arc, meter: Pick<Meter, 'work'>): 
   return found;
 }
 
-/** Yields the edges in their order, except for some that are outside of `ball`. */
+/** Yields the edges in path order, skipping subtrees that lie entirely outside `ball`. */
 export function* edgesIn(tree: ArcTree, ball: Ball = tree): Generator<Edge, void> {
   const open = [tree];
   for (let node = open.pop(); node !== undefined; node = open.pop()) {
@@ -122,8 +122,8 @@ export interface Gap {
 /**
  * Finds the nearest points of two trees whose arcs do not cross, by branch and bound.
  *
- * @param limit If given, the search only decides whether the trees come within this angle: it returns
- * the first gap that is no wider, or else undefined.
+ * @param limit If given, the search only decides whether the trees come within this angle of each other. It
+ * returns the first gap that is at most `limit`, or undefined if there is none.
  */
 export function* narrowestGap(
   a: ArcTree,

@@ -45,7 +45,7 @@ export function isOn(arc: Arc, point: Vector): boolean {
   return mayEnter(arc, { centre: point, radius: 0 });
 }
 
-/** False if the arc certainly stays outside of the ball. */
+/** Whether an arc may intersect a ball. False positives are possible, but false negatives are not. */
 export function mayEnter(arc: Arc, { centre, radius }: Ball): boolean {
   const reach = radius + tolerance;
   return (

@@ -9,13 +9,13 @@ import { angle, earthRadius, normalized, type Vector } from './vector.ts';
 const { cellid } = s2;
 
 /**
- * Maps places on the earth to numbers, so that an index can find them by range. S2 numbers the cells of
- * a grid so that nearby places mostly have similar numbers, and everything in a cell is in one range.
- * The cells here are of level 24 (half a metre) or coarser. Without their lowest 12 bits, which are 0,
- * their ids have 52 bits.
+ * Maps locations on the earth to numbers, so that an index can find them with range scans. S2 numbers the
+ * cells of a hierarchical grid so that nearby locations mostly get close numbers, and each cell covers one
+ * contiguous range. This file uses cells of level 24 (half a metre) or coarser. The lowest 12 bits of their
+ * ids are 0 and are dropped, which leaves a 52-bit number.
  *
- * An entity is indexed under the cell of its centroid. An entity that is not a point is also indexed
- * under the cells that cover it, as negative numbers.
+ * An entity is indexed under the cell of its centroid. A line or polygon is also indexed under the cells
+ * that cover it, which are stored as negative numbers.
  */
 const levelMax = 24;
 const unusedBits = 12n;
@@ -24,7 +24,10 @@ const unusedBits = 12n;
 const coveringCells = 8;
 /** The maximum number of cells in the covering of a search region. */
 const regionCells = 16;
-/** The work after which a covering is refined no further. An index computes it without yielding. */
+/**
+ * The work limit for refining a covering. It is needed because an index computes coverings without
+ * yielding.
+ */
 const coverUnitsMax = 2_000_000;
 
 function numberOf(cell: bigint): number {
@@ -35,7 +38,10 @@ function cellOf([x, y, z]: Vector): bigint {
   return cellid.parent(cellid.fromPoint(s2.Point.fromCoords(x, y, z)), levelMax);
 }
 
-/** All numbers under which a shape is indexed; see above. */
+/**
+ * Returns the index keys of a shape: the cell of its centroid and, unless it is a point, its negated
+ * covering cells.
+ */
 export function numbersOf(shape: GeoShape): number[] {
   const own = numberAt(shape.centroid);
   if (shape.type === 'Point') return [own];
@@ -58,11 +64,11 @@ export const squareMetresPerNumber: number =
   (4 * Math.PI * earthRadius ** 2) / (6 * 2 * 4 ** levelMax);
 
 /**
- * The centre of the smallest cell with that number, which is within a metre of every centroid indexed
- * under it.
+ * Returns the centre of the smallest cell with this number. It is within a metre of every centroid that
+ * is indexed under the number.
  */
 export function positionOf(number: number): Vector {
-  // S2's `cellid.point`, without its bigints.
+  // This is S2's `cellid.point`, reimplemented without bigints for speed.
   const high = Math.floor(number / 2 ** 25);
   const low = (number - high * 2 ** 25) >> 1;
   const face = high >> 24;
@@ -104,8 +110,8 @@ export function rangesAround(centre: Vector, metres: number): NumberRange[] {
 }
 
 /**
- * Up to 4 × 4 cells of one level that cover a small circle, in a fraction of the time that S2's general search takes.
- * Undefined unless the circle lies on one face of S2's cube.
+ * Covers a small circle with up to 4 × 4 cells of one level, which is much faster than S2's general
+ * algorithm. Returns undefined unless the circle lies on a single face of S2's cube.
  */
 function blockAround(centre: Vector, radius: number): bigint[] | undefined {
   if (radius > 0.1) return undefined;
@@ -165,7 +171,7 @@ export function* rangesTouching(
   return joined([...points, ...shapes, ...larger]);
 }
 
-/** A cell by its place on the grid of a face, which is cheaper to split than an S2 cell. */
+/** A cell given by its grid coordinates on a cube face. It is cheaper to split than an S2 cell. */
 interface GridCell {
   readonly face: number;
   readonly level: number;

@@ -2,15 +2,18 @@ import { objectFrom, type Value } from '@themisdb/base';
 import type { Meter } from '../contract/meter.ts';
 import { NotAShape } from './not-a-shape.ts';
 
-/** A wider box is cut into parts, so that none is as large as a hemisphere. */
+/** The maximum width of one polygon. A wider box is split, so that no part is as large as a hemisphere. */
 const partDegreesMax = 120;
-/** Great-circle arcs follow a parallel to within 5 cm in a box of 14°, and 30 m in one around the earth. */
+/**
+ * The minimum spacing of the vertices that approximate a parallel with great-circle arcs. The error is
+ * at most 5 cm for a box 14° wide, and 30 m for a box around the whole earth.
+ */
 const stepDegreesMin = 0.02;
 const stepsMax = 720;
 
 /**
- * The GeoJSON of `[west, south, east, north]`. Longitudes beyond ±180, as a map gives them after
- * panning, wrap around. Throws `NotAShape`.
+ * Converts a bounding box `[west, south, east, north]` to GeoJSON. Longitudes beyond ±180, which web
+ * maps report after panning, wrap around. Throws `NotAShape`.
  */
 export function envelopeOf(bounds: readonly Value[], meter: Meter): Value {
   if (!bounds.every((each) => typeof each === 'number'))

@@ -65,7 +65,10 @@ function nearerThan(
   return plan && { ...plan, inputs: { ...plan.inputs, withNull } };
 }
 
-/** The input that selects the distance between the nearest points, if a call measures that. */
+/**
+ * Returns the plan input `byOutline` for an `ST_` function, which measures between nearest points rather
+ * than centroids.
+ */
 function measureOf(call: Expression): IndexPlan['inputs'] {
   const isByOutline = call.type === 'FunctionCall' && call.name.startsWith('ST_');
   return isByOutline ? { byOutline: { type: 'Boolean', span: call.span, value: true } } : {};

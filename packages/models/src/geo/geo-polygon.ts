@@ -9,7 +9,7 @@ import { degree, samePoint, type Vector } from './vector.ts';
 
 export interface GeoPolygon {
   readonly outer: GeoRing;
-  /** Each hole encloses the part that is cut out. */
+  /** The holes. The inside of each of these rings is the area that is cut out of the polygon. */
   readonly holes: readonly GeoRing[];
 }
 
@@ -40,7 +40,8 @@ export function* polygonsOf(
       if (ring !== undefined) rings.push(ring);
       else if (i === 0) collapsed.push(path);
     }
-    // The order of rings means nothing on a sphere: TopoJSON lists the coast of Antarctica second.
+    // Take the largest ring as the outer one. On a sphere, the first ring need not be the outer one:
+    // for example, TopoJSON lists the coast of Antarctica second.
     const outer = rings.reduce((a, b) => (b.area > a.area ? b : a), rings[0]!);
     if (rings.length > 0) polygons.push({ outer, holes: rings.filter((ring) => ring !== outer) });
   }
@@ -52,8 +53,8 @@ export function* polygonsOf(
 }
 
 /**
- * Chooses the side of a ring that is its inside: the smaller one, unless the ring, drawn on a flat world map, does
- * not cross the map's edge and encloses more than half of the map.
+ * Decides which side of a ring is its inside. This is normally the smaller side. It is the larger side
+ * if the ring, drawn on a flat world map, encloses more than half of the map without crossing its edge.
  */
 function sideOf(ring: Positions): 'smaller' | 'larger' {
   let area = 0;

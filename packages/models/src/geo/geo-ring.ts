@@ -11,7 +11,7 @@ export interface GeoRing {
   readonly edges: ArcTree;
   /** The area on the unit sphere. */
   readonly area: number;
-  /** The sum of all positions inside, which points to the centroid. */
+  /** The integral of the position vector over the inside of the ring. It points towards the centroid. */
   readonly moment: Vector;
   readonly enclosesOrigin: boolean;
   /** A point inside. */
@@ -21,9 +21,9 @@ export interface GeoRing {
 type Border = Pick<GeoRing, 'edges' | 'enclosesOrigin'>;
 
 const { vector: s2Origin } = s2.Point.originPoint();
-/** A point that is unlikely to be on any edge. */
+/** The reference point for point-in-polygon tests, chosen so that it is unlikely to lie on any edge. */
 const origin: Vector = [s2Origin.x, s2Origin.y, s2Origin.z];
-/** Another such point, far from the origin and from its antipode. */
+/** A second reference point, far from both the origin and its antipode. */
 const detour = normalized([0.7390851332, 0.5671432904, 0.0123456789])!;
 
 /**
@@ -35,7 +35,8 @@ export function* ringOf(
   side: 'smaller' | 'larger',
   meter: Meter,
 ): Steps<GeoRing | undefined> {
-  // The triangles sum to the area of the side without the origin, which is positive if it is on the left.
+  // The signed triangle areas add up to the area of the side that does not contain the origin. The sum
+  // is positive if that side is on the left.
   let sum = 0;
   let moment: Vector = [0, 0, 0];
   for (let i = 1; i < path.length; i++) {

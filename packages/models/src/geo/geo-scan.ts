@@ -35,7 +35,8 @@ export async function* geoScan(
   if (place === undefined || (nearest === undefined && metres !== undefined && bound === undefined))
     return yield* source.all();
   if (withNull === true || nearest !== undefined) yield* withoutLocation(source);
-  // If all locations are points, the distance between centroids is exact, and that search reads fewer entries.
+  // If all locations are points, the nearest points are the centroids. The centroid search is then
+  // preferred, because it reads fewer entries.
   const byCentroid = byOutline !== true || (place.type === 'Point' && !(await hasShapes(source)));
   if (nearest !== undefined) {
     const end = Math.min(halfWayRound, bound ?? halfWayRound);
@@ -77,7 +78,7 @@ function numberIn({ values }: IndexEntry): number {
   return values[0] as number;
 }
 
-/** Whether the index holds anything but points. */
+/** Whether the index contains any location that is not a point. */
 async function hasShapes(source: IndexSource): Promise<boolean> {
   const covers = { from: -Number.MAX_SAFE_INTEGER, to: -1 };
   return (await firstEntries(covers, { limit: 1 }, source)).length > 0;

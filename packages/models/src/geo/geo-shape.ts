@@ -18,14 +18,17 @@ import { angle, normalized, scaled, sumOf, type Vector } from './vector.ts';
  * `geography`, edges are arcs of great circles, so the antimeridian and the poles need no special treatment.
  */
 export interface GeoShape {
-  /** The GeoJSON type. A Feature has that of its geometry. */
+  /** The GeoJSON type. For a Feature, this is the type of its geometry. */
   readonly type: string;
   readonly points: readonly Vector[];
   readonly lines: readonly (readonly Vector[])[];
   readonly polygons: readonly GeoPolygon[];
   /** The points, the lines and the borders of the polygons. */
   readonly outline: ArcTree;
-  /** Weighted by area if there are polygons, or else by length, or else the mean of the points. */
+  /**
+   * The centroid of the polygons if there are any, otherwise that of the lines, and otherwise that of
+   * the points.
+   */
   readonly centroid: Vector;
 }
 
@@ -73,7 +76,10 @@ export function shapeInSteps(value: ValueObject, meter: Meter): Steps<GeoShape> 
   });
 }
 
-/** The polygon of one ring, closed or not, that encloses less than half of the earth. */
+/**
+ * Builds a polygon from one ring, which need not be closed. The inside is the smaller of the ring's two
+ * sides.
+ */
 export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter): Steps<GeoShape> {
   const ring = listOf(given, 3);
   return cached(ring, isLongitudeFirst, function* () {
@@ -90,12 +96,15 @@ export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter)
 }
 
 /**
- * Prepared shapes, by the identity of their coordinates. Storage keeps that identity for as long as it
- * caches a version of an entity, so a stored shape is prepared once.
+ * Caches parsed shapes by the identity of their coordinate arrays. Storage returns the same arrays for
+ * as long as it caches a version of an entity, so a stored shape is parsed only once.
  */
 const known = new WeakMap<object, { readonly reading: Value; readonly shape: GeoShape }>();
 
-/** @param reading Distinguishes the shapes that can be made of the same coordinates. */
+/**
+ * @param reading Distinguishes different interpretations of the same coordinates, such as their
+ * geometry type or axis order.
+ */
 function* cached(key: object, reading: Value, prepare: () => Steps<GeoShape>): Steps<GeoShape> {
   const found = known.get(key);
   if (found?.reading === reading) return found.shape;
@@ -109,7 +118,10 @@ const positionsMax = 100_000;
 const tooLarge = `a shape may have ${positionsMax} positions; simplify or split it`;
 const bytesPerPosition = 200;
 
-/** The work that parsing may take. Only rings that run along themselves or each other need more. */
+/**
+ * The work allowed for parsing each position. Only rings that overlap themselves or each other exceed
+ * it.
+ */
 const unitsPerPosition = 600;
 const unitsPerShape = 2_000_000;
 

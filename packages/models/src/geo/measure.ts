@@ -38,7 +38,10 @@ export function* distance(
   return metresBetween(from, to, ellipsoid);
 }
 
-/** Whether the `distance` on the sphere is at most `metres`, which takes less work than measuring it. */
+/**
+ * Whether the spherical distance between two shapes is at most `metres`. This is cheaper than computing
+ * `distance`.
+ */
 export function* isWithinDistance(
   a: GeoShape,
   b: GeoShape,

@@ -3,13 +3,19 @@ import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
 import { NotAShape } from './not-a-shape.ts';
 import { chord, fromDegrees, samePoint, scaled, toDegrees, type Vector } from './vector.ts';
 
-/** Returns an array of GeoJSON's `coordinates`. Throws `NotAShape`, as all functions here do. */
+/**
+ * Checks that a part of GeoJSON `coordinates` is an array of at least `lengthMin` elements, and returns
+ * it. Like all functions in this file, it throws `NotAShape`.
+ */
 export function listOf(value: Value, lengthMin: number): readonly Value[] {
   if (isArray(value) && value.length >= lengthMin) return value;
   throw new NotAShape(`expected an array of at least ${lengthMin} elements in coordinates`);
 }
 
-/** Published borders have longitudes such as 180.00000000000006. */
+/**
+ * The tolerance for out-of-range coordinates. Published datasets contain longitudes such as
+ * 180.00000000000006.
+ */
 const roundingDegrees = 1e-6;
 
 /** Converts a position. A third number, the height, is ignored. */

@@ -49,10 +49,14 @@ export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean
   );
 }
 
-/** Whether a point that a shape covers is not on its boundary. A seam between two parts is no boundary. */
+/**
+ * Whether a point that a shape covers lies in its interior. An edge shared by two parts counts as
+ * interior.
+ */
 function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
   const isBorder = (arc: Arc): boolean => {
-    // Step away from the vertex, where the sides of one edge can lie on the next.
+    // Move slightly along the edge before testing its sides. At a vertex, a test point could fall on
+    // the adjacent edge.
     const share = Math.min(1, (1000 * tolerance) / chord(point, arc.centre));
     const [left, right] = sidesOf(arc, normalized(between(point, arc.centre, share))!);
     return isInside(shape, left, meter) !== isInside(shape, right, meter);

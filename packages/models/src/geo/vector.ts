@@ -63,7 +63,10 @@ export function between(a: Vector, b: Vector, share: number): Vector {
   return [a[0] + (b[0] - a[0]) * share, a[1] + (b[1] - a[1]) * share, a[2] + (b[2] - a[2]) * share];
 }
 
-/** Allows for rounding, so that longitudes 180 and -180 are the same, as are all longitudes of a pole. */
+/**
+ * Whether two points are equal up to rounding. Longitudes 180 and -180 are thus equal, as are all
+ * longitudes at a pole.
+ */
 export function samePoint(a: Vector, b: Vector): boolean {
   return chord(a, b) < 1e-14;
 }

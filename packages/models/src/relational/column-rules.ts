@@ -45,7 +45,8 @@ export function columnRules(
       }
       for (const column of columns) {
         const { name } = column;
-        // A row that is older than a column has null there, which a default declared later must not change.
+        // A row written before the column was added has null in it. An update must not replace that
+        // null with the default.
         const isOlder = operation === 'update' && !Object.hasOwn(before!, name);
         if (column.generated !== undefined) row[name] = null;
         else if (Object.hasOwn(document, name) || isOlder)
@@ -73,7 +74,10 @@ function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): V
   throw columnError(collection, column, `must be ${columnTypes[column.type].requirement(column)}`);
 }
 
-/** A write may repeat the new or the old value of a generated column, so that a row can be read and written back. */
+/**
+ * Rejects a write that sets a generated column. The column's old or new value is accepted, so that a row
+ * can be read and written back.
+ */
 function mustNotOverride(
   collection: CollectionInfo,
   column: ColumnSpec,
@@ -94,7 +98,10 @@ function columnError(collection: CollectionInfo, column: ColumnSpec, requirement
   });
 }
 
-/** A batch repeats an error for each item, so its message must stay short. */
+/**
+ * The maximum number of column names in an error message. A batch repeats the message for each item, so
+ * it must stay short.
+ */
 const shownMax = 30;
 
 function unknownColumn(

@@ -60,11 +60,14 @@ export function tryStoredBytes(hex: string): string | undefined {
   return hex.length % 2 === 0 && !/[^0-9a-f]/i.test(hex) ? hex.toLowerCase() : undefined;
 }
 
-/** Equal values of one column have the same form. Nothing is rounded. */
+/**
+ * Converts a decimal to its column's canonical form, so that equal values are stored identically. It
+ * never rounds.
+ */
 function tryStoredDecimal(value: Value, column: DeclaredType): Value | undefined {
   const decimal = Decimal.tryFrom(value);
   if (decimal === undefined) return undefined;
-  // A longer double may have lost digits before it arrived.
+  // A double with more than 15 digits is rejected, because it may already have been rounded.
   const isDouble = typeof value === 'number' && !Number.isSafeInteger(value);
   if (isDouble && decimal.significantDigits > doubleDigits) return undefined;
   const { precision, scale = 0 } = column;

@@ -5,8 +5,9 @@ import { Decimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
 /**
- * Converts the value of a column whose type changes. A value that has no exact counterpart is returned as it
- * is, so that the new type refuses it. Only a timestamp loses something: as a date, it is its day in UTC.
+ * Converts a value to the new type of its column. A value that cannot be converted exactly is returned
+ * unchanged, so that validation rejects it. The only lossy conversion is from timestamp to date, which
+ * keeps the day in UTC.
  */
 export function convertValue(value: Value, column: DeclaredType): Value {
   const to = column.type;

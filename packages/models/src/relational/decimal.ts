@@ -1,9 +1,12 @@
 import { isNumber, tryParseInteger, type Numeric, type Value } from '@themisdb/base';
 
-/** The most digits that a `decimal` column can declare, and that an operand can have on each side of its point. */
+/**
+ * The maximum precision of a `decimal` column, and the maximum number of digits on each side of an
+ * operand's decimal point.
+ */
 export const decimalDigitsMax = 1_000;
 
-/** `half` rounds to the nearest value, and halves away from zero, as PostgreSQL does. */
+/** A rounding mode. `half` rounds to the nearest value, with ties away from zero, as PostgreSQL does. */
 export type Rounding = 'half' | 'floor' | 'ceil';
 
 const syntax = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,4}))?$/i;
@@ -22,8 +25,8 @@ export class Decimal {
   }
 
   /**
-   * Reads a number or a numeric string. A double stands for the shortest digits that denote it, so 0.1 is one
-   * tenth. Returns undefined for other values, and for those with too many digits.
+   * Parses a number or a numeric string. A double is read as its shortest decimal representation, so 0.1
+   * is exactly one tenth. Returns undefined for other values, and for values with too many digits.
    */
   static tryFrom(value: Value): Decimal | undefined {
     if (!isNumber(value) && typeof value !== 'string') return undefined;
@@ -37,7 +40,10 @@ export class Decimal {
     return new Decimal(BigInt(`${sign}${whole}${fraction}`), scale);
   }
 
-  /** The number of digits from the first that is not zero up to the point. It is −1 for 0.05. */
+  /**
+   * The position of the leading digit relative to the decimal point: 3 for 123, 0 for 0.5 and −1 for
+   * 0.05.
+   */
   get magnitude(): number {
     return this.units === 0n ? 0 : this.#digits.length - this.scale;
   }
@@ -94,7 +100,7 @@ export class Decimal {
     return this.units < 0n ? `-${text}` : text;
   }
 
-  /** The number that prints as this decimal, if there is one. */
+  /** Converts the decimal to a number, if there is a number with exactly these digits. */
   tryNumber(): Numeric | undefined {
     const text = this.toText();
     const number = this.scale === 0 ? tryParseInteger(text) : Number(text);
@@ -102,8 +108,9 @@ export class Decimal {
   }
 
   /**
-   * A string that sorts as the number does: the sign, the magnitude, and the digits, which are complemented for
-   * negative numbers. Indexes store it, so it must never change.
+   * Returns a string whose sort order matches the numeric order. It consists of the sign, the magnitude
+   * and the digits, which are complemented for negative numbers. Indexes store this format, so it must
+   * never change.
    */
   sortKey(): string {
     if (this.units === 0n) return '1';
@@ -122,8 +129,8 @@ export class Decimal {
 }
 
 /**
- * Returns a value that sorts among the keys of decimals as `value` sorts among numbers. An array becomes the keys of
- * its elements.
+ * Converts a value so that it can be compared with the sort keys of decimals, giving the same result as
+ * a numeric comparison. An array is converted element by element.
  */
 export function decimalSortKey(value: Value): Value {
   if (Array.isArray(value)) return value.map(decimalSortKey);

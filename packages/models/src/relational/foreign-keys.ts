@@ -22,10 +22,10 @@ interface ForeignKey {
 }
 
 /**
- * The rules for foreign keys from and to a collection. A referenced entity must exist. Removing it is
- * refused, removes the referring entities too, or sets their columns to null. Null never refers to
- * anything (SQL:2016 MATCH SIMPLE). All reads go through the writing transaction, so a concurrent
- * removal is a conflict at commit, at any isolation level.
+ * The rules for the foreign keys from and to a collection. A referenced entity must exist. Depending on
+ * `onDelete`, removing it fails, cascades to the referring entities, or sets their columns to null. A null
+ * column is never checked (SQL:2016 MATCH SIMPLE). All reads go through the writing transaction, so a
+ * concurrent removal causes a conflict at commit, at any isolation level.
  */
 export function foreignKeyRules(
   collection: CollectionInfo,
@@ -101,7 +101,8 @@ async function targetExists(
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
-  // A UUID finds its entity in either case, but a removal would find only rows with the exact key.
+  // A UUID key is found in upper or lower case. Require an exact match, because a later removal finds
+  // the referring rows only by the exact key.
   return target !== undefined && matches(target, match);
 }
 
@@ -188,7 +189,8 @@ async function findMatching(
     const equal = index.fields.slice(0, match.size).map((field, n) => {
       const value = match.get(field)!;
       if (index.paths[n]!.expression === undefined) return value;
-      // The index holds the keys of wide decimals. As without it, only the stored form matches.
+      // The index stores wide decimals as sort keys. Match only a value in the column's stored form, as
+      // a scan without the index would.
       const column = collection.columns!.find(({ name }) => name === field)!;
       return tryStored(value, column) === value && decimalSortKey(value);
     });
@@ -203,7 +205,10 @@ async function findMatching(
   return found;
 }
 
-/** A ready index that begins with the columns of `match`; a sparse one only when it has no other fields. */
+/**
+ * Finds a ready index that begins with the columns of `match`. A sparse index qualifies only if it has
+ * no other fields.
+ */
 function indexOn(collection: CollectionInfo, match: Match): IndexInfo | undefined {
   return collection.indexes.find(
     (index) =>

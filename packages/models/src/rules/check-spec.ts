@@ -143,9 +143,9 @@ export function checkSchema(schema: NonNullable<CollectionSpec['schema']>): void
   compileSchema(schema.rule);
 }
 
-/** As in PostgreSQL. */
+/** The maximum number of columns, as in PostgreSQL. */
 const columnsMax = 1600;
-/** Each unique column and foreign key has an index. */
+/** The maximum number of unique columns and foreign keys together. Each of them needs an index. */
 const keysMax = 100;
 
 function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catalog): void {

@@ -17,7 +17,8 @@ export function collectionRules(
   const parts: CollectionRules[] = [];
   if (collection.columns !== undefined)
     parts.push(columnRules(collection, collection.columns, compile));
-  // A migration copies rows in any order, and checks the other rules when all of them have arrived.
+  // A hidden collection is the target of a migration, which copies rows in any order. The other rules
+  // are checked once all rows have been copied.
   if (collection.state === 'hidden') return parts[0];
   if (collection.schema !== undefined) parts.push(schemaRules(collection, collection.schema));
   const edges = edgeRules(collection, catalog);
@@ -57,8 +58,8 @@ function chainAfterWrite(steps: readonly AfterWrite[]): AfterWrite {
 }
 
 /**
- * The rules of a restore, which refuse nothing. They only convert the timestamps of backups from before
- * such columns were stored in UTC.
+ * The rules used during a restore. They never reject a document. They only normalize the timestamps in
+ * old backups, made before timestamp columns were stored in UTC.
  */
 export const restoreRules: RulesFactory = ({ columns = [] }) => {
   const names = columns.filter(({ type }) => type === 'timestamp').map(({ name }) => name);

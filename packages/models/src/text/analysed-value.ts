@@ -6,7 +6,7 @@ import type { Analyzer, Spelling } from './analyzer.ts';
 export interface AnalysedValue {
   /** The number of tokens. */
   readonly length: number;
-  /** The distinct spellings by their term, and also by their alias. */
+  /** The distinct words of the text, keyed by their term and also by their alias (see `Spelling`). */
   readonly words: ReadonlyMap<string, readonly PlacedWord[]>;
   /** Numbers, booleans and null, which are not analyzed. */
   readonly scalars: readonly Value[];
@@ -14,14 +14,14 @@ export interface AnalysedValue {
 
 export interface PlacedWord {
   readonly spelling: Spelling;
-  /** Ascending. */
+  /** The positions at which the word occurs, in ascending order. */
   readonly positions: number[];
 }
 
 /** The position gap between the strings of an array, which keeps a phrase from spanning two of them. */
 const positionGap = 100;
 
-/** The size of a distinct word in an `AnalysedValue`. */
+/** The estimated size in bytes of one distinct word in an `AnalysedValue`. */
 const wordBytes = 250;
 
 const memoizedUnitsMax = 100_000;

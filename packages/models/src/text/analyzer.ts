@@ -1,11 +1,14 @@
 import type { Value } from '@themisdb/base';
 
-/** The strings by which a token is found. */
+/** The strings under which a token can be found in a search. */
 export interface Spelling {
   readonly term: string;
   /** The normalized word before stemming, which prefix and fuzzy searches compare. Defaults to the term. */
   readonly form?: string | undefined;
-  /** The term of the same word written without accents, if that is another one. */
+  /**
+   * The term that the word would have if it were written without accents. Absent if that is the same as
+   * `term`.
+   */
   readonly alias?: string | undefined;
 }
 
@@ -39,11 +42,16 @@ export function unitsOfToken(token: Token | number): number {
   return typeof token === 'number' ? token : 50 + token.term.length;
 }
 
-/** One transformation: each analyzer is one, or a pipeline of them. */
+/** One stage of text analysis. An analyzer consists of a single tokenizer or a pipeline of them. */
 export interface Tokenizer {
-  /** `keepsStopwords` is for prefixes: "the" is a stop word, but also the beginning of "theory". */
+  /**
+   * Set `keepsStopwords` for a prefix search: "the" is a stop word, but it is also a prefix of "theory".
+   */
   (text: string, keepsStopwords?: boolean): TokenStream;
-  /** Set if the tokens are the words of `wordsOf`, each mapped by this function. Undefined drops a word. */
+  /**
+   * Present if the tokenizer simply maps each word from `wordsOf` with this function. A result of
+   * undefined drops the word.
+   */
   readonly spellingOf?: (written: string) => Spelling | undefined;
 }
 

@@ -147,7 +147,7 @@ test.each<[analyzer: string, text: string, expected: string]>([
   ['text_ru', 'йод ёж', 'йод еж'],
   ['text_zh', 'Pythonコース入門 ガス Python을 ไม่', 'python コース 入 門 ガス python 을 ไ ม่'],
   ['text_de', 'Donau\u00addampf\u200dschiff', 'donaudampfschiff'],
-  // A letter of Unicode 16, which only some versions of Node.js know.
+  // This letter was added in Unicode 16, so only some versions of Node.js know it.
   ['text_en', 'a\ua7cbb', 'a b'],
 ])('%s makes of %j the terms %j', (analyzer, text, expected) => {
   expect(terms(text, analyzer).join(' ')).toBe(expected);

@@ -31,7 +31,10 @@ export const analyzerNames: readonly string[] = [...builtIn.keys()];
 /** The number of custom analyzers to cache. Each memoizes a few megabytes of words. */
 const definedMax = 32;
 const defined = new LRUCache<string, Analyzer>({ max: definedMax });
-/** Spares a scan from serializing the same definition for every row. */
+/**
+ * Caches analyzers by the identity of their definition, so that a scan need not serialize it for every
+ * row.
+ */
 const byIdentity = new LRUCache<object, Analyzer>({ max: definedMax });
 const definitionUnitsMax = 256 * 1024;
 

@@ -14,7 +14,7 @@ export const CharacterClass = {
   digit: 4,
   katakana: 5,
   hangul: 6,
-  /** Such as "_". */
+  /** Connector punctuation, such as "_". */
   connector: 7,
   /** Combining marks and invisible format characters, which belong to the preceding character. */
   extend: 8,
@@ -36,7 +36,10 @@ export function classAt(text: string, at: number): number {
   return at < text.length ? classes[text.codePointAt(at)!]! : CharacterClass.other;
 }
 
-/** The offset after the character at `at` and the marks that belong to it, but not far beyond `limit`. */
+/**
+ * Returns the offset after the character at `at` and its combining marks. It stops looking for marks at
+ * about `limit`.
+ */
 export function characterEnd(text: string, at: number, limit: number): number {
   let end = at;
   do end += text.codePointAt(end)! > 0xffff ? 2 : 1;

@@ -1,10 +1,10 @@
 import type { Meter, Steps } from '../contract/meter.ts';
 
 /**
- * Whether two words are at most `max` edits apart: insertions, deletions, replacements and, with
- * `transpositions`, swaps of neighbours (optimal string alignment). Row i of the table holds only the
- * columns from i - max to i + max, since all others are further apart. With `isOpenEnded`, any
- * beginning of `b` may stand for `b`.
+ * Whether two words are at most `max` edits apart. An edit is an insertion, a deletion, a substitution
+ * or, with `transpositions`, a swap of adjacent characters (optimal string alignment). With
+ * `isOpenEnded`, it is enough that some prefix of `b` is close enough. Only a band of `max` cells on
+ * either side of the diagonal is computed, because all other cells exceed `max`.
  */
 export function* isWithinEdits(
   a: readonly number[],

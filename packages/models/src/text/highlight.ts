@@ -11,8 +11,9 @@ export interface TextRange {
 }
 
 /**
- * Finds the ranges of a text that match a search, sorted and without overlaps. A phrase yields one range
- * per word, unless phrases are joined; words that touch, as in Chinese, share a range.
+ * Finds the ranges of a text that match a search, sorted and without overlaps. A phrase produces one
+ * range per word, unless the caller asks for phrases to be joined. Words with no space between them, as
+ * in Chinese, share one range.
  */
 export function* matchRangesOf(
   text: string,
@@ -48,7 +49,7 @@ export function* matchRangesOf(
   return yield* merged(ends, joinsPhrases ? 0 : 1, meter);
 }
 
-/** Single words are phrases of one part. */
+/** Returns the phrases that a leaf can match. A single word is treated as a phrase with one part. */
 function phrasesOf(leaf: LeafMatcher): readonly (readonly PhrasePart[])[] {
   if (leaf.type === 'scalar') return [];
   if (leaf.type === 'either') return leaf.alternatives.flatMap(phrasesOf);
@@ -164,7 +165,7 @@ const entities: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** How far an excerpt is shortened to end at a space. */
+/** The maximum number of UTF-16 units by which an excerpt is shortened so that it ends at a space. */
 const wordUnitsMax = 30;
 
 function excerptOf(text: string, places: readonly TextRange[], length: number): TextRange {

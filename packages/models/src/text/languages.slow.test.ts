@@ -14,8 +14,9 @@ import { bm25 } from './score.ts';
 import { scoreTexts } from './score-text.ts';
 import { wordsOf } from './words.ts';
 
-// Each built-in analyzer on the Universal Declaration of Human Rights in its language. The references are PostgreSQL's
-// parser and its build of the Snowball stemmers, and ICU for word boundaries.
+// Runs each built-in analyzer on the Universal Declaration of Human Rights in the analyzer's language. The
+// results are compared with PostgreSQL's text search parser and Snowball stemmers, and with ICU's word
+// boundaries.
 
 const languages = [
   ['de', 'deu_1996', 'german'],
@@ -62,7 +63,7 @@ beforeAll(async () => {
   if (postgres === undefined) return;
   client = new pg.Client(postgres.url);
   await client.connect();
-  // The parser takes its letters from the locale of the database.
+  // PostgreSQL's parser uses the locale of the database to decide which characters are letters.
   await client.query(`CREATE DATABASE texts TEMPLATE template0 LOCALE 'C.UTF-8'`);
   await client.end();
   client = new pg.Client(postgres.url.replace(/postgres$/, 'texts'));
@@ -103,7 +104,7 @@ describe.each(languages)('text_%s', (locale, code, language) => {
       [paragraphs],
     );
     expect(rows.length).toBeGreaterThan(1_000);
-    // PostgreSQL splits at apostrophes, and leaves the elided articles to its stop words.
+    // PostgreSQL splits words at apostrophes, and relies on its stop words to drop the elided articles.
     const isElided = (word: string, text: string): boolean =>
       text.includes(`${word}’`) || text.includes(`${word}'`);
     const missed = rows.filter(

@@ -13,7 +13,7 @@ export type PatternLeaf = LeafMatcher & {
   readonly isExcluded?: true;
   /** The leaf only contributes to the score. */
   readonly isOptional?: true;
-  /** The number of the word or phrase in a search text that the leaf belongs to. */
+  /** The position in the search text of the word or phrase that produced this leaf. */
   readonly item?: number;
 };
 
@@ -21,7 +21,7 @@ export type LeafMatcher =
   | { readonly type: 'terms'; readonly test: TermTest }
   | { readonly type: 'phrase'; readonly parts: readonly PhrasePart[] }
   | { readonly type: 'either'; readonly alternatives: readonly LeafMatcher[] }
-  /** At least `share` of the terms, in order. */
+  /** Matches if at least the fraction `share` of the terms occur in order. */
   | { readonly type: 'sequence'; readonly terms: readonly string[]; readonly share: number }
   /** A number, a boolean or null. */
   | { readonly type: 'scalar'; accepts(value: Value): boolean };

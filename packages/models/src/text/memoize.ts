@@ -1,6 +1,6 @@
 /**
- * About 10 MB, enough for the vocabulary of a language. Stemming a word takes a hundred times as long as
- * a lookup.
+ * The size limit of the cache, about 10 MB, which holds the vocabulary of a language. Caching is
+ * worthwhile because stemming a word takes a hundred times as long as a lookup.
  */
 const memoizedUnitsMax = 5_000_000;
 const entryUnits = 48;

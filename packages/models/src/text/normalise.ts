@@ -5,7 +5,10 @@ export type LetterCase = 'lower' | 'upper' | 'none';
 export interface Normalisation {
   readonly locale: string;
   readonly letterCase: LetterCase;
-  /** Writes German umlauts out before anything else: "ä" becomes "ae", "ß" becomes "ss". */
+  /**
+   * Whether to expand German umlauts before any other step, so that "ä" becomes "ae" and "ß" becomes
+   * "ss".
+   */
   readonly expandUmlauts: boolean;
 }
 
@@ -21,13 +24,16 @@ const invisible =
 const accents =
   /[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u064b-\u065f\u0670\u1ab0-\u1ace\u1dc0-\u1dff\u20d0-\u20f0\ufe20-\ufe2f]/g;
 // oxlint-enable no-misleading-character-class
-/** Letters that Unicode does not decompose, as people type them without a key for them. */
+/** ASCII replacements for letters that Unicode does not decompose into a base letter and an accent. */
 const plainLetters: ReadonlyMap<string, string> = new Map(
   'æae ÆAE œoe ŒOE øo ØO łl ŁL đd ĐD ßss ẞSS ςσ'
     .split(' ')
     .map((pair) => [pair[0]!, pair.slice(1)]),
 );
-/** Letters that look accented, but are letters of their own in a language: Swedish "får" is not "far". */
+/**
+ * For each language, the accented letters that count as separate letters and are kept. In Swedish, "får"
+ * and "far" are different words.
+ */
 const ownLetters: ReadonlyMap<string, string> = new Map([
   ['da', 'æøå'],
   ['es', 'ñ'],
@@ -63,7 +69,10 @@ export function normaliserOf(how: Normalisation): (text: string) => string {
   return (text) => (ascii.test(text) ? convert(text) : normalise(text));
 }
 
-/** Removes what the language of a locale regards as accents from a normalized text: "é" becomes "e". */
+/**
+ * Returns a function that removes accents from a normalized text, so that "é" becomes "e". The locale
+ * determines which marks count as accents.
+ */
 export function accentRemoverOf(locale: string): (text: string) => string {
   const own = ownLetters.get(languageOf(locale)) ?? '';
   const others = new RegExp(`[^${own}${own.toUpperCase()}]+`, 'g');
@@ -77,14 +86,15 @@ export function accentRemoverOf(locale: string): (text: string) => string {
   return (text) => (ascii.test(text) ? text : text.replaceAll(others, remove));
 }
 
-/** Removes the characters of a word that a reader does not see, and unifies its apostrophes. */
+/** Removes invisible characters from a word, and normalizes its apostrophes. */
 export function visiblePart(word: string): string {
   return word.replaceAll(invisible, '').replaceAll(/[\u2018\u2019\u02bc]/g, "'");
 }
 
 /**
- * Applies a conversion only to the characters of our Unicode version. Unicode keeps their normal forms and case pairs
- * stable, whereas newer characters are converted by some versions of Node.js and not by others.
+ * Restricts a conversion to the characters in the Unicode version of `unicode-table.ts`. Unicode
+ * guarantees that their normal forms and case pairs never change, whereas the result for newer
+ * characters depends on the Node.js version.
  */
 function onAssigned(convert: (text: string) => string): (text: string) => string {
   return (text) => {

@@ -43,7 +43,8 @@ export function isMatchAcross(attributes: readonly AttributeOccurrences[]): bool
     const sum = sums.get(pattern);
     sums.set(pattern, sum?.map((count, i) => count + occurrences[i]!) ?? occurrences);
   }
-  // Analyzers split a typed word differently, or drop it. It is found if one of them misses no part of it.
+  // Different analyzers may split a search word differently, or drop it. The word counts as found if
+  // all of its parts match under at least one analyzer.
   let missing: ReadonlySet<number | undefined> | undefined;
   let isFound = false;
   for (const [{ leaves, needed }, counts] of sums) {

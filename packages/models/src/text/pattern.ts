@@ -66,7 +66,10 @@ function tooMany(count: number): Error {
 
 type Reader = (given: Value, how: Pick<KnownPattern, 'analyzer' | 'min' | 'fuzzy'>) => Pattern;
 
-/** The names are those of ArangoDB's functions, and of the object tokens of its PHRASE(). */
+/**
+ * The parser for each kind of pattern. The names match ArangoDB's search functions and the object tokens
+ * of PHRASE().
+ */
 const readers: Readonly<Record<string, Reader>> = {
   TERMS(given, { min }) {
     const terms = [...new Set(listOf(given))];
@@ -185,7 +188,7 @@ interface Bounds {
   readonly includeHigh: boolean;
 }
 
-/** Values of other types than the bounds are not in the range. */
+/** Builds the leaf for a range search, which matches only values of the same type as its bounds. */
 function leafOfBounds({ low, high, includeLow, includeHigh }: Bounds): PatternLeaf {
   const accepts = (value: Value): boolean => {
     const fromLow = low === undefined ? 1 : compareValues(value, low);
@@ -201,7 +204,10 @@ function isSameType(a: Value, b: Value): boolean {
   return isNumber(a) ? isNumber(b) : typeof a === typeof b && (a === null) === (b === null);
 }
 
-/** The arguments of PHRASE(): texts, arrays and object tokens, with numbers of words to skip between them. */
+/**
+ * Parses the arguments of PHRASE(). These are texts, arrays and object tokens, separated by numbers of
+ * words to skip.
+ */
 function phraseParts(given: readonly Value[], analyzer: Analyzer): PhrasePart[] {
   const parts: PhrasePart[] = [];
   let next = 0;

@@ -30,8 +30,8 @@ export interface Scorer {
 export type Scoring = (counts: WordCounts) => Scorer;
 
 /**
- * BM25 (Robertson and Zaragoza, "The probabilistic relevance framework", 2009), with the idf that is never
- * negative, as Lucene has it.
+ * BM25 (Robertson and Zaragoza, "The probabilistic relevance framework", 2009). It uses Lucene's variant
+ * of the inverse document frequency, which is never negative.
  */
 export function bm25({ k, b }: Bm25Options = { k: 1.2, b: 0.75 }): Scoring {
   return ({ documents, words, matches }) => {

@@ -5,7 +5,7 @@ import { CharacterClass, classAt } from './characters.ts';
 import type { LeafMatcher, PatternLeaf } from './leaf.ts';
 import { sameWord, startingWith, withinEdits, type TermTest } from './term-test.ts';
 
-/** The number of typing errors allowed in a word. True chooses it by the length of the word. */
+/** The number of typos allowed in a word. With `true`, the number depends on the length of the word. */
 export type Fuzziness = boolean | 0 | 1 | 2;
 
 export function isFuzziness(value: Value): value is Fuzziness {
@@ -14,7 +14,10 @@ export function isFuzziness(value: Value): value is Fuzziness {
 
 /** Matches one item of search box syntax: a word or a quoted phrase, optionally preceded by a minus. */
 const items = /(-?)(?:["“”„]([^"“”]*)["“”]?(\*?)|(\S+))/g;
-/** Punctuation that separates words even without a space. Any other, such as a hyphen, makes a compound. */
+/**
+ * Punctuation that separates words even without a space. Other punctuation, such as a hyphen, joins
+ * words into a compound.
+ */
 const separators = /[,;!?，；！？、。：]/;
 /** Chinese and Japanese words of one character that usually stand between other words. */
 const particles = /^[的了和与與或及在是のはをがにとでへや]$/;
@@ -22,13 +25,13 @@ const particles = /^[的了和与與或及在是のはをがにとでへや]$/;
 /** A token of the search text, with the test that finds it. */
 interface TypedToken extends Token {
   readonly test: TermTest;
-  /** For a fuzzy test: the same test without typing errors. */
+  /** For a fuzzy test, the equivalent test that allows no typos. */
   readonly exact?: TermTest;
-  /** Equal for equal tests. */
+  /** A key that identifies the test, used to remove duplicates. */
   readonly name: string;
 }
 
-/** The tokens of one or more phrases, of which one must occur. */
+/** Alternative phrases, each given as a list of tokens. At least one of the phrases must occur. */
 type Alternatives = readonly (readonly TypedToken[])[];
 
 /**
@@ -42,7 +45,8 @@ export function searchWords(
   analyzer: Analyzer,
   fuzzy: Fuzziness,
 ): readonly PatternLeaf[] {
-  // Many short words may be as much work as a long one.
+  // Check the work limit on the whole text first, because many short words can cost as much as one long
+  // word.
   searchTokens(text, analyzer);
   const leaves = new Map<string, PatternLeaf>();
   const parsed = [...text.matchAll(items)];
@@ -67,14 +71,17 @@ export function searchWords(
       for (const wanted of isLiteral ? [[compound]] : wordsIn(compound, typed))
         add(wanted, minus === '-' ? { isExcluded: true } : {});
     }
-    // A word as it was typed scores twice, and so ranks above the similar words.
+    // An exact match scores a second time, so that it ranks above the fuzzy matches.
     for (const { exact, ...token } of tokens)
       if (exact !== undefined) add([[{ ...token, test: exact }]], { isOptional: true });
   }
   return [...leaves.values()];
 }
 
-/** An exclusion only narrows a search, so on its own it would silently find nothing. */
+/**
+ * Rejects a search that only excludes words. Exclusions only narrow a search, so it would silently find
+ * nothing.
+ */
 function mustWantWord(parsed: readonly RegExpMatchArray[]): void {
   const words = parsed.filter(([item]) => /[^\p{P}\s]/u.test(item));
   if (words.length === 0 || words.some(([, minus]) => minus !== '-')) return;
@@ -114,7 +121,7 @@ function typedTokens(
 
 function editsFor(word: string, fuzzy: Fuzziness): number {
   const { length } = Array.from(word);
-  // Some character must remain, or the word would match every short word.
+  // Allow fewer edits than the word has characters. Otherwise it would match every short word.
   if (fuzzy !== true) return Math.max(0, Math.min(Number(fuzzy), length - 1));
   if (length < 4 || /\d/.test(word)) return 0;
   return length < 8 ? 1 : 2;
@@ -133,10 +140,11 @@ function compoundsOf(
 }
 
 /**
- * Returns the conditions for a compound. Usually that is one phrase. But in a script without spaces, a run of four or
- * more characters may be several words that a text has apart. A dictionary could split the run, but that of
- * `Intl.Segmenter` differs between versions of Node.js. Instead, each character must occur next to one of its
- * neighbours in the run (a bigram cover), which holds wherever the boundaries between the words are.
+ * Returns the conditions for a compound word, which is usually a single phrase. In a script without
+ * spaces, however, a run of four or more characters may consist of several words that are not adjacent
+ * in the document. A dictionary could split the run, but the one in `Intl.Segmenter` differs between
+ * Node.js versions. Instead, each character must occur next to one of its neighbours in the run (a
+ * bigram cover). This holds no matter where the word boundaries are.
  */
 function wordsIn(compound: readonly TypedToken[], text: string): readonly Alternatives[] {
   const { unspaced, katakana, hangul } = CharacterClass;
@@ -172,7 +180,7 @@ function matcherOf(wanted: Alternatives): LeafMatcher {
 
 const unitsMax = 65_536;
 
-/** A search text is analyzed without yielding, so the work for it is limited, in the units of `Meter`. */
+/** The work limit for analyzing a search text, in the units of `Meter`. This analysis cannot yield. */
 const analysisUnitsMax = 4_000_000;
 
 /** Returns the tokens of a search text. @throws LIMIT_EXCEEDED if there are too many. */

@@ -5,7 +5,7 @@ import { likeParts, matchLikeParts } from './wildcard.ts';
 
 /** A predicate on index terms. */
 export interface TermTest {
-  /** The accepted terms, if they can be listed. A listed term also finds the words that have it as their alias. */
+  /** The accepted terms, if they can be enumerated. A word also matches if its alias is in this list. */
   readonly terms: readonly string[] | undefined;
   /** A prefix shared by all accepted terms. */
   readonly prefix: string;
@@ -59,7 +59,7 @@ export interface EditRange {
   readonly transpositions: boolean;
   /** A prefix that must match exactly. `target` is the rest of the word. */
   readonly prefix: string;
-  /** Whether it is enough that a beginning of the term is within the edits. */
+  /** Whether it is enough for a prefix of the term to be within the edit distance. */
   readonly isOpenEnded?: boolean;
 }
 
@@ -75,7 +75,8 @@ export function withinEdits({ target, prefix, ...edits }: EditRange): TermTest {
       if (term.length > unitsMax && edits.isOpenEnded !== true) return false;
       if (!term.startsWith(prefix)) return false;
       const rest = term.slice(prefix.length, unitsMax);
-      // Each character of the target that the term lacks takes an edit. This rejects most terms cheaply.
+      // Each character of the target that is missing from the term costs at least one edit. This check
+      // rejects most terms cheaply.
       let lacking = wantedUnits & ~unitMask(rest);
       for (let i = 0; i < edits.max; i++) lacking &= lacking - 1;
       return lacking === 0 && isWithinEdits(wanted, codePointsOf(rest), edits, meter);

@@ -20,7 +20,7 @@ import { segmentsOf, wordsOf } from './words.ts';
 /** Creates the tokenizer of one analyzer type from its properties. @throws INVALID_ANALYZER */
 type Maker = (options: AnalyzerOptions, parts: PartCount) => Tokenizer;
 
-/** What a definition has used so far of its limits. */
+/** Counts the parts of an analyzer definition that are subject to limits. */
 interface PartCount {
   stages: number;
   hasNgrams: boolean;
@@ -144,7 +144,7 @@ export function tokenizerOf(
   return tokenizer;
 }
 
-/** N-grams of n-grams would multiply the tokens of a text with every stage. */
+/** Rejects a second n-gram stage, because each such stage would multiply the number of tokens. */
 function countNgrams(count: PartCount): void {
   if (count.hasNgrams) throw invalidAnalyzer('Only one stage of an analyzer may produce n-grams.');
   count.hasNgrams = true;
@@ -156,7 +156,10 @@ function mustBeShort(sign: string): string {
 }
 
 const pieceUnits = 2048;
-/** Normalization can lengthen a text eighteenfold. A term is cut off after this many UTF-16 units. */
+/**
+ * The maximum length of a term in UTF-16 units. Longer terms are truncated, because Unicode
+ * normalization can make a text up to 18 times longer.
+ */
 const termUnitsMax = 16 * 1024 * 1024;
 
 /** Yields the converted text as one token. A long text is converted in pieces, cut before a plain character. */
@@ -176,7 +179,10 @@ function* converted(text: string, convert: (piece: string) => string): TokenStre
   yield* wholeText(text, term);
 }
 
-/** `umlauts: "expand"` makes "Müller" and "Mueller" the same; ArangoDB has no such property. */
+/**
+ * Reads the property `umlauts`, which ArangoDB lacks. With "expand", "Müller" and "Mueller" become the
+ * same term.
+ */
 function expandsUmlauts(options: AnalyzerOptions): boolean {
   return options.oneOf('umlauts', ['expand', 'keep'], 'keep') === 'expand';
 }
@@ -284,7 +290,8 @@ function* chained(tokens: TokenStream, second: Tokenizer): TokenStream {
   for (const outer of tokens) {
     yield unitsOfToken(outer);
     if (typeof outer === 'number') continue;
-    // Tokens that shared a position still do; any other token continues after the previous output.
+    // Input tokens with the same position start at the same output position. Otherwise, numbering
+    // continues after the previous output.
     if (outer.position !== last) from = next;
     last = outer.position;
     const isCopy = outer.term.length === outer.end - outer.start;
@@ -304,7 +311,10 @@ function* chained(tokens: TokenStream, second: Tokenizer): TokenStream {
   }
 }
 
-/** Passes the written form and the alias of a stemmed word through a later stage, too. */
+/**
+ * Applies a later pipeline stage to the written form and the alias of a stemmed word, as well as to its
+ * term.
+ */
 function carried(outer: Spelling, inner: Spelling, stage: Tokenizer): Omit<Spelling, 'term'> {
   const convert = (text: string | undefined): Spelling | undefined => {
     if (text === undefined || text === outer.term) return undefined;

@@ -6,7 +6,7 @@ export type LikePart = string | typeof oneCharacter | typeof anyCharacters;
 export const oneCharacter: unique symbol = Symbol('_');
 const anyCharacters: unique symbol = Symbol('%');
 
-/** A pattern is parsed without yielding. */
+/** The maximum length of a pattern, which is limited because patterns are parsed without yielding. */
 const patternUnitsMax = 65_536;
 
 /**
@@ -44,8 +44,9 @@ export function likeParts(pattern: string): readonly LikePart[] {
 }
 
 /**
- * Greedy matching that on failure lets the last `%` take one character more: earlier ones never
- * need to be reconsidered, so the time is bounded by the product of the lengths.
+ * Matches a text against a LIKE pattern. On a mismatch, the most recent `%` consumes one more character.
+ * Earlier `%` wildcards never need backtracking, so the time is at most proportional to the product of
+ * the two lengths.
  */
 export function* matchLikeParts(
   text: string,
@@ -84,7 +85,7 @@ function advance(text: string, at: number, wanted: LikePart): number {
   return at < text.length ? at + characterLength(text, at) : -1;
 }
 
-/** UTF-16 units of the character at `at`. */
+/** Returns the length in UTF-16 units of the character at `at`. */
 export function characterLength(text: string, at: number): number {
   const unit = text.charCodeAt(at);
   return unit >= 0xd800 && unit <= 0xdbff && at + 1 < text.length ? 2 : 1;

@@ -10,7 +10,7 @@ export interface WordOptions {
   readonly fold?: ((word: string) => string) | undefined;
   readonly stem?: Stemmer | undefined;
   readonly stopwords?: ReadonlySet<string>;
-  /** Selects the elided words to remove. */
+  /** The locale, which determines the elisions to remove, such as French "l'". */
   readonly locale?: string;
   readonly split?: typeof wordsOf;
 }
@@ -29,9 +29,9 @@ const elisions: ReadonlyMap<string, RegExp> = new Map([
 const unchanged = (word: string): string => word;
 
 /**
- * Splits a text into words and converts each to a term. A word is stemmed as it is written, because the rules of a
- * stemmer depend on accents, and loses its accents afterwards. The same word typed without accents may get another
- * stem, which is kept as the alias.
+ * Splits a text into words and converts each to a term. A word is stemmed before its accents are
+ * removed, because stemming rules depend on accents. If the same word without accents has a different
+ * stem, that stem is stored as the token's alias.
  */
 export function wordTokenizer(options: WordOptions): Tokenizer {
   const { normalise, fold = unchanged, stem = unchanged, stopwords, split = wordsOf } = options;

@@ -10,10 +10,10 @@ export interface WordRange {
 }
 
 /**
- * The words of a text, after Unicode Standard Annex #29: letters, digits, marks and connectors such as
- * "_" make a word; an apostrophe or a full stop joins letters, a full stop or a comma joins digits.
- * Katakana and Hangul do not join other scripts, and in scripts without spaces each character is a word
- * of its own. A word ends after 255 characters, and what is left of it is the next one.
+ * Splits a text into words, following Unicode Standard Annex #29. A word consists of letters, digits,
+ * marks and connectors such as "_". It may contain an apostrophe or a full stop between letters, and a
+ * full stop or a comma between digits. Katakana and Hangul do not join other scripts, and in scripts
+ * without spaces each character is a word. Words longer than 255 characters are split.
  */
 export function* wordsOf(text: string): Generator<WordRange, void> {
   for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end))
@@ -67,7 +67,10 @@ function startsWord(kind: number): boolean {
   return kind >= unspaced && kind <= connector;
 }
 
-/** Rules WB5, WB8 to WB10 and WB13 to WB13b. */
+/**
+ * Whether two adjacent characters belong to one word, by rules WB5, WB8 to WB10 and WB13 to WB13b of
+ * Annex #29.
+ */
 function joins(last: number, next: number): boolean {
   if (last === unspaced || next === unspaced || !startsWord(next)) return false;
   if (last === next || last === connector || next === connector) return true;
@@ -80,7 +83,10 @@ function isInfix(around: number, kind: number): boolean {
   return around === digit && (kind === midDigit || kind === midBoth);
 }
 
-/** The words of a text, and between them each character that the global expression `others` matches. */
+/**
+ * Yields the words of a text, and also each character between them that matches `others`, a regular
+ * expression with the `g` flag.
+ */
 export function* segmentsOf(text: string, others: RegExp): Generator<WordRange, void> {
   function* between(from: number, to: number): Generator<WordRange, void> {
     for (const { 0: found, index } of text.slice(from, to).matchAll(others))

@@ -12,7 +12,8 @@ import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { SeriesAggregate, type AggregateRequest } from './aggregate.ts';
 import type { SeriesFunction } from './functions.ts';
 
-// Compares aggregates of random series with a naive implementation. The tests of `/ts/aggregate` do so for counters.
+// Compares aggregates of random series with a naive implementation. Counters are covered by the tests
+// of `/ts/aggregate`.
 
 const minute = 60_000;
 const start = Date.UTC(2026, 0, 5);

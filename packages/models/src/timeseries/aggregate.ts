@@ -73,8 +73,8 @@ export class SeriesAggregate {
   #current: Bucket | undefined;
   #lastSpan: Span = { start: 0, end: 0 };
   /**
-   * The points of the current series in one bucket. They count as one rise, whether they were read individually or as
-   * precomputed totals.
+   * The run of points that the current series has in one bucket. It is passed to `Counters` as a single
+   * increase, whether the points were read individually or as precomputed totals.
    */
   #run: { readonly bucket: Bucket; last: Point; amount: number; steps: number } | undefined;
 
@@ -227,8 +227,9 @@ export class SeriesAggregate {
   }
 
   /**
-   * Evaluates the counters. A bucket without points has a share of the rise only if gaps are filled from
-   * their neighbours. Otherwise its share goes to the next bucket with points, so that none is lost.
+   * Computes `increase` and `rate` for each bucket. An empty bucket receives its share of a counter's
+   * increase only if gaps are filled from neighbouring values. Otherwise that share goes to the next
+   * non-empty bucket, so that the total is preserved.
    */
   *#counted(
     rows: readonly Bucket[],
@@ -324,7 +325,10 @@ function cellOf(result: AggregateColumns | undefined, name: string): Point | und
   return value === null ? undefined : { time: result!.times[0]!, value };
 }
 
-/** Replaces nulls. `flat` puts 0 wherever `previous` would put a value. */
+/**
+ * Fills the gaps (nulls) in a column. The mode `flat` fills in 0 wherever `previous` would fill in a
+ * value.
+ */
 function filled(
   times: readonly number[],
   values: readonly (number | null)[],

@@ -10,7 +10,7 @@ import { toLocal, toUtc, type Zone } from './zone.ts';
 /** Buckets of a fixed length are counted from a Monday at midnight, so that weeks begin on Mondays. */
 const monday: number = daysFromCivil({ year: 2000, month: 1, day: 3 }) * millisPerDay;
 
-/** No date is later than this year, so no bucket needs to be longer. */
+/** The maximum length of a bucket in years. No date lies beyond the year 10,000. */
 const yearsMax = 10_000;
 const millisMax = yearsMax * 366 * millisPerDay;
 
@@ -44,7 +44,7 @@ export function bucketStart(time: number, size: BucketSize, zone?: Zone): number
   if (zone === undefined) return localStart(time, size);
   const local = localStart(toLocal(time, zone), size);
   if (spansDays(size)) {
-    // If the UTC offset changes at a bucket's edge, the instant can lie outside the bucket that its local time names.
+    // Near a change of the UTC offset, the instant can lie outside the bucket computed from its local time.
     const [start, next] = [toUtc(local, zone), toUtc(localNext(local, size), zone)];
     if (start > time) return toUtc(localStart(local - 1, size), zone);
     return next <= time ? next : start;

@@ -9,29 +9,29 @@ export interface Point {
   readonly value: number;
 }
 
-/** How much a counter rose between two of its points, which are `steps` apart. */
+/** The increase of a counter between two of its points, which are `steps` samples apart. */
 interface Rise extends Span {
   readonly amount: number;
   readonly steps: number;
 }
 
-/** As in Prometheus, a series counts as running if its last point is at most this many sampling intervals old. */
+/** As in Prometheus, a series is extrapolated only across a gap of at most this many sampling intervals. */
 const intervalsMax = 1.1;
 
 /**
- * Computes `increase` and `rate` for a group of counters. A counter is taken to rise evenly between two
- * of its points, and a decrease is a reset to 0. Each bucket gets the share of the rise that falls into
- * it, so the results do not depend on where the buckets and the range are cut.
+ * Computes `increase` and `rate` for a group of counters. A counter is assumed to rise linearly between two
+ * points, and a decrease is treated as a reset to 0. Each bucket gets the part of the increase that falls
+ * within it, so the results do not depend on the bucket boundaries or on the requested range.
  *
- * The rate divides by the part of the bucket that lies between the first and the last point of the group.
- * The series of a group are sampled at different instants, so for the rate, each running series is extrapolated to
- * those two points.
+ * The rate is the increase divided by the part of the bucket that lies between the group's first and last
+ * points. The series of a group are sampled at different instants, so for the rate, each series is
+ * extrapolated to those two points if they are close enough.
  */
 export class Counters {
   readonly #range: Span;
   readonly #measured: Shares;
   readonly #extended: Shares;
-  /** The first and the last rise of each series that has two points. */
+  /** The first and the last increase of each series that has at least two points. */
   readonly #ends: { readonly first: Rise; last: Rise }[] = [];
   #previous: Point | undefined;
   #isNew = true;
@@ -66,9 +66,9 @@ export class Counters {
   }
 
   /**
-   * Ends the input, and returns a function that evaluates buckets, which must come in time order. It
-   * returns undefined for a bucket outside of the points. `skipped` is the increase since the end of the
-   * bucket before.
+   * Ends the input, and returns a function that evaluates one bucket per call, in time order. That
+   * function returns undefined for a bucket before the first or after the last point. `skipped` is the
+   * increase between the previously evaluated bucket and this one.
    */
   finish(): (bucket: Span) => { rate: number; increase: number; skipped: number } | undefined {
     const start = this.#ends.reduce((min, { first }) => Math.min(min, first.start), Infinity);
@@ -92,7 +92,9 @@ export class Counters {
     };
   }
 
-  /** Continues a rise over an adjacent span, unless that is too long. */
+  /**
+   * Extrapolates an increase over an adjacent time span. Returns false if the span is too long for that.
+   */
   #extend(rise: Rise, { start, end }: Span): boolean {
     if (end - start > (intervalsMax * (rise.end - rise.start)) / rise.steps) return false;
     this.#extended.add({ start, end, amount: (perSecond(rise) * (end - start)) / 1000, steps: 1 });
@@ -109,13 +111,14 @@ function perSecond({ start, end, amount }: Rise): number {
   return (1000 * amount) / (end - start);
 }
 
-/** Divides rises among buckets, in constant time for each rise however many buckets it spans. */
+/** Distributes increases over buckets. Each increase takes constant time, however many buckets it spans. */
 class Shares {
   readonly #range: Span;
   readonly #bucketAt: (time: number) => Span;
   /**
-   * Keyed by the start of a bucket. An entry sums the rises that begin or end in that bucket. For rises that span
-   * whole buckets, it records how their count and their total rate change there.
+   * The entries, keyed by bucket start. `amount` sums the shares of the increases that begin or end in
+   * the bucket. For increases that span whole buckets, `passing` and `rate` record the change in their
+   * number and total rate.
    */
   readonly #entries = new Map<number, { amount: number; passing: number; rate: number }>();
 
@@ -155,7 +158,10 @@ class Shares {
     return entry;
   }
 
-  /** Returns a function that sums the shares in a bucket, and those since the bucket of its last call. */
+  /**
+   * Returns a function that computes the increase inside a bucket, and the increase skipped since its
+   * previous call.
+   */
   reader(): (bucket: Span) => { readonly inside: number; readonly skipped: number } {
     const starts = Float64Array.from(this.#entries.keys()).sort();
     let [next, now, passing, rate] = [0, -Infinity, 0, 0];

@@ -151,7 +151,7 @@ function tryFormatter(name: string): Intl.DateTimeFormat | undefined {
   }
 }
 
-/** Local time read as if it were UTC, to the second. */
+/** Returns the local time of an instant, to the second, expressed as if it were a UTC timestamp. */
 function localTime(formatter: Intl.DateTimeFormat, instant: number): number {
   const fields = new Map<string, string>();
   for (const { type, value } of formatter.formatToParts(instant)) fields.set(type, value);

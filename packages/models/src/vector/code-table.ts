@@ -21,9 +21,9 @@ export interface Target {
 }
 
 const greatest = 127;
-/** The origin is final once the table has this many vectors. */
+/** The number of vectors after which the origin no longer changes. */
 const originSamples = 127;
-/** Errors are bounded at this many standard deviations. */
+/** The number of standard deviations of quantization error that the score bounds allow for. */
 const deviations = 5;
 
 /**
@@ -36,7 +36,7 @@ export class CodeTable {
   isFull = false;
   readonly #dimension: number;
   readonly #metric: Metric;
-  /** A multiple of 16, as the kernel requires. */
+  /** The size of a row in bytes, which the kernel requires to be a multiple of 16. */
   readonly #rowBytes: number;
   /** An upper bound of the squared quantization error of a vector, as a multiple of one component's variance. */
   readonly #errorSquares: number;
@@ -46,8 +46,9 @@ export class CodeTable {
   #scales = new Float64Array(64);
   #squares = new Float64Array(64);
   /**
-   * For l2, which is translation invariant: the median of the first vectors, which no outlier can move
-   * far. It is subtracted from all vectors to keep the components small.
+   * For the l2 metric, a vector that is subtracted from all others to keep their components small. This
+   * does not change distances. It is the median of the first vectors, so that outliers have little
+   * effect.
    */
   #origin: readonly number[] | undefined;
   /** The first vectors, until the origin is final. */
@@ -86,7 +87,10 @@ export class CodeTable {
     this.#squares[position] = square;
   }
 
-  /** Moves the origin at 1, 3, 7, … vectors, and encodes them again. */
+  /**
+   * Adds a sample for the origin. After 1, 3, 7, … samples, the origin is recomputed and all vectors are
+   * re-encoded.
+   */
   #addSample(vector: readonly number[]): void {
     const samples = this.#samples;
     const count = samples.push(vector);
@@ -186,9 +190,10 @@ export class CodeTable {
   }
 
   /**
-   * Turns the score of a stored vector into an upper bound of its exact score. Each component has a random
-   * error of up to half a step, so the total is about normally distributed. The bound depends only on the
-   * two vectors, so that a coarse code does not make the others look uncertain.
+   * Converts the approximate score of a stored vector to an upper bound on its exact score. Each
+   * component has a random error of up to half a quantization step, so the total error is roughly
+   * normally distributed. The bound depends only on these two vectors, so that one coarsely quantized
+   * vector does not loosen the bounds of the others.
    */
   upperBound({ scale, square }: Target, position: number, score: number): number {
     const own = this.#scales[position]!;
@@ -196,10 +201,12 @@ export class CodeTable {
       const variance = (scale * scale * this.#squares[position]! + own * own * square) / 12;
       return score + deviations * Math.sqrt(variance);
     }
-    // With the error e of a difference d, the score is -(|d|² + 2 d·e + |e|²). Solve this for |d|.
+    // For a true difference d with quantization error e, the score is -(|d|² + 2 d·e + |e|²). Solve
+    // this for |d|.
     const variance = (scale * scale + own * own) / 12;
     const rest = -score - this.#errorSquares * variance;
-    // Exceeds every exact score, so that all duplicates of the query vector are read before any is returned.
+    // This bound exceeds every exact score, so all duplicates of the query vector are read before any
+    // is returned.
     if (rest <= 0) return Number.MIN_VALUE;
     const margin = deviations * Math.sqrt(variance);
     return -((Math.sqrt(margin * margin + rest) - margin) ** 2);

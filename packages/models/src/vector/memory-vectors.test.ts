@@ -102,7 +102,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
       };
       const searching = index.search({ query: target, wanted: 10 }, among as never);
       const hits: SlotHit[] = [];
-      // Scores are estimates: a reader continues until no later hit can be among the ten.
+      // The scores are estimates, so keep reading until no later hit can be among the top ten.
       for (const list of searching.hits()) {
         hits.push(...list);
         if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.likely!) break;

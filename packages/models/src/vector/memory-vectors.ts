@@ -46,7 +46,10 @@ const scores = new Float64Array(rowsMax);
  * graph's results.
  */
 export class MemoryVectors implements InMemoryIndex {
-  /** Writers never wait for the graph, because scanning the unlinked vectors is fast enough. */
+  /**
+   * There is no limit on unlinked vectors. Writers never wait for the graph, because scanning those
+   * vectors is fast enough.
+   */
   readonly waitingMax: number = Infinity;
   readonly #index: IndexInfo;
   readonly #costs: HnswCosts;
@@ -161,7 +164,8 @@ export class MemoryVectors implements InMemoryIndex {
         near.add(position, this.#codes.upperBound(target, position, score));
       const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
-      // Past this many results, linked vectors that the search missed may be nearer than the unlinked ones.
+      // Return no more results than the graph search found. Beyond that, vectors that it missed could
+      // be nearer than the unlinked ones.
       const [list = []] = near.lists(found.length);
       for (const { position } of list) given.add(position);
       yield toHits(list);

@@ -6,7 +6,7 @@ export interface Metric {
   /** The name used in index definitions. */
   readonly name: 'cosine' | 'l2' | 'innerProduct';
   readonly measure: Measure;
-  /** Whether the highest value is the nearest; for distances it is the lowest. */
+  /** True if a higher value means nearer. False for distances, where a lower value does. */
   readonly isSimilarity: boolean;
 }
 

@@ -2,7 +2,7 @@ import { isArray, isNumber, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/storage';
 
-/** Larger components would overflow a 32-bit float. */
+/** The maximum magnitude of a component. A larger one would overflow a 32-bit float. */
 const largest = 3e38;
 
 /**
@@ -27,8 +27,9 @@ export function mustVector(value: Value, what: string): readonly number[] {
 }
 
 /**
- * Returns an attribute's vector, or undefined if it has none. @throws INVALID_VECTOR if the index cannot
- * store it.
+ * Returns an attribute's vector, or undefined if it has none.
+ *
+ * @throws INVALID_VECTOR if the index cannot store the value.
  */
 export function vectorIn(value: Value, index: IndexInfo): readonly number[] | undefined {
   return value === null ? undefined : checked(value, index, `"${index.fields[0]}"`);

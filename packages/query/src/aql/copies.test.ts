@@ -4,7 +4,10 @@ import { TestDatabase } from '../testing/test-database.ts';
 import { checkCopies } from './copies.ts';
 
 const check = (text: string): void => checkCopies(parse(text), text);
-/** `LET v1 = step(v0)`, and so on. */
+/**
+ * Builds a query with a chain of LETs, each computed from the previous one: `LET v1 = step(v0)`, and so
+ * on.
+ */
 const chain = (steps: number, step: (before: string) => string): string =>
   Array.from({ length: steps }, (_, i) => `LET v${i + 1} = ${step(`v${i}`)} `).join('');
 

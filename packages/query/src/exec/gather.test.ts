@@ -54,7 +54,8 @@ describe('a query on several shards', () => {
         const plan = await database.query(`EXPLAIN ${text}`, params);
         if (!JSON.stringify(plan).includes('on each of 4 shards')) unused.push(text);
       }
-      // The coordinator needs all group members, and an index scan must keep its order.
+      // Two queries are not pushed down: COLLECT INTO needs all rows on the coordinator, and an index
+      // scan must keep its order.
       expect(unused.map((text) => /INTO rows|FOR e/.exec(text)?.[0])).toEqual([
         'INTO rows',
         'FOR e',

@@ -27,7 +27,8 @@ test.each([1, 3])('a version of a stored shape is prepared once (%i shards)', (s
       ];
       for (const text of queries) {
         expect(await database.query(text), text).toEqual(['a']);
-        // Reading a position takes two cosines.
+        // Parsing a position calls Math.cos twice, so the number of calls shows whether the shape was
+        // parsed again.
         const cosine = vi.spyOn(Math, 'cos');
         const again = await database.query(text);
         const { length } = cosine.mock.calls;

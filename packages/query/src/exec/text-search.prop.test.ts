@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { TestDatabase, toValue } from '../testing/test-database.ts';
 
 /**
- * Searches for texts give the same rows in the same order, with the same scores to the last bit, whether a text index
- * is used or every text is read; after updates, and with what a transaction itself has written.
+ * Full-text searches return the same rows, in the same order and with bit-identical scores, with and
+ * without a text index. This also holds after updates, and for a transaction's own uncommitted writes.
  */
 const documents = 150;
 const queriesPerRound = 12;

@@ -28,7 +28,10 @@ describe.each(['l2', 'cosine', 'innerProduct'] as const)('by %s', (metric) => {
       ? 2 * dot(a, b) - dot(a, a)
       : dot(a, b) / (metric === 'cosine' ? Math.hypot(...a) : 1);
 
-  /** The share of the ten nearest that searches find, and the documents that one search reads. */
+  /**
+   * Measures the recall for the ten nearest neighbours, and the number of documents that one search
+   * reads.
+   */
   async function measure(database: TestDatabase): Promise<{ recall: number; reads: number }> {
     // The graph is built in the background.
     await database.env.timers.sleep(60_000);

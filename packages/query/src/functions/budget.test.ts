@@ -19,7 +19,10 @@ const large: Readonly<Record<string, Value>> = {
 };
 const small: Readonly<Record<string, Value>> = { one: 1, space: ' ', list: ['a'] };
 
-/** The least size of what a result does not share with the arguments. */
+/**
+ * Returns a lower bound on the size of a value, excluding the parts in `old`, which it shares with the
+ * arguments.
+ */
 function newBytes(value: Value, old: Set<Value>): number {
   if (old.has(value)) return 0;
   old.add(value);
@@ -39,21 +42,24 @@ function* argumentNames({ argumentsMin, argumentsMax }: AqlFunction): Generator<
         yield Array.from({ length }, (_, i) => (i === 0 ? name : other));
 }
 
-/** Returns a call whose result is much larger than the memory that it has charged. */
+/**
+ * Finds a call of the function whose result is much larger than the memory that it charged, if there is
+ * one.
+ */
 function unchargedCall(entry: AqlFunction): string | undefined {
   for (const names of argumentNames(entry)) {
     let [charged, units] = [0, 0];
     const context = {
       ...testContext(),
       charge: (bytes: number) => void (charged += bytes),
-      // Quadratic functions are cut short.
+      // End the time slice after a fixed amount of work, so that quadratic functions do not run for long.
       work: (more: number) => (units += more) > 500_000,
       canPause: true,
     };
     try {
       const values = names.map((name) => large[name] ?? small[name]!);
       const result = entry.call(values, context);
-      // V8 shares the characters of a substring.
+      // Skip substrings, because V8 shares their characters with the original string.
       if (typeof result === 'string' && (large['text'] as string).includes(result)) continue;
       const isLarge = typeof result === 'string' || (typeof result === 'object' && result !== null);
       if (isLarge && newBytes(result, new Set(given)) > 2 * charged + 4096)

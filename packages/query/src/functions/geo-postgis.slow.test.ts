@@ -18,7 +18,9 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** The rows of a query, which finds the given values in the table `given (n, value)`. */
+/**
+ * Runs an SQL query and returns its rows. The query can read `values` from the table `given (n, value)`.
+ */
 async function ask(sql: string, values: readonly unknown[]): Promise<unknown[][]> {
   const client = new pg.Client(postgis!.url);
   await client.connect();
@@ -46,12 +48,12 @@ function countriesAt(scale: string): { readonly name: string; readonly shape: Ge
 
 const geoIndex = [{ type: 'geo', fields: ['shape'] }];
 const strict = { failOnWarning: true };
-/** PostGIS's sphere is 8.8 m larger. */
+/** The ratio of the earth's radius in PostGIS to ours. PostGIS's radius is 8.8 m larger. */
 const scale = 6_371_008.771_4 / 6_371_000;
 
 test('every country is understood, with the defects that rounding has left', () =>
   TestDatabase.with(async (database) => {
-    // Nothing is left of the Vatican.
+    // Skip the Vatican, whose polygon has collapsed through the rounding of its coordinates.
     const countries = countriesAt('10m').filter(({ name }) => name !== 'Vatican');
     await database.load('countries', countries, geoIndex);
     const places = [
@@ -149,8 +151,8 @@ describe.skipIf(postgis === undefined)('beside PostGIS', () => {
     });
   });
 
-  // PostGIS has most predicates for the plane only. A few hundred metres around [0, 0] are flat enough,
-  // and a coarse grid makes shapes touch and overlap in every way.
+  // Most PostGIS predicates exist only for planar geometry. The few hundred metres around [0, 0] are flat
+  // enough to compare them, and a coarse grid makes shapes touch and overlap in every possible way.
   test('shapes on a grid are related in the same ways', async () => {
     const names = ['INTERSECTS', 'CONTAINS', 'WITHIN', 'COVERS', 'COVEREDBY', 'EQUALS'];
     const calls = names.map((name) => `ST_${name}(a, b)`).join(', ');
@@ -178,7 +180,8 @@ function gridShape(prng: Prng): Geometry {
   const point = (): number[] => [prng.below(4), prng.below(4)];
   const points = (count: number): number[][] => Array.from({ length: count }, point);
   const ring = (open: number[][]): number[][] => [...open, open[0]!];
-  // GEOS errs where a hole touches its shell between two vertices, so the shell has one at each grid point.
+  // GEOS gives wrong results if a hole touches its shell between two vertices, so the shell has a
+  // vertex at each grid point.
   const frame = ring(
     '00 01 02 03 13 23 33 32 31 30 20 10'.split(' ').map((xy) => xy.split('').map(Number)),
   );

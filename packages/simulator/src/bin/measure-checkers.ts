@@ -1,5 +1,5 @@
-// Measures the speed of the checkers on histories of toy systems, with and without a fault. It counts
-// the processor time of this process, including garbage collection, so that other processes matter
+// Measures the speed of the checkers on histories of toy systems, with and without a fault. It reports CPU
+// time, including garbage collection, rather than wall time, so that other processes affect the result
 // less.
 import { Prng } from '@themisdb/base';
 import { checkLinearizability } from '../check/linearizability.ts';

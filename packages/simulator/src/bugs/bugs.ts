@@ -228,7 +228,7 @@ const groupBugs: readonly PlantedBug[] = [
         'const isLost = installing !== undefined && installing.index < 0 &&',
       ],
     ),
-    // Low enough that many fetches reach their end before the crash.
+    // The crash rate is low enough that many snapshot transfers complete before a crash.
     fixed: { ...installs, crashInstallPercent: 6, flood: 0, snapshotKbPerSecond: 1000 },
   },
   bug(
@@ -300,7 +300,7 @@ const groupBugs: readonly PlantedBug[] = [
       'this.#undo(lost);',
       '',
     ]),
-    // Only the bank workload inserts and deletes documents, which is what leaves a wrong count.
+    // This bug needs inserts and deletes to produce a wrong count, and only the bank workload has both.
     fixed: { depose: 15, bank: 3 },
   },
   bug('a leader accepts commits before applying earlier terms', [

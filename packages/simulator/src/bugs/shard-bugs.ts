@@ -179,7 +179,7 @@ export const shardBugs: readonly PlantedBug[] = [
     'mustOwnStill(transfer, owned);',
     ';',
   ]),
-  // Either check suffices, unless the range moves away and back during the transaction.
+  // Two checks are removed, because either one alone prevents the bug unless the range moves away and back.
   shardBug(
     moves,
     'a transaction that used a range before it moved may still commit',

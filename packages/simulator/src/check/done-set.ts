@@ -1,7 +1,7 @@
 /**
- * The set of operations in a partial linearization, numbered in order of call. Operations are placed
- * nearly in that order, so the set is "all below `base`, and a few above". Its key therefore only needs
- * the words from `base` on, however long the history is.
+ * The set of operations in a partial linearization, numbered in call order. Operations are linearized in
+ * nearly that order, so the set holds all numbers below `base` and only a few above it. Its key therefore
+ * needs only the bitmap words from `base` on, however long the history is.
  */
 export class DoneSet {
   readonly #words: Uint16Array;
@@ -26,7 +26,7 @@ export class DoneSet {
     while (this.#end > this.#base && !this.#has(this.#end - 1)) this.#end--;
   }
 
-  /** Equal for equal sets, and for no others. */
+  /** Returns a string that uniquely identifies the contents of the set. */
   key(): string {
     let out = `${this.#base}`;
     if (this.#end <= this.#base) return out;

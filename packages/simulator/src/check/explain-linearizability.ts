@@ -4,7 +4,8 @@ import { searchLinearization, type Stuck } from './search.ts';
 import { shrink } from './shrink.ts';
 
 /**
- * The steps allowed for each operation. If there are too few, the explanation is longer than necessary.
+ * The search budget per operation when minimizing a counterexample. Too small a budget only makes the
+ * explanation longer.
  */
 const STEPS_PER_OPERATION = 50;
 

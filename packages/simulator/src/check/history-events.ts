@@ -2,17 +2,17 @@ import type { Process } from './history/history.ts';
 import type { Step, Transaction } from './list-append/transaction.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from './register.ts';
 
-/** Everything that was recorded; either part may be empty. */
+/** A recorded history, of register operations and of transactions. Either list may be empty. */
 export interface History {
   readonly operations: readonly RegisterOperation[];
   readonly transactions: readonly Transaction[];
 }
 
 /**
- * One recorded event of a client. Each process alternates between an invocation and its end; an
- * invocation without an end has an unknown outcome. The events of all processes are in the order in
- * which they happened, or all have a `time` from one clock. With times, only the events of each process
- * need to be in order.
+ * One recorded event of a client. Each process alternates between an invocation and its end. An invocation
+ * without an end has an unknown outcome. Either the events of all processes are listed in the order in which
+ * they happened, or every event has a `time` from a common clock. In the second case, only the events within
+ * each process need to be in order.
  */
 export type HistoryEvent = InvokeEvent | EndEvent;
 
@@ -27,8 +27,8 @@ interface InvokeOperation extends EventBase {
 interface InvokeTransaction extends EventBase {
   readonly type: 'invoke';
   /**
-   * Reads have no values yet. If the appends are not known in advance, the `unknown` event must include
-   * them.
+   * The planned steps, in which reads have no values yet. If the appends are not known in advance, an
+   * `unknown` end event must list them.
    */
   readonly steps: readonly Step[];
 }
@@ -52,7 +52,9 @@ export class HistoryError extends Error {
 
 /**
  * Builds a history from its events. `nameOf` names an event in error messages, by default by its 1-based
- * number. @throws HistoryError if the events contradict each other.
+ * number.
+ *
+ * @throws HistoryError if the events contradict each other.
  */
 export function pairEvents(
   events: readonly HistoryEvent[],

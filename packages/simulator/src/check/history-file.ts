@@ -10,9 +10,10 @@ import type { RegisterOperation } from './register.ts';
  *     {"type":"invoke","process":2,"time":2,"steps":[{"type":"append","key":"l","value":1}]}
  *     {"type":"unknown","process":2,"time":9}
  *
- * A line may also hold a whole `Operation` or `Transaction`, with `call` and `returned` (null for an
- * unknown end) on the clock that the events have, if there are any. Empty lines are ignored. Files of
- * several processes with one clock can be concatenated in any order.
+ * A line may instead hold a whole `Operation` or `Transaction`. Its `call` and `returned` times must use the
+ * same clock as any events, and `returned` is null if the end is unknown. Empty lines are ignored. Files
+ * from
+ * several processes that share a clock can be concatenated in any order.
  */
 export function parseHistory(text: string): History {
   const events: { event: HistoryEvent; line: number }[] = [];

@@ -10,12 +10,15 @@ import type { RegisterInput, RegisterOutput } from './register.ts';
 export class HistoryRecorder {
   readonly #events: HistoryEvent[] = [];
 
-  /** The previous invocation of the process must have ended. */
+  /** Records the start of a register operation. The previous invocation of the process must have ended. */
   invokeOperation(process: Process, key: string, input: RegisterInput): void {
     this.#events.push({ type: 'invoke', process, key, input });
   }
 
-  /** The appends must be complete, unless they are passed to `unknown` later. */
+  /**
+   * Records the start of a transaction. `steps` must include all appends, unless they are passed to
+   * `unknown` later.
+   */
   invokeTransaction(process: Process, steps: readonly Step[]): void {
     this.#events.push({ type: 'invoke', process, steps });
   }
@@ -24,19 +27,19 @@ export class HistoryRecorder {
     this.#events.push({ type: 'ok', process, output });
   }
 
-  /** `steps` are all steps, including the values that were read. */
+  /** Records a successful commit. `steps` lists all steps, including the values that were read. */
   transactionOk(process: Process, steps: readonly Step[]): void {
     this.#events.push({ type: 'ok', process, steps });
   }
 
-  /** The invocation certainly had no effect. */
+  /** Records that the invocation certainly had no effect. */
   failed(process: Process): void {
     this.#events.push({ type: 'failed', process });
   }
 
   /**
-   * The invocation may have taken effect, or may do so later. `steps` are the known steps of a
-   * transaction.
+   * Records that the invocation may have taken effect, or may do so later. For a transaction, `steps`
+   * lists the known steps.
    */
   unknown(process: Process, steps?: readonly Step[]): void {
     this.#events.push({ type: 'unknown', process, steps });

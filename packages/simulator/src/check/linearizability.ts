@@ -5,9 +5,8 @@ import { searchLinearization } from './search.ts';
 
 /**
  * - `linearizable`: some order explains every observation.
- * - `violation`: no order does. `operations` is a small counterexample on one key, and `text` explains
- * it. A violation
- *   takes precedence over `unknown`.
+ * - `violation`: no order does. `operations` is a small counterexample on one key, and `text` explains it.
+ *   A violation takes precedence over `unknown`.
  * - `unknown`: the step budget ran out on `key`. This is inconclusive and must not be treated as a pass.
  */
 export type LinearizabilityVerdict<Input, Output> =

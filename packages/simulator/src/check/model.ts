@@ -16,13 +16,13 @@ export interface Model<State, Input, Output> {
   /** Whether a completed operation never changes the state. */
   isObserver(operation: Operation<Input, Output>): boolean;
 
-  /** Equal for equal states, and for no others. */
+  /** Returns a string that uniquely identifies a state. */
   stateKey(state: State): string;
 
   /** Prunes the operations of unknown outcome that the search tries. Without hints it tries all of them. */
   readonly hints?: PendingHints<State, Input, Output>;
 
-  /** `write x 3`, `read x -> 3`. */
+  /** Formats an operation, as in `write x 3` or `read x -> 3`. */
   describe(operation: Operation<Input, Output>): string;
 
   describeState(state: State): string;
@@ -34,9 +34,9 @@ export interface Model<State, Input, Output> {
   relevant?(operations: readonly Operation<Input, Output>[]): Operation<Input, Output>[];
 
   /**
-   * Returns groups of operations whose removal keeps a linearizable history linearizable. Explanations
-   * remove as many as possible, so that the remainder is a small counterexample. The tiers are tried in
-   * order, starting with those that simplify the rest.
+   * Returns groups of operations that can be removed without making a linearizable history non-linearizable.
+   * The explanation of a violation removes as many groups as possible, to leave a small counterexample. The
+   * groups are arranged in tiers, which are tried in order.
    */
   removable?(
     operations: readonly Operation<Input, Output>[],
@@ -44,15 +44,18 @@ export interface Model<State, Input, Output> {
 }
 
 /**
- * Hints for pending operations (those of unknown outcome). Placing one is useful only if the next
- * operation would otherwise be impossible or have no effect.
+ * Hints for pending operations, which are those of unknown outcome. Linearizing a pending operation is
+ * useful only if the next operation would otherwise be impossible or have no effect.
  */
 export interface PendingHints<State, Input, Output> {
   /**
-   * Returns the state that an operation needs, given the current `state`: none, if it is possible now
-   * and its result is the same from any state; one specific state (by key), in which it is possible or,
-   * if pending, has an effect; or any other state. For a pending operation the result does not depend on
-   * `state`.
+   * Returns the state that an operation requires, given the current `state`. There are three answers:
+   *
+   * - No requirement, if the operation is possible now and gives the same result from any state.
+   * - One specific state, in which the operation is possible or, if it is pending, has an effect.
+   * - Any state other than the current one.
+   *
+   * For a pending operation, the answer does not depend on `state`.
    */
   requiredState(state: State, operation: Operation<Input, Output>): RequiredState;
 

@@ -113,10 +113,10 @@ function relevantOperations(operations: readonly RegisterOperation[]): RegisterO
 }
 
 /**
- * All operations on a value can be removed together, along with the values linked to it by a
- * compare-and-set. Failed compare-and-sets depend on some other value being present, so they must be
- * removed first. Read-only operations can be removed individually. They come last, because fewer reads
- * mean more orders to try.
+ * Returns the groups of operations that can be removed from a counterexample. All operations on one value
+ * form a group, together with those on values linked to it by a compare-and-set. Failed compare-and-sets
+ * depend on some other value being present, so they must be removed first. Read-only operations can be
+ * removed individually. They come last, because with fewer reads the search has more orders to try.
  */
 function removableGroups(operations: readonly RegisterOperation[]): RegisterOperation[][][] {
   const mismatches = operations.filter(isMismatch);

@@ -16,11 +16,9 @@ import { Timeline } from './timeline.ts';
  * Three further prunings are safe, because an equivalent order always remains:
  * 1. A read-only operation that is possible now is placed immediately, without trying alternatives.
  * 2. A pending operation (one of unknown outcome) may be placed late or never, so it is placed only
- * directly before an
- *    operation whose result it changes.
+ *    directly before an operation whose result it changes.
  * 3. Of two configurations that differ only in the pending operations used, the one that used fewer
- * subsumes the other
- *    (`SeenConfigurations`).
+ *    subsumes the other (`SeenConfigurations`).
  *
  * The worst case is exponential in the number of concurrent operations, but linearizable histories take
  * nearly linear time. The search uses an explicit stack, because it is as deep as the history is long.
@@ -48,7 +46,7 @@ export function searchLinearization<State, Input, Output>(
   return new Search(model, operations, stepsMax).run();
 }
 
-/** A completed operation by its number, or a pending one by the complement (`~`) of its number. */
+/** The number of a completed operation, or the bitwise complement (`~`) of the number of a pending one. */
 type Candidate = number;
 
 interface Frame<State> {
@@ -66,7 +64,7 @@ const STATES_MAX = 8;
 
 class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
-  /** In order of call. */
+  /** The completed operations, in call order. */
   readonly #completed: Operation<Input, Output>[];
   readonly #pending: Operation<Input, Output>[];
   /** If the model gives hints: pending operations by resulting state, and the states that they require. */
@@ -234,7 +232,7 @@ class Search<State, Input, Output> {
 
   /** Records a dead end if it is the furthest so far. */
   #noteStuck(): void {
-    // The parent frame records and explains the state without the pending operation.
+    // Ignore a dead end directly after a pending operation. The parent frame records the state without it.
     if (this.#beforePending !== undefined) return;
     const at = this.#timeline.firstReturn();
     const furthest = this.#furthest;

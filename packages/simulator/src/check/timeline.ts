@@ -5,7 +5,7 @@ type Interval = Pick<Operation<unknown, unknown>, 'call' | 'returned'>;
 /**
  * The calls and returns of unplaced operations, as a linked list in time order (Wing and Gong). An
  * operation's two events can be removed and restored in constant time. At equal times calls come first,
- * so operations that touch overlap.
+ * so an operation that begins exactly when another ends counts as concurrent with it.
  *
  * Completed and pending operations are numbered separately, from 0 in call order. Pending ones have no
  * events in the list.
@@ -75,7 +75,9 @@ export class Timeline {
     this.#isUsed[pending] = isUsed ? 1 : 0;
   }
 
-  /** The event of the first return in the list: nothing called after it can be placed yet. */
+  /**
+   * Returns the first return event in the list. No operation that was called after it can be placed yet.
+   */
   firstReturn(): number {
     let at = this.#next[0]!;
     while (this.#owner[at]! >= 0) at = this.#next[at]!;
@@ -113,7 +115,7 @@ function sortedEvents(completed: readonly Interval[]): TimelineEvent[] {
     { time: call, owner: at },
     { time: returned, owner: ~at },
   ]);
-  // A call (owner from 0) goes before a return (below 0) of the same time.
+  // At equal times, calls (owner >= 0) sort before returns (owner < 0).
   return events.sort((a, b) => a.time - b.time || b.owner - a.owner);
 }
 

@@ -166,7 +166,7 @@ export function drawSettings(
     shards: prng.chance(0.6) ? prng.between(2, 4) : 1,
     moveRange: sometimes(0.5, 5, 40),
     commitFaultPercent: sometimes(0.5, 1, 15),
-    // These workloads get dedicated runs, in which they have all the sessions.
+    // These workloads are not mixed with others. They get dedicated runs, in which all sessions use them.
     vectors: 0,
     edges: 0,
     places: 0,

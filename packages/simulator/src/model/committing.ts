@@ -42,7 +42,10 @@ export function* committingSteps(model: Model, state: State, id: number): Steps 
   }
 }
 
-/** The primary shard prepares too if there are read-only participants. */
+/**
+ * Returns the shards that must prepare. The primary shard is among them only if there are read-only
+ * participants.
+ */
 function preparersOf(run: Run): number[] {
   return readersOf(run).length === 0 ? othersOf(run) : [run.primaryShard, ...othersOf(run)];
 }

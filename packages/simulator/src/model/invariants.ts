@@ -5,7 +5,7 @@ import { catalogKey, type Model, type Scene, type State, type ReadView } from '.
 /** The global committed state, which no single node knows. */
 interface Truth {
   readonly scene: Scene;
-  /** By transaction. */
+  /** The commit version of each transaction, or undefined if it has not committed. */
   readonly versions: readonly (number | undefined)[];
 }
 
@@ -16,8 +16,8 @@ export function violatedInvariant(model: Model, state: State): string | undefine
     const wrong = checkCommit(truth, state, id) ?? checkReads(truth, state, id);
     if (wrong !== undefined) return `T${id} ${wrong}`;
   }
-  // The state graph is acyclic, so every prepared transaction ends provided that the shards always have
-  // a next step.
+  // The state graph is acyclic. To show that every prepared transaction eventually ends, it is therefore
+  // enough to check that a shard with unfinished work can always take another step.
   if (!state.leaders.every(isQuiet))
     return resolvingSteps(model, state).next().done === true ? 'a lock never ends' : undefined;
   const views = state.leaders.map(({ log }, shard) => viewOf(model.scene, shard, log));
@@ -66,7 +66,7 @@ function checkReads(truth: Truth, state: State, id: number): string | undefined 
         ),
     );
   if (program.reading === 'points') {
-    // Until they are validated, the reads of different shards need not fit together.
+    // Point reads of different shards need not be consistent with each other until they are validated.
     if (phase !== 'validated' && version === undefined) return undefined;
     if (phase === 'validated' && !isAsOf(readTimestamp)) return 'has read a wrong value';
   } else {

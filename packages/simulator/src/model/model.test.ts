@@ -18,7 +18,7 @@ for (const { rule, instead, scene, elections = 0, breaks } of omissions)
     expect(searchModel({ scene: scenes[scene]!, rules, elections }).violation?.what).toContain(
       breaks,
     );
-    // With the rule in place, the same search found no violation in the test above.
+    // Check that the test above ran the same search with the rule in place, where it found no violation.
     expect(elections).toBeLessThanOrEqual(scenes[scene]!.quick!);
   });
 

@@ -127,7 +127,7 @@ function* pin({ scene, rules }: Model, state: State, { id, shard }: Request): St
     const view = viewOf(scene, shard, appliedOf(leader));
     const keys = unread.filter((key) => view.owned.includes(key)).join('');
     if (keys === '') continue;
-    // The only check of a read-only transaction on one shard is that of the leadership.
+    // A read-only transaction on a single shard needs no validation other than the leadership check.
     const isWhole = writes === '' && keys === reads;
     if (isWhole && rules.provesPointRead && leader !== state.leaders[shard]) continue;
     const prepared = preparedOf({ ...leader, log: appliedOf(leader) }, 'applied');

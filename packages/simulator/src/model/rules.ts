@@ -5,8 +5,8 @@ import { lastStamp } from './shard-log.ts';
 import { entities, type Leader } from './state.ts';
 
 /**
- * Rules that the store implements through the order of its operations, so the model must restate them.
- * `omissions.ts` describes them.
+ * The rules that the store implements only through the order of its operations. The model cannot call
+ * the store's code for these, and implements them itself. `omissions.ts` describes them.
  */
 const restated = [
   'observesReadTimestamps',

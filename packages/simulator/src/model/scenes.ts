@@ -1,6 +1,9 @@
 import type { Program, Scene } from './state.ts';
 
-/** A shard's timestamps are 1,024 apart. These bounds lie below, among and above them. */
+/**
+ * The lower bounds that a reader may choose for its read timestamp. A shard's timestamps are 1,024
+ * apart, so these lie below, among and above the timestamps in a scene.
+ */
 const atLeast = [0, 1024, 8192];
 const fast = 4096;
 

@@ -100,7 +100,10 @@ export function overlap(some: string, others: string): boolean {
   return some.split('').some((key) => others.includes(key));
 }
 
-/** Makes a shard commit nothing more at or below a timestamp, also under its later leaders. */
+/**
+ * Records a shard's promise that neither this leader nor a later one will commit at or below
+ * `timestamp`.
+ */
 export function promise({ rules }: Model, state: State, shard: number, timestamp: number): State {
   const leader = state.leaders[shard]!;
   return withLeader(state, shard, {
@@ -128,7 +131,7 @@ export function form(
   });
 }
 
-/** Undefined unless the transaction is committed. */
+/** Returns the commit version of a transaction, or undefined if it has not committed. */
 export function versionOf(state: State, id: number): number | undefined {
   return findApplied(state.leaders[state.runs[id]!.primaryShard]!, 'decide', id)?.version;
 }

@@ -1,9 +1,12 @@
 import type { Step } from './explore.ts';
 import type { Rules } from './rules.ts';
 
-/** Keys are letters, and sets of keys are strings. Each of these entities has its own ring token. */
+/**
+ * The entities of the model. Each key is a letter, a set of keys is a string, and each entity has its
+ * own ring token.
+ */
 export const entities = 'xyz';
-/** The definitions of collections, which every shard has. */
+/** The key of the catalog, of which every shard has a copy. */
 export const catalogKey = 'K';
 /** The key of a shard's list of owned ranges. */
 export const ownedKey = 'O';
@@ -30,14 +33,18 @@ export type Program =
 export interface ClientProgram {
   readonly type: 'client';
   readonly reads: string;
-  /** A subset of the keys that it reads. The owner of the first is the primary shard. */
+  /**
+   * The keys that the program writes, which are a subset of `reads`. The shard that owns the first is
+   * the primary shard.
+   */
   readonly writes: string;
   /**
-   * How it reads. `snapshot` takes the two rounds of a snapshot, and `points` pins one shard after the other.
-   * Default: it reads all shards atomically while they are idle, which keeps the search small.
+   * How the program reads. `snapshot` runs the two-round snapshot protocol, and `points` pins one shard
+   * after another. By default, it reads all shards atomically while they are idle, which keeps the
+   * search small.
    */
   readonly reading?: 'snapshot' | 'points';
-  /** The lower bounds for the read timestamp of a snapshot that it may choose. Default 0. */
+  /** The lower bounds that the program may choose for its snapshot's read timestamp. Default 0. */
   readonly atLeast?: readonly number[];
 }
 
@@ -92,7 +99,7 @@ export interface Run {
     | 'preparing'
     | 'sent'
     | 'refused';
-  /** The highest version that it must see, because it was committed when the program began. */
+  /** The highest version that was committed when the program began. The program must see this version. */
   readonly floor: number;
   readonly readTimestamp: number;
   /** The shards at which the request of this phase has arrived. */

@@ -16,7 +16,7 @@ export async function failIdleLeader(world: World): Promise<void> {
     return leader?.node === node && voters.length >= 3;
   });
   if (node === undefined || shards.length === 0) return;
-  // A stalled disk shows only with a write, which wakes the first shard.
+  // A stalled disk is only noticed on a write, so send one. This also wakes the group of the first shard.
   if (shards.length > 1 && world.prng('idle failover').chance(0.5)) {
     node.env.disk.slowDown(1e6);
     const write = node.ask(({ store }) => {

@@ -23,7 +23,7 @@ export interface RunResult {
     | undefined;
 }
 
-/** One run, in either kind of simulation. */
+/** One simulation run, either of replica groups (`World`) or of complete servers (`ServerRun`). */
 interface Run {
   readonly world: Pick<World, 'scheduler' | 'trace' | 'violations' | 'marks' | 'nowMs'>;
   readonly live: () => Promise<void>;

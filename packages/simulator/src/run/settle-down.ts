@@ -10,8 +10,9 @@ const sessionsMs = 60_000;
 const requestsMs = 10_000;
 
 /**
- * Ends a run: repairs all faults, then checks that a leader is elected soon, a write succeeds, and
- * every replica catches up, has the same state as the others and is consistent in itself.
+ * Ends a run by repairing all faults. It then checks that a leader is elected soon, that a write
+ * succeeds, and that every replica catches up, has the same state as the others and is internally
+ * consistent.
  */
 export async function settleDown(
   world: World,
@@ -21,7 +22,7 @@ export async function settleDown(
   const { violations } = world;
   heal(world);
   await within(world, sessions, sessionsMs, 'sessions come to an end');
-  // A log may turn out to be damaged only now.
+  // Wait a little, because a node that has just restarted may still discover that its log is damaged.
   await world.sleep(2000);
   await within(world, repairs.done(), 120_000, 'repairs come to an end');
   heal(world);

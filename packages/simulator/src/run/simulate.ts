@@ -66,7 +66,7 @@ function* settingsOf({ seeds, from, fixed }: SimulateOptions): Iterable<Settings
   for (let seed = from; seed < from + seeds; seed++) yield drawSettings(seed, fixed);
 }
 
-/** The report of a seed that ran twice; it is a failure if the two runs differ. */
+/** Combines the reports of a seed that was run twice. The result is a failure if the two runs differ. */
 export function sameTwice([first, second]: [SeedReport, SeedReport]): SeedReport {
   if (first.traceHash === second.traceHash) return first;
   return {

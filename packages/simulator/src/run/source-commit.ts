@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 /**
- * The commit of this repository: a seed only reproduces a run at the same commit. Undefined if the
- * simulator was installed as a package.
+ * Returns the Git commit of this repository, because a seed reproduces a run only at the same commit.
+ * Returns undefined if the simulator was installed as a package.
  */
 export function sourceCommit(): string | undefined {
   const git = (...args: string[]): string => {
@@ -11,7 +11,7 @@ export function sourceCommit(): string | undefined {
     return execFileSync('git', ['-C', folder, ...args], { encoding: 'utf8', stdio: 'pipe' }).trim();
   };
   try {
-    // If this package is inside node_modules, git would find the repository of its user.
+    // If this package is inside node_modules, Git finds the repository of the project that installed it.
     if (!git('rev-parse', '--show-prefix').startsWith('packages/simulator/')) return undefined;
     return git('rev-parse', '--short', 'HEAD');
   } catch {

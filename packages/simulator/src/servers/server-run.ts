@@ -5,10 +5,16 @@ import { Operator } from './operator.ts';
 import { ServerCluster } from './server-cluster.ts';
 import type { SimServer } from './sim-server.ts';
 
-/** The least pause between two operations of a client, because a complete server is slow to simulate. */
+/**
+ * The minimum pause between two operations of a client. It is long because complete servers are slow to
+ * simulate.
+ */
 const thinkMsMin = 100;
 
-/** One seed on complete servers: clients, faults and an operator at the same time, and then the checks. */
+/**
+ * Runs one seed on complete servers. Clients, faults and an operator run concurrently, followed by the
+ * checks.
+ */
 export class ServerRun {
   readonly cluster: ServerCluster;
   readonly clients: ListClients;
@@ -47,7 +53,7 @@ export class ServerRun {
 
   async #operate(): Promise<void> {
     const { churn, moveRange } = this.#settings;
-    // Some changes in every run, because the manager is the reason for these seeds.
+    // Every run makes some cluster changes, because the main purpose of these seeds is to test the manager.
     await this.#repeat(10 + churn + moveRange, (prng) =>
       prng.chance(0.6) ? this.#operator.changeNodes() : this.#operator.addShard(),
     );

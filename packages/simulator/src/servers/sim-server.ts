@@ -22,7 +22,10 @@ export interface SimServerDeps {
   readonly syncMs: number;
 }
 
-/** Servers without certificates accept only loopback addresses. */
+/**
+ * The host of a simulated server. It is a loopback address, because servers without certificates accept
+ * no other.
+ */
 export const hostOf = (id: number): string => `127.0.0.${id}`;
 export const addressOf = (id: number): string => `${hostOf(id)}:7000`;
 export const urlOf = (id: number): string => `http://${hostOf(id)}:8080`;

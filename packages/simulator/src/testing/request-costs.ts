@@ -8,7 +8,10 @@ import { urlOf } from '../servers/sim-server.ts';
 interface Cost {
   /** The shards that served a call. */
   readonly shards: number;
-  /** The calls to all shards but the busiest one, which is on the node that runs the request. */
+  /**
+   * The number of calls to shards, excluding the busiest shard, which is on the node that runs the
+   * request.
+   */
   readonly calls: number;
   /** The RPCs between nodes, each of which may carry many calls. Forwarding is not counted. */
   readonly rpcs: number;
@@ -16,15 +19,21 @@ interface Cost {
   readonly checks: number;
   /** The consecutive log writes that the client waited for. */
   readonly syncs: number;
-  /** The read timestamp limits that were raised. Each shard does that at most once in three seconds. */
+  /** How many shards raised their read timestamp limit. A shard does so at most once in three seconds. */
   readonly raises: number;
 }
 
 type Counters = ReadonlyMap<string, number>;
 
-/** A sync takes far longer than everything else, so the duration of a request counts its syncs. */
+/**
+ * The duration of a sync. It far exceeds all other delays, so a request's duration reveals its number of
+ * syncs.
+ */
 const syncMs = 20;
-/** The time after which a two-phase commit has deleted its decision, which is not counted. */
+/**
+ * The time to wait until a two-phase commit has deleted its decision record. That cleanup is not
+ * counted.
+ */
 const cleanUpMs = 150;
 const attemptsMax = 30;
 /** Starting a hundred servers takes minutes on a busy machine. */
@@ -106,7 +115,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       const startMs = cluster.nowMs;
       const error = await request().then(() => undefined, errorOfLostShard);
       const durationMs = cluster.nowMs - startMs;
-      // The second phase of a commit follows the response.
+      // Wait for the second phase of a commit, which runs after the response is sent.
       await cluster.sleep(2 * syncMs);
       const cost = costBetween(before, await countersOf(cluster), durationMs);
       if (cost.shards > 1 && cost.entries > 0) await cluster.sleep(cleanUpMs);
@@ -192,7 +201,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       startMsMax,
     );
 
-    // Later test files share this process, and a hundred servers take gigabytes.
+    // Release the cluster, because a hundred servers take gigabytes and later test files share this
+    // process.
     afterAll(() => {
       cluster = new ServerCluster({ seed: 1, nodes, shards });
       client = cluster.client({ urls: [urlOf(1)] });
@@ -211,7 +221,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
 
     test('a get, or a query by key, reads one shard', async () => {
       await expectCost(oneRead, (n) => client.get(person(n)));
-      // The client cannot route a query, so on a node without a replica the one read is the hop to the shard.
+      // The client cannot route a query, so a node without a replica of the shard needs one RPC to read
+      // the key.
       await expectCost({ ...oneRead, rpcs: nodes > 3 ? 1 : 0 }, (n) =>
         aql(`FOR p IN people FILTER p._key == "p${n % 20}" RETURN p`),
       );
@@ -267,7 +278,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         await expectCost(limits, () => aql('FOR p IN people FILTER p.absent == 1 RETURN p'));
       });
 
-    // The idempotency record that the SDK asks for is on a second shard.
+    // The SDK sends an idempotency key, whose record is on a second shard.
     if (isWhole)
       test('shards that a write only reads log nothing', () =>
         expectCost({ rpcs: 5 * nodes + 4, entries: 4, checks: 2 * shards, syncs: 2 }, (n) =>

@@ -47,8 +47,8 @@ export async function put(
 }
 
 /**
- * Runs `body` in a transaction of this replica and commits it; also returns the timestamp of the
- * commit.
+ * Runs `body` in a transaction on this replica and commits it. Returns the result and the commit
+ * timestamp.
  */
 export async function writing<T>(
   { store }: Data,

@@ -2,13 +2,16 @@ import type { World } from '../world/world.ts';
 import { Session } from './session.ts';
 
 const chunkBytesMax = 4096;
-/** With a larger log cache, the log would never be truncated past a snapshot in transit. */
+/**
+ * The largest log cache for which this workload runs. With a larger one, the log would never be
+ * truncated past a snapshot in transit.
+ */
 const cacheKbMax = 32;
 
 /**
- * Writes a lot while a snapshot is being sent: more than a leader keeps in its log for peers that are
- * behind, but less than it keeps for a peer that receives a snapshot. The new member must still catch
- * up.
+ * Writes heavily while a snapshot is being sent. The volume exceeds the log that a leader normally keeps
+ * for lagging peers, but not the log that it keeps for a peer receiving a snapshot. The new member must
+ * still catch up.
  */
 export class Flood {
   readonly #world: World;

@@ -22,7 +22,7 @@ interface Written {
   readonly atMs: number;
 }
 
-/** A read that is not strong, with the oldest state it may return. */
+/** A read with weaker than strong consistency, and the oldest state that it may return. */
 interface LooseRead {
   readonly mode: ReadMode;
   readonly key: string;
@@ -69,8 +69,8 @@ export class Registers implements Workload {
   }
 
   /**
-   * While two replicas both believe they are the leader, writes to the newer and reads from the older.
-   * Ordinary clients would rarely hit such a short window.
+   * Whenever two replicas both believe that they are the leader, this writes to the new leader and reads
+   * from the old one. Ordinary clients would rarely hit such a short window.
    */
   async watchLeaders(session: Session): Promise<void> {
     while (session.isRunning) {
@@ -89,8 +89,8 @@ export class Registers implements Workload {
       this.#world.marks.hit('read at a deposed leader');
       if (session.prng.chance(0.5)) await this.#read(session, key, older.id);
       else {
-        // The old leader has not seen the new value, and must not decide the compare-and-set by its
-        // stale one.
+        // The old leader has not seen the new value, and must not evaluate the compare-and-set against its
+        // stale copy.
         const cas = { type: 'cas', expected: input.value, value: this.#next++ } as const;
         await this.#write(session, key, cas, older.id);
       }

@@ -47,7 +47,7 @@ async function changeOnce({ store }: Data, what: string, n: number): Promise<voi
       await store.createIndex(collection, { type: 'persistent', fields: ['balance'] });
     else if (index !== undefined) await store.dropIndex(collection, index);
   } catch (error) {
-    // Another change of the schema came first.
+    // These errors only mean that a concurrent schema change happened first.
     if (!hasCode(error, 'INDEX_NOT_FOUND', 'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS'))
       throw error;
   }

@@ -8,7 +8,7 @@ import type { Workload } from './workload.ts';
 
 const name = 'series';
 const hosts = ['a', 'b'];
-/** Enough for a series to be sealed every few dozen writes. */
+/** The points per series in one batch. This is enough for a series to be sealed every few dozen writes. */
 const pointsPerHost = 30;
 const stepMs = 1_000_000;
 

@@ -73,7 +73,8 @@ export class Session {
   ): Promise<RequestOutcome<T>> {
     if (this.prng.chance(0.3)) this.#nodeId = this.anyNode();
     const timeoutMs = this.prng.pick([300, 1000, 5000]);
-    // The leader of the first key is only the best place. Any node must be able to run a write.
+    // Pick the shard at random. Routing by the first key is only an optimization, so any node must be
+    // able to run the write.
     const place = { shard: this.prng.pick([...this.world.shards, undefined]) };
     const result = await this.call(this.#nodeId, { place, work, timeoutMs, ...options });
     if (result.type === 'ok') return result;

@@ -4,14 +4,14 @@ import type { Cut } from './network.ts';
 import type { Repairs } from './repairs.ts';
 import type { World } from './world.ts';
 
-/** Longer than an election takes, even with one failed round. */
+/** A duration that is longer than an election, even if one round of voting fails. */
 const electionsMs = 6000;
 const handBackMs = 3000;
 
 /**
- * Cuts the leader off with its uncommitted proposals, lets another node be elected, and hands
- * leadership back as soon as the cut is healed. If the old leader kept any state of the lost proposals,
- * it now uses it.
+ * Isolates the leader while it has uncommitted proposals, lets another node be elected, and transfers
+ * leadership back as soon as the partition heals. This exposes any state that the old leader kept from
+ * its lost proposals.
  */
 export async function depose(world: World, prng: Prng): Promise<void> {
   const old = world.leader()?.node;
@@ -21,7 +21,7 @@ export async function depose(world: World, prng: Prng): Promise<void> {
   const { life } = old;
   const cut = cutBetween(world, [old.id], others);
   const isDeposed = await world.until(() => isAnother(world, old), electionsMs);
-  // Sometimes the others have time to commit something.
+  // In some runs, give the other nodes time to commit something.
   if (prng.chance(0.3)) await world.sleep(1000 * prng.float());
   cut.heal();
   const endMs = world.nowMs + handBackMs;
@@ -77,8 +77,8 @@ export async function wipeHolder(world: World, repairs: Repairs, prng: Prng): Pr
 }
 
 /**
- * Restarts a voter whose response may have renewed the leader's lease. The nodes it can reach have not
- * heard from the leader for nearly an election timeout.
+ * Restarts a voter whose last response may have renewed the leader's lease. After the restart, it can
+ * reach only nodes that have not heard from the leader for nearly an election timeout.
  */
 export async function killVoter(world: World, prng: Prng): Promise<void> {
   const { minority: waiting, node } = drawFollowers(world, prng);
@@ -96,7 +96,10 @@ export async function killVoter(world: World, prng: Prng): Promise<void> {
   rest.heal();
 }
 
-/** Picks one follower more than the quorum can spare. Returns none if there is no leader. */
+/**
+ * Picks as many followers as the quorum can spare (`minority`), and one further follower (`node`). Both
+ * are empty if there is no leader.
+ */
 function drawFollowers(
   world: World,
   prng: Prng,

@@ -16,7 +16,7 @@ const transferMsMax = 500;
 export class CommitFaults {
   readonly #world: World;
   readonly #prng: Prng;
-  /** How each node reaches each shard without these faults. */
+  /** The unwrapped connections from each node to each shard, which inject no faults. */
   readonly #plain = new Map<string, Shard>();
 
   constructor(world: World) {
@@ -31,7 +31,7 @@ export class CommitFaults {
     return overriding(shard, {
       open: async (...given) => {
         const state = await shard.open(...given);
-        // The next leader knows of this read only through the log.
+        // Change the leader after a read. The new leader can learn of the read timestamp only from the log.
         if (this.#strikes(1 / 4)) void this.#transfer(shard.id, node);
         return state;
       },
@@ -44,7 +44,7 @@ export class CommitFaults {
         return shard.prepare(...given);
       },
       decide: async (id, decision) => {
-        // Other transactions meet the locks of the prepared shards meanwhile.
+        // Delay this step, so that other transactions run into the locks on the prepared shards.
         if (this.#strikes(3)) await node.env.timers.sleep(50 * this.#prng.float());
         if (this.#strikes()) await shard.outcome(id).catch(ignoreRefusal);
         if (this.#strikes()) {
@@ -73,7 +73,10 @@ export class CommitFaults {
     return !isCalm && this.#prng.chance((weight * settings.commitFaultPercent) / 100);
   }
 
-  /** Waits on the requesting node's timers, so that it does not continue after that node has died. */
+  /**
+   * Transfers the leadership of a shard. It waits on the requesting node's timers, so that it stops if
+   * that node dies.
+   */
   async #transfer(shard: number, requester: SimNode, to?: number): Promise<void> {
     const world = this.#world;
     const old = world.leader(shard);

@@ -5,8 +5,8 @@ const metaSpace = 1;
 const letter = (text: string): number => text.charCodeAt(0);
 
 /**
- * Returns a hash over all keys of a shard except the node's own statistics, and the applied index it
- * belongs to. It only awaits the memory engine, so no virtual time passes.
+ * Returns a hash of a shard's state, excluding node-local statistics, and the applied index of that
+ * state. It awaits only the memory engine, so no virtual time passes.
  */
 export async function stateOf(
   engine: KvEngine,

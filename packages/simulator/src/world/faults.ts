@@ -99,7 +99,7 @@ export class Faults {
       if (!isFull && hasState && prng.chance(fullStatePercent / 100)) {
         full.set(node, world.nowMs + this.#ms(prng));
         world.marks.hit('a disk was full when a state was written');
-        // The node may crash before it gets the space.
+        // Sometimes crash the node before the space is freed.
         if (prng.chance(0.2)) void this.#crashSoon(node, prng);
         return true;
       }
@@ -129,7 +129,7 @@ export class Faults {
     return nodes.length === 0 ? undefined : prng.pick(nodes);
   }
 
-  /** The duration of a fault; often so short that the other nodes do not notice. */
+  /** Draws the duration of a fault, which is often so short that the other nodes do not notice it. */
   #ms(prng: Prng): number {
     return prng.chance(0.4) ? 300 * prng.float() : 4000 * prng.float();
   }

@@ -1,7 +1,10 @@
 import { indexKinds as realKinds, MemoryVectors, vectorIndex } from '@themisdb/models';
 import type { IndexKind } from '@themisdb/storage';
 
-/** Simulated collections are tiny, so that the real costs would never lead to an HNSW graph. */
+/**
+ * Artificial costs that favour HNSW. With the real costs, the tiny simulated collections would never use
+ * the graph.
+ */
 const graphCosts = { graphMin: 8, comparedPerWidth: 0.01 };
 
 export const indexKinds: readonly IndexKind[] = realKinds.map((kind): IndexKind =>

@@ -1,7 +1,7 @@
 import { crc32c } from '@themisdb/base';
 import type { WalRecord } from '@themisdb/wal';
 
-/** The log group with a replica's own state, as in `replica-log.ts` of replication. */
+/** The WAL group that holds a replica's local state (see `replica-log.ts` in `replication`). */
 export const stateGroupOf = (shard: number): number => (shard | 0x8000_0000) >>> 0;
 
 export interface LoggedEntry {
@@ -56,16 +56,16 @@ export class Ledger {
   }
 
   /**
-   * The highest index the node may acknowledge in `term`. An entry of an earlier term may be replaced
-   * by the same sync that makes it durable; a late message may still acknowledge it.
+   * Returns the highest index that the node may acknowledge in `term`. One sync can both make an entry
+   * of an earlier term durable and replace it, and a late message may still acknowledge that entry.
    */
   durableIn(term: number): number {
     return term < this.durableTerm ? this.#farthestDurable : this.lastDurable;
   }
 
   /**
-   * An append failed. If `isCertain`, none of the records are in the log; after a failed sync they may
-   * be found there later.
+   * Records a failed append. If `isCertain` is set, none of the records are in the log. Otherwise the
+   * sync failed, and the records may still turn up later.
    */
   refused(records: WalRecord[], isCertain: boolean): void {
     if (isCertain) this.#inFlight = this.#inFlight.filter((other) => other !== records);

@@ -42,8 +42,8 @@ interface Rule {
 
 /**
  * The network between the replicas of a group. It loses, delays, duplicates and reorders messages as
- * configured, and holds back those that run into a cut. Snapshot streams break when a connection is cut
- * or a node dies, and sometimes at random.
+ * configured, and holds back messages on a partitioned link. Snapshot streams break when a link is cut or a
+ * node dies, and sometimes at random.
  */
 export class Network {
   readonly #scheduler: SimScheduler;
@@ -105,7 +105,10 @@ export class Network {
     return { heal: () => void this.#rules.delete(rule) };
   }
 
-  /** Tells the other ends, after a delay or never, that the connection broke. */
+  /**
+   * Notifies the peers that their connection to a node broke. Each is notified after a delay, or
+   * sometimes not at all.
+   */
   #notifyDown(id: number, others: readonly number[]): void {
     for (const other of others) {
       if (other === id || this.#prng.chance(0.3)) continue;
@@ -170,8 +173,10 @@ export class Network {
   }
 
   /**
-   * Sends a request to another node over a reliable connection, which breaks when it is cut or a node
-   * dies. @throws CONNECTION_FAILED, whose details say whether the request may have arrived.
+   * Sends a request to another node over a reliable connection, which breaks if the link is cut or a
+   * node dies.
+   *
+   * @throws CONNECTION_FAILED, whose details say whether the request may have arrived.
    */
   async call<T>(end: Endpoint, to: number, ask: (service: NodeService) => Promise<T>): Promise<T> {
     const target = this.#ends.get(to);
@@ -190,8 +195,9 @@ export class Network {
   }
 
   /**
-   * Streams a response from another node. @throws CONNECTION_FAILED if that node is partitioned away or
-   * dies.
+   * Streams a response from another node.
+   *
+   * @throws CONNECTION_FAILED if that node is partitioned away or dies.
    */
   async *stream(
     end: Endpoint,

@@ -1,8 +1,9 @@
 import { SimScheduler, type SimEvent } from '@themisdb/testing';
 
 /**
- * Schedules the events of one node on the world's clock. A paused node (SIGSTOP) gets them in order
- * when it resumes. `rate` is the speed of its timers relative to true time.
+ * Schedules the events of one node on the simulation's clock. While a node is paused, as by SIGSTOP, its
+ * events are queued, and they run in order when it resumes. `rate` is the speed of its timers relative
+ * to true time.
  */
 export class NodeScheduler extends SimScheduler {
   readonly #world: SimScheduler;

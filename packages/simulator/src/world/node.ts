@@ -34,7 +34,7 @@ export interface NodeDeps {
   readonly enginePrng: Prng;
   /** Whether the disk is full for these records. */
   readonly refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean;
-  /** Puts checks and faults between a node and a shard. */
+  /** Wraps a node's connection to a shard, to add invariant checks and faults. */
   readonly intercept: (shard: Shard, node: SimNode) => Shard;
   /** Called when the log or the state is damaged, so that the node cannot restart. */
   readonly onDamaged: (node: SimNode) => void;
@@ -52,7 +52,7 @@ export class SimNode {
   #end: Endpoint | undefined;
   #life = 0;
   #isRunning = false;
-  /** The number of the process run in which the WAL last failed. */
+  /** The incarnation of the process, counted over restarts, in which the WAL last failed. */
   #failedLife = 0;
   /** A sync was made to fail, so the replica is expected to stop. */
   mayFail = false;
@@ -79,7 +79,7 @@ export class SimNode {
     return this.#replicas.get(1);
   }
 
-  /** Serves the requests of clients; undefined whenever `replica` is. */
+  /** The service that handles client requests. It is undefined whenever `replica` is undefined. */
   get service(): NodeService | undefined {
     return this.#service;
   }
@@ -200,7 +200,7 @@ export class SimNode {
       snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
       snapshotChunkBytes: settings.snapshotKbPerSecond < 1000 ? 16 * 1024 : undefined,
       logCacheBytes: settings.logCacheKb * 1024,
-      // Parts of a command are sent and applied separately.
+      // Limit the message size, so that the parts of a split command are sent and applied separately.
       messageBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
       applyingBytesMax: settings.partBytes === 0 ? undefined : 4 * settings.partBytes,
       timing: { leaseMs: settings.leaseMs },
@@ -294,9 +294,10 @@ export class SimNode {
       marks.hit(outgoing.length > 0 ? 'joint membership' : message);
     } else if (message === 'the replica stopped') {
       if (this.#isQuarantined) return;
-      // The flipped bit may be in unused data; the failure is then due to the disk.
+      // If a sync has failed too, that is taken as the cause, because the flipped bit may be in unused data.
       if (this.isDamaged && !this.mayFail) {
-        // The empty replica received messages meant for its predecessor, which had the data.
+        // The replica restarted without its data, and received messages meant for the replica that had
+        // the data.
         marks.hit('a replica without its data stopped itself');
         return;
       }
@@ -305,7 +306,7 @@ export class SimNode {
         return;
       }
       marks.hit('a replica stopped after a failed sync');
-      // All replicas of the node stop for the same reason.
+      // A failed sync stops all replicas of the node, but the node must be restarted only once.
       if (this.#failedLife === this.#life) return;
       this.#failedLife = this.#life;
       this.#restartSoon();

@@ -6,7 +6,8 @@ import type { World } from './world.ts';
  * completed parts are not rolled back.
  */
 export async function moveRange(world: World, prng: Prng): Promise<void> {
-  // A manager that was deposed may still be moving when the next one begins.
+  // Sometimes run two movers, because a deposed manager may still be moving a range when its successor
+  // starts.
   const movers = prng.chance(0.4) ? 2 : 1;
   await Promise.all(Array.from({ length: movers }, () => moveOne(world, prng)));
 }

@@ -6,7 +6,8 @@ import type { World } from './world.ts';
 const retryMs = 200;
 
 /**
- * Makes membership changes, one at a time: replaces replicas that lost their data, and others at random.
+ * Performs membership changes, one at a time. It replaces replicas that lost their data, and also makes
+ * random changes.
  */
 export class Repairs {
   readonly #world: World;
@@ -144,7 +145,7 @@ export class Repairs {
           (one) => one.changeMembers(change, { timeoutMs: 10_000 }),
           shard,
         );
-        // A leader that dies never responds.
+        // Wait with a timeout, because a leader that dies never responds.
         const outcome = await Promise.race([
           attempt.then(
             () => undefined,

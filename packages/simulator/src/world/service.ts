@@ -21,8 +21,9 @@ const nobodyLeaves = new AbortController().signal;
 /** A request of a client to a node, which may run on another node. Its result may set `isLeadershipConfirmed`. */
 export interface NodeRequest<T> {
   /**
-   * Where to run it: on the leader of shard 1, like a schema change; on the leader of the given shard, like a
-   * write; or on the node that receives it, whose reads use the given mode.
+   * Where the request runs. `leader` means the leader of shard 1, as for a schema change. `{shard}`
+   * means the leader of that shard, as for a write. A read mode means the node that receives the
+   * request.
    */
   readonly place: 'leader' | { readonly shard: number | undefined } | ReadMode;
   readonly work: Work<T>;
@@ -53,8 +54,8 @@ interface Reply<T> extends ClusterResponse {
 }
 
 /**
- * Serves the requests of clients from one start of a node to the next, with the request router of the
- * real server on a simulated network.
+ * Serves client requests for one incarnation of a node, using the real server's request router on a
+ * simulated network.
  */
 export class NodeService {
   readonly replica: Replica;
@@ -127,8 +128,8 @@ export class NodeService {
   }
 
   /**
-   * As over HTTP, errors arrive as responses, and some of them mean that the node could not serve the
-   * request.
+   * Forwards a request to another node. As over HTTP, errors arrive as responses, and some of them mean
+   * that the node could not serve the request.
    */
   async #forward<T>(node: number, request: NodeRequest<T>): Promise<Forwarded<Reply<T>>> {
     const { nodeId } = this.replica;

@@ -27,7 +27,10 @@ export class ShardInvariants {
   readonly #violations: Violations;
   readonly #newestStore: (shard: number) => Store | undefined;
   readonly #returned = new Map<number, ReturnedTimestamps>();
-  /** The keys that each prepared write set has read, by shard and id, until a node begins to end it. */
+  /**
+   * The read set of each prepared transaction, by shard and id. An entry is removed when its commit or
+   * abort begins.
+   */
   readonly #locked = new Map<string, { keys: readonly string[] }>();
   readonly #outcomes = new Map<string, Timestamp | 'aborted'>();
 
@@ -85,7 +88,8 @@ export class ShardInvariants {
         const { own } = decision;
 
         const decide = (): Promise<Timestamp> => shard.decide(id, decision);
-        // If the primary shard has prepared too, the version is not one of its timestamps.
+        // If the primary shard has prepared too, the version comes from another shard, and is not
+        // checked as this shard's write.
         const version = await (typeof own === 'bigint'
           ? decide()
           : this.#checkedWrite(returned, decide));
@@ -157,7 +161,10 @@ export class ShardInvariants {
     this.#violations.check(later > earlier, invariant, () => `${later} came after ${earlier}`);
   }
 
-  /** Once all participants have applied a commit, its decision is deleted and a late abort is harmless. */
+  /**
+   * Records an abort. A late abort of a committed transaction is harmless once all participants have
+   * applied the commit and the decision is deleted.
+   */
   #noteAbort(id: string): void {
     const isPrepared = [...this.#returned.keys()].some((shard) => {
       const store = this.#newestStore(shard);

@@ -29,12 +29,12 @@ export interface SlowEngineDeps {
 const longFactor = 4;
 
 /**
- * The memory engine with simulated disk latency. Each write takes effect at some point between its call
- * and its completion, in call order. A flush covers all writes that have taken effect at such a point,
- * and does not block writes.
+ * The memory engine with simulated disk latency. Each write takes effect at some moment between its call
+ * and its completion, in call order. A flush also happens at some moment between its call and its
+ * completion. It covers all writes that have taken effect by then, and does not block writes.
  *
- * After a crash a prefix of the batches survives, which may include the first of the writes in progress.
- * Those writes and all later ones never settle, because their caller has died.
+ * After a crash, a prefix of the batches survives, which may include some of the writes in progress. The
+ * promises of those writes and of all later ones never settle, because their caller has died.
  */
 export class SlowEngine implements KvEngine {
   readonly #parts: SlowEngineDeps;

@@ -8,7 +8,7 @@ import type { Violations } from './violation.ts';
 const anyHash = -1;
 
 interface CommittedEntry extends LoggedEntry {
-  /** The highest term with a known leader when the entry was first applied. */
+  /** The highest term that had a known leader at the time when the entry was first applied. */
   readonly byTerm: number;
 }
 
@@ -120,17 +120,20 @@ export class Watch {
     seen.lastIndex = () => replica.status().lastIndex;
   }
 
-  /** The group has a new replica on that node. It has not voted, and knows only what is in its log. */
+  /**
+   * Records that a node has a new replica of the group, which has not voted and knows only what is in
+   * its log.
+   */
   replicaChanged(id: number): void {
     const seen = this.node(id);
-    // As after a restart, it reads an unfinished command again from its first part.
+    // As after a restart, the replica rereads an incomplete split command from its first part.
     seen.applied = seen.appliedWhole;
     seen.votes.clear();
     seen.commit = 0;
     seen.isLeading = false;
   }
 
-  /** The node opened a state, or installed a snapshot, up to `index`. */
+  /** Records that a node has loaded its stored state, or installed a snapshot, up to `index`. */
   stateTaken(id: number, index: number): void {
     const seen = this.node(id);
     seen.applied = seen.appliedWhole = index;
@@ -246,7 +249,8 @@ export class Watch {
         if (!reject) this.#votes(from, seen, term, to);
         return;
       case MessageType.Vote:
-        // Otherwise the node could win the same term again after a restart.
+        // A candidate's vote for itself must be durable too. Otherwise it could win the same term again
+        // after a restart.
         this.#votes(from, seen, term, message.from);
     }
   }

@@ -22,8 +22,8 @@ await loadTokenHash();
 /** The number of trace lines to keep for debugging. */
 const tailLines = Number(process.env['THEMIS_SIM_TAIL'] ?? 400);
 /**
- * The limit of read rounds restarted by one node within an election timeout, far more than the sessions
- * need.
+ * The maximum number of ReadIndex rounds that one node may retry within an election timeout. Normal
+ * client sessions need far fewer.
  */
 const roundRetriesMax = 16;
 const roundsWindowMs = 1000;
@@ -40,7 +40,7 @@ export class World {
   readonly marks: Marks = new Marks();
   readonly violations: Violations = new Violations();
   readonly requests: Requests = new Requests();
-  /** From 1. */
+  /** The shard numbers, which start at 1. */
   readonly shards: readonly number[];
   readonly watches: Watches;
   readonly network: Network;
@@ -172,7 +172,8 @@ export class World {
   }
 
   /**
-   * Hashing takes time proportional to the state, so this only runs when there is something to compare.
+   * Compares the states of replicas that have applied the same entries. Hashing a state is expensive, so
+   * it is done only when there is another replica to compare with.
    */
   async #compareStates(): Promise<void> {
     const prng = this.prng('compare');

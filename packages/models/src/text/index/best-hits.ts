@@ -14,7 +14,7 @@ export class BestHits {
     this.#order = order;
   }
 
-  /** Scores below this one need not be added. */
+  /** The minimum score that a hit needs to enter the top k. */
   get scoreMin(): number {
     return this.#heap.length < this.#max ? -Infinity : this.#heap[0]!.score;
   }

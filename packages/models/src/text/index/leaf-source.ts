@@ -33,7 +33,7 @@ export function* leafSource(
   end: number,
   meter: Meter,
 ): Steps<LeafSource> {
-  // Anything but a single term is collected in an array with an element per slot.
+  // Account for allocating an array with one element per slot, which leaves other than plain terms need.
   if (leaf.type !== 'terms' && meter.work(end >> 3)) yield;
   switch (leaf.type) {
     case 'terms':
@@ -63,7 +63,10 @@ export function* leafSource(
   }
 }
 
-/** Finds the selected words. Postings suffice unless only some words of a term are selected. */
+/**
+ * Opens a source for the selected words. The postings are sufficient, unless only some written forms of
+ * a term are selected.
+ */
 function* selectionSource(
   selection: Selection,
   text: IndexedText,
@@ -122,7 +125,7 @@ function* addPostings(
   }
 }
 
-/** Occurrences by slot, added in any order. */
+/** Accumulates the number of occurrences in each slot. Slots may be added in any order. */
 class Occurrences {
   readonly #counts: Uint32Array;
   #length = 0;

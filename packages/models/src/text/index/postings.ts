@@ -11,7 +11,10 @@ export const countMax = 255;
 const field = {
   /** The first chunk. */
   first: 0,
-  /** The cell after the last chunk, and that chunk's size as an index into `chunkSizes`. */
+  /**
+   * `link` is the cell after the last chunk. `level` is that chunk's size, as an index into
+   * `chunkSizes`.
+   */
   link: 1,
   level: 2,
   /** Where the next posting goes. */

@@ -11,7 +11,7 @@ const analyzer = objectFrom({
   type: 'text',
   properties: objectFrom({ locale: 'es' }),
 });
-// Some words share a stem, and one has another stem without its accent.
+// Some of these words share a stem, and one gets a different stem when its accent is removed.
 const letters = 'a b ab abitación abitaciones abitacion abba 本 田 汽'.split(' ');
 const meter = { work: () => false, charge: () => undefined };
 

@@ -48,7 +48,7 @@ function refuse(why: string): never {
   throw themisError('INVALID_INDEX', { message: why });
 }
 
-/** Units of work in a slice of about 2 ms: see `Meter`. */
+/** The work in one time slice of about 2 ms, in the units of `Meter`. */
 const sliceUnits = 100_000;
 
 /** A meter that signals the end of each time slice. */

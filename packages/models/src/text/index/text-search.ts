@@ -117,7 +117,7 @@ export class TextSearch {
     for (const [i, scored] of score!.terms.entries()) {
       const { text, pattern, sources } = this.#prepared.get(patterns[i]!)!;
       const { needed, leaves } = pattern;
-      // Equal patterns are prepared once.
+      // Equal patterns share one prepared pattern, so they can be compared by identity.
       if (this.#prepared.get(scored)!.sources !== sources || !(scored.boost > 0)) return undefined;
       if (leaves.some(({ isOptional }) => isOptional === true)) return undefined;
       if (patterns.length > 1 && (needed !== 1 || leaves.some(isSpecial))) return undefined;

@@ -14,8 +14,9 @@ export interface Selection {
 }
 
 /**
- * The terms of an attribute, and the words that they were made from: "running" and "runs" are two words of the term
- * "run". Postings are kept by term, and the forward index has the words. Ids of both count up from 1.
+ * The terms (stems) of an attribute, and the written words behind them. For example, "running" and
+ * "runs" are two words with the term "run". Postings are stored per term, whereas the forward index
+ * stores words. Term ids and word ids both count up from 1.
  */
 export class Vocabulary {
   readonly terms: Dictionary = new Dictionary();

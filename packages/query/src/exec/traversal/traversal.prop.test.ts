@@ -56,7 +56,7 @@ const filters: readonly Condition[] = [
   },
   { text: 'p.edges[*].km NONE == 1', holds: ({ edges }) => edges.every(({ km }) => km !== 1) },
   { text: 'p.edges[0].km > 1', holds: ({ edges }) => edges.length > 0 && edges[0]!.km > 1 },
-  // Paths without a second edge have null there, which is not 2.
+  // On a path without a second edge, the attribute is null, which differs from 2.
   { text: 'p.edges[1].km != 2', holds: ({ edges }) => edges[1]?.km !== 2 },
   { text: 'e.km >= 2', holds: ({ edges }) => edges.length > 0 && edges.at(-1)!.km >= 2 },
   {

@@ -63,7 +63,10 @@ async function fill(database: TestDatabase): Promise<void> {
       INSERT { tenant, host: n % 2, time: n, value: n } INTO load`);
 }
 
-/** `narrow` reads the same data as `database`, but only the shards that own a part of "acme" have a leader. */
+/**
+ * Runs `body` with two views of the same data. In `narrow`, every shard that does not own a part of the
+ * tenant "acme" fails all calls.
+ */
 async function withTenants(
   map: ShardMap,
   body: (database: TestDatabase, narrow: TestDatabase) => Promise<void>,

@@ -10,8 +10,7 @@
  * - `ok`: the operation took effect once, between `call` and `returned`, and produced `output`.
  * - `failed`: it certainly had no effect (rejected, not leader, rolled back).
  * - `unknown`: no response arrived. It may take effect once at any time after `call`, or never, so
- * `returned` is
- *   `Infinity` regardless of when the client gave up.
+ *   `returned` is `Infinity` regardless of when the client gave up.
  */
 export interface Operation<Input, Output> {
   readonly process: Process;
@@ -39,7 +38,7 @@ export function formatInterval(interval: { call: number; returned: number }): st
   return `[${interval.call}, ${Number.isFinite(interval.returned) ? interval.returned : '?'}]`;
 }
 
-/** `1 key`, `2 keys`. */
+/** Formats a count with its noun, such as `1 key` or `2 keys`. */
 export function counted(number: number, noun: string): string {
   return `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -24,7 +24,7 @@ export class Appends {
     return this.#byKey.get(key)?.get(value);
   }
 
-  /** In no particular order. */
+  /** Yields the appends to a key, in no particular order. */
   *of(key: string): Iterable<Append> {
     yield* this.#byKey.get(key)?.values() ?? [];
   }
@@ -59,7 +59,7 @@ export function committedTransactions(
   appends: Appends,
 ): Transaction[] {
   const committed = new Set(transactions.filter(({ outcome }) => outcome === 'committed'));
-  // Most lists are a prefix of one seen before.
+  // Most lists that were read are a prefix of an earlier one, so remember the longest list of each key.
   const longest = new Map<string, readonly ListValue[]>();
   // The set grows during the iteration, which also visits the added transactions.
   for (const { steps } of committed) {

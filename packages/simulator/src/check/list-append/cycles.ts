@@ -5,13 +5,13 @@ import { makeAnomaly } from './describe.ts';
 import type { Edge } from './edges.ts';
 import type { Transaction } from './transaction.ts';
 
-/** The number of nodes per component from which the shortest cycle is searched. */
+/** The maximum number of start nodes per component in the search for a shortest cycle. */
 const STARTS_MAX = 100;
 
 interface Stage {
   readonly name: AnomalyName;
   readonly types: readonly Edge['type'][];
-  /** Only cycles in which no `rw` edge follows another. */
+  /** If set, the stage finds only cycles without two consecutive `rw` edges. */
   readonly isNonadjacent?: true;
 }
 

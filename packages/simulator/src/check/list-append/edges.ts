@@ -44,8 +44,8 @@ function* everyVersionEdge(versions: Versions, numberOf: NumberOf): Iterable<Edg
     const missed = position < order.length ? [order[position]!] : unobserved;
     const own = missed.find(({ transaction }) => transaction === read.transaction);
     for (const append of missed) {
-      // An append directly follows the version its transaction read, or else it missed an append in
-      // between.
+      // If the reader also appended to this list, its append directly follows the version that it read, and
+      // so precedes the appends that it missed. Any other order would itself be an anomaly.
       if (own !== undefined) yield ww(own, append, numberOf);
       const { transaction, value } = append;
       const why = (a: string, b: string): string =>

@@ -1,21 +1,21 @@
 import { formatInterval, type Process, type Scalar } from '../history/history.ts';
 
 /**
- * A transaction over lists: it appends values to lists and reads whole lists. Values are unique, so
- * that every value read names the transaction that wrote it, and every list read is the history of
- * its key: that makes isolation decidable in near linear time (Kingsbury and Alvaro, "Elle", VLDB
- * 2020). In a document database, a list is an array field of an entity, or entities ordered by a field.
+ * A transaction that appends values to lists and reads whole lists. Values are unique, so each value that
+ * is read identifies the transaction that wrote it, and each list shows the write order of its key. This
+ * makes isolation decidable in nearly linear time (Kingsbury and Alvaro, "Elle", VLDB 2020). In a document
+ * database, a list is an array attribute of an entity, or a set of entities ordered by an attribute.
  *
- * `call`, `returned` and `outcome` mean what they mean in `Operation`: `failed` is certainly rolled
- * back; `unknown` may have committed at any time after `call`, and counts as committed as soon as a
- * committed transaction saw any of its appends.
+ * `call`, `returned` and `outcome` have the same meaning as in `Operation`. A `failed` transaction was
+ * certainly rolled back. An `unknown` one may have committed at any time after `call`, and counts as
+ * committed once a committed transaction has seen any of its appends.
  */
 export interface Transaction {
   readonly process: Process;
   readonly call: number;
   readonly returned: number;
   readonly outcome: 'committed' | 'failed' | 'unknown';
-  /** In the order in which they were done. */
+  /** The steps, in execution order. */
   readonly steps: readonly Step[];
 }
 
@@ -36,7 +36,7 @@ export interface ReadStep {
 
 export type ListValue = Exclude<Scalar, null | boolean>;
 
-/** `p1 [3, 8] append x 1, read y [1 2]`. */
+/** Formats a transaction, as in `p1 [3, 8] append x 1, read y [1 2]`. */
 export function describeTransaction(transaction: Transaction): string {
   const { process, outcome, steps } = transaction;
   const head = `${process} ${formatInterval(transaction)} ${steps.map(describeStep).join(', ')}`;

@@ -69,8 +69,9 @@ describe.each([
   });
 });
 
-// At snapshot level, the order of appends that were never read can matter, which the checker takes
-// for free: it accepts one in some 20,000 bad histories of nine steps, and none of these.
+// At snapshot level, the order of appends that were never read can matter, but the checker leaves it
+// unconstrained. It therefore accepts about one in 20,000 invalid histories of nine steps. It accepts none
+// of the shorter ones in this test.
 describe('on histories of up to six steps', () => {
   test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, (level) => {
     const prng = new Prng(SEED);

@@ -51,7 +51,7 @@ export function inferVersions(
   return { key, order, unobserved, reads: fitting };
 }
 
-/** For each length of a prefix, how many of its values are in `kept`; each counts once. */
+/** For each prefix of `values`, counts the distinct values in it that belong to `kept`. */
 function countPrefixes(values: readonly ListValue[], kept: ReadonlySet<ListValue>): number[] {
   const left = new Set(kept);
   const counts = [0];

@@ -2,7 +2,7 @@ import type { Outcome, Scalar } from '../history/history.ts';
 import type { RegisterInput, RegisterOperation, RegisterOutput } from '../register.ts';
 
 /**
- * Register operations as scripts write them, one a line, in the form that explanations print:
+ * Parses register operations from a test script. Each line has one, in the format that explanations use:
  *
  *     p1 [0, 10] write x 1
  *     p2 [5, 12] read x -> 1

@@ -75,7 +75,7 @@ function makePlans(prng: Prng, options: ToyRegisterOptions): Plan[] {
   });
 }
 
-/** Mostly short, now and then very long. */
+/** Draws a random delay, which is usually short and occasionally very long. */
 function delay(prng: Prng): number {
   return prng.float() * (prng.chance(0.05) ? 40 : 4);
 }
@@ -186,7 +186,7 @@ function finish(plan: Plan, output: RegisterOutput | undefined): RegisterOperati
     const returned = ending === 'failed' ? plan.returned : Number.POSITIVE_INFINITY;
     return { process, key, input, call, returned, outcome: { type: ending } };
   }
-  // Only a lost write was never executed, and it was acknowledged all the same.
+  // The only operation without an output is a lost write, which was acknowledged but never executed.
   const outcome = { type: 'ok', output: output ?? { type: 'write' } } as const;
   return { process, key, input, call, returned: plan.returned, outcome };
 }

@@ -15,17 +15,17 @@ export interface ToyTransactionOptions {
 
 /** A fault that is injected into one transaction. */
 export type TransactionFault =
-  /** It was acknowledged and has no effect. */
+  /** The transaction is acknowledged, but has no effect. */
   | 'lost-commit'
-  /** Only the appends to one of its lists took effect. */
+  /** Only the appends to one of the transaction's lists take effect. */
   | 'torn-commit'
-  /** It failed, and took effect. */
+  /** The transaction is reported as failed, but takes effect. */
   | 'leaked-abort'
-  /** It took effect twice. */
+  /** The transaction takes effect twice. */
   | 'double-commit'
-  /** It overwrote another transaction's latest append to a list. */
+  /** The transaction overwrites another transaction's latest append to a list. */
   | 'lost-update'
-  /** It read one list as it had been two versions earlier. */
+  /** The transaction reads one list as it was two versions earlier. */
   | 'stale-read';
 
 interface Plan {
@@ -149,7 +149,7 @@ class System {
     return isOld ? commit - this.#prng.float() * 20 : commit;
   }
 
-  /** Whether another transaction wrote one of this one's keys after its snapshot. */
+  /** Whether another transaction wrote one of the same keys after this transaction took its snapshot. */
   #isBeaten({ steps, begin }: Plan): boolean {
     return steps.some(({ type, key }) => type === 'append' && this.#lists.changedAfter(key, begin));
   }

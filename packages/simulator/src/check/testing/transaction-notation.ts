@@ -1,7 +1,7 @@
 import type { ListValue, Step, Transaction } from '../list-append/transaction.ts';
 
 /**
- * Transactions as scripts write them, one a line, in the form that explanations print:
+ * Parses transactions from a test script. Each line has one, in the format that explanations use:
  *
  *     a [0, 10] append x 1, read y [1 2]
  *     b [5, ?] append x 2, read y -> unknown

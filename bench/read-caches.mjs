@@ -37,8 +37,8 @@ function cpuMs({ pid }) {
 }
 
 /**
- * Each side is a server, a request count per round, and a request function. The first round is the
- * warm-up.
+ * Compares variants of a request. Each of `sides` consists of a server, a request count per round, and a
+ * request function. The first round is the warm-up.
  */
 async function compare(name, ...sides) {
   const ms = sides.map(() => 0);

@@ -1,15 +1,20 @@
-// How far does the loss of one part reach? Six real nodes, sixteen shards, three replicas each.
+// Measures how much of a cluster is affected when some of its nodes fail. The cluster has six real
+// nodes and sixteen shards with three replicas each.
 //
 //   node bench/scale-out-outage.mjs CLONE [SCENE ...] [--port 21600]
 //
-// Scenes, one after the other on the same cluster; nodes are frozen with SIGSTOP and thawed afterwards:
-//   none       nothing fails
-//   slow       one node runs for 0.5 s and stands for 1.5 s; no election follows (electionMs is 3 s here, for crowded machines)
-//   one        one node stands; every shard keeps its majority. Probed at once, not after the elections
-//   other      two nodes stand, chosen so that shard 1 keeps its majority and as few others as possible lose theirs
-//   prepared   the same, but two transactions on OTHER keys than those probed commit just then, over a lost and a healthy shard
-//   first      as few nodes stand as take the majority of shard 1 away
-// Only keys of shards that the fault does not concern are counted, and only healthy nodes are asked: ideal is 100 %.
+// The scenes run in order on the same cluster. Nodes are paused with SIGSTOP and resumed afterwards.
+//   none       Nothing fails.
+//   slow       One node alternately runs for 0.5 s and pauses for 1.5 s. This causes no election, because
+//              electionMs is set to 3 s to tolerate busy machines.
+//   one        One node is paused, and every shard keeps its majority. The probes start immediately,
+//              without waiting for the elections.
+//   other      Two nodes are paused. They are chosen so that shard 1 keeps its majority and as few other
+//              shards as possible lose theirs.
+//   prepared   Like `other`, but two transactions commit at that moment. Each spans a lost shard and a
+//              healthy shard, and neither touches the probed keys.
+//   first      Just enough nodes are paused for shard 1 to lose its majority.
+// The probes go only to healthy nodes and use only keys of unaffected shards, so ideally 100% succeed.
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -101,7 +106,7 @@ async function probe(scene, away, concerned) {
     return { name, code, ms: performance.now() - began };
   };
   const calls = [];
-  // Spread over six seconds, so that each call is measured by itself and not behind the others.
+  // Spread the calls over six seconds, so that their latencies do not include waiting for each other.
   for (const [n, key] of spared.slice(0, 40).entries()) {
     calls.push(
       timed('get', async () => (await at(n).get(`things/${key}`))._key === key),
@@ -167,7 +172,7 @@ async function loseMajority(scene, shards) {
         ({ id, voters }) => id !== first && voters.every((node) => !away.includes(node)),
       ) ?? shards.find(({ id, leader }) => !lost(away).includes(id) && !away.includes(leader));
     const [a, b] = [doomed, healthy.id].map((id) => spare.filter((key) => shardOf.get(key) === id));
-    // In both orders, so that the doomed shard decides one of them.
+    // Write the keys in both orders, so that the failing shard is the primary shard of one transaction.
     for (const pair of [
       [a[0], b[0]],
       [b[1], a[1]],

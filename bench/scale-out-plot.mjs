@@ -1,4 +1,5 @@
-// Draws the results of `scale-out.mjs --json FILE` as an SVG bar chart, and prints a projection to more machines.
+// Draws the results of `scale-out.mjs --json FILE` as an SVG bar chart, and prints the projected
+// throughput of larger clusters.
 //
 //   node bench/scale-out-plot.mjs FILE OUT.svg
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -47,7 +48,7 @@ writeFileSync(
   `<svg xmlns="http://www.w3.org/2000/svg" ${frame}>\n${parts.join('\n')}\n</svg>\n`,
 );
 
-// Valid only for requests whose cost does not depend on the size of the cluster.
+// The projection holds only for requests whose cost does not depend on the size of the cluster.
 console.log(
   '| Requests per second, one core per machine | 10 machines | 100 machines |\n|---|---|---|',
 );

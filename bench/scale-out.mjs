@@ -3,16 +3,22 @@
 //   node bench/scale-out.mjs CLONE [LAYOUT ...] [--ops a,b] [--seconds 0.8] [--warm 1.2] [--flight 32] [--rows 20000]
 //                      [--port 21000] [--json FILE] [--idle-only] [--ready 120] [--set key=value] [--profile DIR]
 //
-// CLONE is a built clone; a LAYOUT is NODESxSHARDS (default 1x1 3x1 3x8 6x16 9x32), three replicas each.
-// A cluster of real machines serves at most 1 / (processor time that one operation costs its BUSIEST node). So each
-// operation runs in a closed loop with --flight calls in flight PER NODE, until the nodes have used --warm seconds of
-// PROCESSOR time each (every process compiles its own code), then for --seconds more, so a busy machine makes a run
-// longer and not colder. utime + stime of every node is read from /proc. What the median node uses when
-// idle is subtracted, and shown by itself. Every answer is checked. Linux only; bytes between nodes need `ss`.
+// CLONE is a built clone of the repository. A LAYOUT is NODESxSHARDS (default 1x1 3x1 3x8 6x16 9x32),
+// with three replicas per shard. The benchmark requires Linux, and `ss` to count the bytes sent between
+// nodes.
 //
-// The load is spread as well as a user can: get and put by the client's shard map, queries with `spreadReads`,
-// transactions, inserts and imports by one client for each node. Rows that end in "-default" use one client with all
-// addresses and no options, as the documentation shows it.
+// The throughput of a real cluster is at most 1 / (the CPU time that one operation costs its busiest
+// node), so that CPU time is what this benchmark measures. Each operation runs in a closed loop with
+// --flight concurrent calls per node. The warm-up lasts until each node has used --warm seconds of CPU
+// time, because every process has to JIT-compile its own code, and the measurement lasts for another
+// --seconds of CPU time. A busy machine therefore makes a run take longer without shortening its
+// warm-up. The CPU time (utime + stime) of each node is read from /proc. The idle CPU usage of the
+// median node is subtracted and reported separately. Every response is checked.
+//
+// The load is distributed as evenly as an application could distribute it. Gets and puts follow the
+// client's shard map, queries use `spreadReads`, and transactions, inserts and imports use one client
+// per node. Rows whose names end in "-default" use a single client with all addresses and default
+// options, as in the documentation.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -41,7 +47,10 @@ process.on('exit', () => {
 });
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(2));
 
-/** utime + stime in seconds; of the main thread alone with `isMain`. */
+/**
+ * Returns the CPU time (utime + stime) of a process in seconds. With `isMain`, only the main thread
+ * counts.
+ */
 export function cpuOf(pid, isMain = false) {
   const stat = fs.readFileSync(
     isMain ? `/proc/${pid}/task/${pid}/stat` : `/proc/${pid}/stat`,
@@ -87,7 +96,10 @@ export async function statusOf(url, timeoutMs = 3000) {
   }
 }
 
-/** Real processes of `themisdb start`. Ports: HTTP from port + 1, peers from port + 101, inspectors from port + 201. */
+/**
+ * Starts a cluster of `themisdb start` processes. HTTP ports start at port + 1, peer ports at port +
+ * 101, and inspector ports at port + 201.
+ */
 export async function startCluster({
   clone,
   nodes: count,
@@ -262,7 +274,10 @@ export async function rowsOf(client, text, params = {}, options = {}) {
   return rows;
 }
 
-/** `run(worker)` does one call. `flight`: calls in flight per node, if not --flight. `units`: operations in one call. */
+/**
+ * Returns the operations to measure. `run(worker)` makes one call, `flight` overrides --flight, and
+ * `units` is the number of operations in one call.
+ */
 function operationsOf({ single, plain, each }, rows) {
   let serial = 0;
   const at = (worker) => each[worker % each.length];
@@ -286,7 +301,8 @@ function operationsOf({ single, plain, each }, rows) {
       await tx.put(`accounts/${keys[1]}`, { balance: b.balance + 1 });
     });
   };
-  // After the New-Order and Order-Status transactions of TPC-C, with the tenant in place of the warehouse.
+  // These are modelled on the New-Order and Order-Status transactions of TPC-C, with a tenant in place
+  // of the warehouse.
   const newOrder = () => {
     const [tenant, customer, first] = [`t${any(tenants)}`, any(customers), any(items)];
     const keys = range(3).map((n) => `${tenant}:${(first + n) % items}`);
@@ -366,7 +382,10 @@ function operationsOf({ single, plain, each }, rows) {
   };
 }
 
-/** True once the nodes have used `seconds` of processor time on average, or one of them twice that; after a minute at the latest. */
+/**
+ * Returns a function that reports whether the run is over: when the nodes have used `seconds` of CPU
+ * time on average, when one node has used twice as much, or after a minute.
+ */
 export function spent({ nodes }, seconds) {
   const before = nodes.map(({ pid }) => cpuOf(pid));
   const endMs = performance.now() + 60_000;
@@ -380,7 +399,7 @@ export function spent({ nodes }, seconds) {
   };
 }
 
-/** Each worker makes calls until `isOver()`, at least one. */
+/** Runs concurrent workers. Each makes at least one call, and continues until `isOver()` returns true. */
 export async function drive(run, workers, isOver) {
   const result = { done: 0, errors: {} };
   const work = async (worker) => {
@@ -399,7 +418,7 @@ export async function drive(run, workers, isOver) {
   return result;
 }
 
-/** What `during` costs each node. */
+/** Measures the CPU time of each node, and the traffic between nodes, while `during` runs. */
 export async function cost(cluster, during) {
   const look = () => ({
     ...cluster.traffic(),
@@ -422,7 +441,7 @@ export async function cost(cluster, during) {
   };
 }
 
-/** A profile of the main thread of one node, for Chrome's developer tools. */
+/** Records a CPU profile of one node's main thread, for viewing in Chrome's developer tools. */
 async function profile(node, file, during) {
   const [{ webSocketDebuggerUrl }] = await (
     await fetch(`http://127.0.0.1:${node.inspector}/json`)
@@ -471,7 +490,8 @@ async function measureLayout(layout, options) {
     note(`${layout}: ready in ${cluster.readySeconds.toFixed(1)} s`);
     if (!options.idleOnly) await load(clients.plain, options.rows);
     await sleep(4000);
-    // The quieter of two looks: the other may hold a flush or a collection of garbage.
+    // Measure the idle cost twice and keep the lower result, because one measurement may include a
+    // flush or a garbage collection.
     const looks = [];
     for (const _ of range(2))
       looks.push(await cost(cluster, () => sleep(options.idleOnly ? 4000 : 2000)));
@@ -685,7 +705,8 @@ async function main() {
     idleOnly: values['idle-only'],
     readySeconds: Number(values.ready),
     profile: values.profile,
-    // Patient elections: on a crowded machine a starved process is not a dead one. Heartbeats stay as they are.
+    // Use a long election timeout, so that a process that is starved of CPU on a busy machine is not
+    // considered dead. The heartbeat interval is unchanged.
     settings: {
       'cluster.electionMs': 6000,
       'cluster.leaderWaitMs': 40_000,

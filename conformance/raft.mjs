@@ -1,5 +1,5 @@
-// `npm run conformance:raft`: the gates that hold packages/raft equal to etcd's library. They need Go;
-// without it they are skipped and the exit code is 0.
+// `npm run conformance:raft` runs the gates, which check that packages/raft behaves exactly like etcd's
+// library. They require Go. Without it, they are skipped and the exit code is 0.
 //
 //   --scenarios N    scenarios of G3 (default 2,000)
 //   --from SEED      its first seed (default 1)
@@ -17,7 +17,7 @@ const { values } = parseArgs({
   },
 });
 
-/** From this many scenarios on, a rare event that never happened fails the run. */
+/** In runs with at least this many scenarios, every rare event must occur, or the run fails. */
 const SCENARIOS_FOR_COVERAGE = 2000;
 
 function isUnmet(scenarios, result) {

@@ -1,11 +1,16 @@
-// Writes the table of character classes that word segmentation uses. The data is only needed here, so install it first:
+// Generates the table of character classes for word segmentation. The Unicode data is needed only by
+// this script, so install it first:
 //   npm install --no-save @unicode/unicode-15.0.0 && node scripts/generate-unicode-table.mjs
-// The version must not exceed the Unicode version of any supported Node.js. Changing it changes search results.
+// The Unicode version must not be newer than that of any supported Node.js release. Changing it changes
+// search results.
 import { writeFileSync } from 'node:fs';
 
 const version = '15.0.0';
 
-/** Each class by its letter in the table, with the properties that it comprises. Later classes override earlier ones. */
+/**
+ * Maps the letter of each character class to the Unicode properties that it covers. Later classes
+ * override earlier ones.
+ */
 const classes = {
   A: [], // other
   B: ['General_Category/Unassigned'],

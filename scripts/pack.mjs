@@ -31,7 +31,10 @@ const folderOf = (name) => join(root, 'node_modules', name);
 const manifestOf = (name) => JSON.parse(readFileSync(join(folderOf(name), 'package.json'), 'utf8'));
 const isOurs = (name) => name.startsWith('@themisdb/');
 
-/** The console may be missing: a server runs without it, and it is the slowest part to build. */
+/**
+ * Whether a package is the web console and has not been built. That is allowed, because the server runs
+ * without it and it is the slowest part to build.
+ */
 const isMissingConsole = (name) =>
   name === '@themisdb/admin' && !existsSync(join(folderOf(name), 'dist'));
 

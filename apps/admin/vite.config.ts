@@ -29,8 +29,8 @@ export default defineConfig({
   },
   worker: { format: 'es' },
   // `npx vite apps/admin` serves the console from source and proxies to a node on the default port or
-  // at THEMIS_URL.
-  // The node sees the browser's address as its own, because it rejects requests from other origins.
+  // at THEMIS_URL. The node rejects requests from other origins, so the proxy makes the browser's
+  // address look like the node's own.
   server: {
     proxy: Object.fromEntries(
       [

@@ -1,4 +1,4 @@
-// Measures the quality of the full-text ranking on the Cranfield collection, beside tantivy and PostgreSQL:
+// Compares the full-text ranking quality with that of tantivy and PostgreSQL, on the Cranfield collection:
 //   node bench/dist/ranking.js FOLDER
 // FOLDER is a clone of https://github.com/oussbenk/cranfield-trec-dataset.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

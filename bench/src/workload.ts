@@ -21,7 +21,10 @@ export interface ClusterContext {
   /** The shard counts and process counts to compare. */
   readonly shards: readonly number[];
   readonly processes: readonly number[];
-  /** The size of a move, and whether the leader of each side is killed once during it. */
+  /**
+   * The amount of data to move, and whether the leaders of the source and target shards are each killed
+   * once during the move.
+   */
   readonly megabytes: number;
   readonly killsLeaders: boolean;
   /** The size of the documents that move, and the number of clients that use them meanwhile. */
@@ -34,7 +37,7 @@ export interface Result {
   readonly workload: string;
   readonly system: string;
   readonly what: string;
-  /** In `unit`. */
+  /** The measured value, in the unit given by `unit`. */
   readonly value: number;
   readonly unit: string;
   readonly p50Ms?: number;

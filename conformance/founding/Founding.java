@@ -3,7 +3,7 @@ import java.util.Map;
 import org.themisdb.SearchHit;
 import org.themisdb.ThemisClient;
 
-/** The Java call of the founding documents: strategic direction, phase 3. */
+/** Runs the Java example from the founding documents (strategic direction, phase 3). */
 public class Founding {
   public static void main(String[] args) {
     String urn = "urn:themis:vector:embeddings:documents:f47ac10b-58cc-4372-a567-0e02b2c3d479";

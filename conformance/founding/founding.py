@@ -1,4 +1,4 @@
-"""The Python calls of the founding documents, on a server without their collections."""
+"""Runs the Python examples from the founding documents against a server that has no collections yet."""
 
 import os
 import uuid
@@ -25,7 +25,7 @@ assert results[0]["_key"] == user_uuid
 assert results == [user] == list(results)
 assert client.query("FOR u IN users FILTER u.age > @age RETURN u", age=30) == []
 
-# The example takes the graph and the vectors for granted. Its own calls can create them.
+# The example assumes that the graph and the vectors exist, so create them with the calls that it shows.
 social = ThemisClient([url], "social", 30, 3)
 node_uuid = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
 chain = [node_uuid, *(str(uuid.uuid4()) for _ in range(3))]

@@ -73,14 +73,17 @@ export class RedisCache {
         after = page.next;
       } catch (error) {
         if (signal.aborted) return;
-        // The token is too old, or from before a restore.
+        // The resume token has expired or predates a restore, so the cache has to start over.
         if (!hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
         after = await this.#startOver();
       }
     }
   }
 
-  /** Takes the token first, so that no write falls between the clearing and the feed. */
+  /**
+   * Clears the cache and returns a new resume token. The token is obtained first, so that the feed
+   * includes every write made during the clearing.
+   */
   async #startOver(): Promise<string> {
     const { next } = await this.#themis.readChanges({ after: 'now' });
     await this.#clear('*');

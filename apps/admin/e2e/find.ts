@@ -2,7 +2,7 @@ import type { Locator, Page } from 'playwright-core';
 
 type Scope = Page | Locator;
 
-/** Controls are located by their accessible names. */
+/** Finds a button by its accessible name, which is how the tests locate all controls. */
 export function button(scope: Scope, name: string | RegExp): Locator {
   return scope.getByRole('button', { name, exact: true });
 }

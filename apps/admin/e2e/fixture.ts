@@ -7,7 +7,7 @@ import { findChromium, launch } from './browser.ts';
 import { takePicture } from './inspect.ts';
 import { oneNode, timeoutMs, type Servers } from './servers.ts';
 
-/** Undefined where there is no Chromium: then the tests are skipped. */
+/** The path of Chromium, or undefined if it is not installed, in which case the tests are skipped. */
 export const chromium: string | undefined = findChromium();
 if (chromium === undefined) {
   console.warn('apps/admin/e2e is skipped: no Chromium on PATH, nor in CHROMIUM');

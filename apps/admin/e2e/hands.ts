@@ -64,7 +64,7 @@ async function reach(control: Locator): Promise<void> {
   throw new Error(`the keyboard does not reach ${control}`);
 }
 
-/** Runs in the page. */
+/** Returns the keys that move the focus closer to the target. This function runs inside the page. */
 function keysTowards(target: Element): string[] {
   const active = document.activeElement!;
   if (target.contains(active)) return [];

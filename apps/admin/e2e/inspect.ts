@@ -16,7 +16,8 @@ interface Violation {
 
 const sizes = { phone: { width: 390, height: 844 }, wide: { width: 1280, height: 800 } };
 /**
- * The dark theme has the same elements as the light one, so only these rules can give different results.
+ * The axe rules that depend on colour. Both themes have the same elements, so only these rules need to
+ * run for each theme.
  */
 const colorRules = ['color-contrast', 'link-in-text-block'];
 
@@ -51,7 +52,7 @@ export async function inspect(page: Page, name: string): Promise<void> {
   expect.soft(faults).toEqual([]);
 }
 
-/** Does nothing unless PICTURES names a folder. */
+/** Saves a screenshot if the environment variable PICTURES names a folder. */
 export async function takePicture(page: Page, name: string): Promise<void> {
   const folder = process.env['PICTURES'];
   if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });

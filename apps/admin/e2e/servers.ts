@@ -5,7 +5,7 @@ import { ThemisClient } from '@themisdb/client';
 import { clientFiles, makeAuthorities, nodeFiles } from '@themisdb/pki';
 import { freePortRange, ServerProcess } from '@themisdb/testing/server-process';
 
-/** Processes of the built server, not started yet. */
+/** A set of server processes that run the built code. They are not started yet. */
 export interface Servers {
   /** The address of the first node. */
   readonly url: string;
@@ -14,7 +14,7 @@ export interface Servers {
   readonly client: ThemisClient;
 }
 
-/** Long enough that only a hang exceeds it, even on a busy machine. */
+/** The test timeout. It is so long that only a hang exceeds it, even on a busy machine. */
 export const timeoutMs = Number(process.env['E2E_TIMEOUT_MS'] ?? 180_000);
 
 export const password = 'correct horse';

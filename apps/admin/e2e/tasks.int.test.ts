@@ -129,7 +129,7 @@ describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, 
   });
 
   test('8. download a backup that can be restored', async () => {
-    // Restoring all of the demo data would only take time.
+    // Leave out the largest collections, because restoring them would take long and test nothing new.
     for (const collection of ['flights', 'words'])
       await it.client.request('DELETE', `/collections/${collection}`);
     const page = await it.open('/backups');

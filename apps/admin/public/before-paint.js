@@ -1,5 +1,5 @@
-// Sets the theme before the first paint, so that a dark page does not flash white. The key is that of
-// `modeStorageKey` in src/main.tsx.
+// Sets the theme before the first paint, so that a dark page does not flash white. The storage key must
+// match `modeStorageKey` in src/main.tsx.
 (() => {
   let mode = 'system';
   try {

@@ -6,8 +6,9 @@ import { nodeNetwork } from '@themisdb/server/env';
 import { open } from './server.ts';
 
 /**
- * `npm run bench:channel`: compares the channel with a raw socket. It measures the CPU time of two processes
- * connected by loopback TCP. The raw figures send the same bytes without frames, calls or promises.
+ * `npm run bench:channel`: compares the channel with a raw socket. It measures the CPU time of two
+ * processes connected by loopback TCP. The raw baseline sends the same bytes without frames, calls or
+ * promises.
  */
 const serverPath = new URL('./server.ts', import.meta.url);
 const BODY_BYTES = 100;

@@ -104,7 +104,7 @@ async function renew(cluster: StartedCluster): Promise<string> {
   return 'certificates renewed';
 }
 
-/** The three steps of docs/how-to/certificates.md. */
+/** Replaces the certificate authorities, following the three steps in docs/how-to/certificates.md. */
 async function replaceAuthorities(cluster: StartedCluster): Promise<void> {
   const cwd = join(cluster.folder, 'new');
   mkdirSync(cwd);

@@ -6,8 +6,8 @@ import { until, type StartedCluster } from './started-cluster.ts';
 const backdated = (line: string): string => line.replace('"time":"2', '"time":"1');
 
 /**
- * Each case is a node, an edit to its log, and the expected report. A node's later edits affect earlier
- * lines.
+ * Each case consists of a node, an edit to its audit log, and the expected report. Successive edits to
+ * one node move towards the start of the log, so that each becomes the first fault in it.
  */
 const tamperings: readonly [number, (lines: string[]) => string[], string][] = [
   [1, (lines) => lines.slice(0, 2), '(the end|entry 3) is missing'],

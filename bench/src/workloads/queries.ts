@@ -18,7 +18,7 @@ export interface QueryPair {
   readonly compared?: (row: unknown) => unknown;
 }
 
-/** Runs both sides of a pair one after the other for `seconds` each, and compares. */
+/** Runs a query on each of the two systems in turn, for `seconds` each, and compares the results. */
 export async function runPair(context: Context, pair: QueryPair): Promise<Result[]> {
   const { warmUp = 1, compared = (row) => row } = pair;
   const responses: unknown[] = [];

@@ -41,7 +41,7 @@ function groupOf(i: number): number {
   return (i * 7919) % 100;
 }
 
-/** Loads the vectors on both sides and waits until their indexes are complete. */
+/** Loads the vectors into both systems and waits until their indexes are complete. */
 export function prepareVectors(context: Context, set: VectorSet): Promise<void> {
   return once(context, set.name, async () => {
     await prepareThemis(context, set);

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A project as yours may be: it takes the client from the local repository, where `mvn install` puts it. -->
+<!-- An example application. It gets the client from the local repository, so run `mvn install` first. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
 

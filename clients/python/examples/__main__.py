@@ -1,6 +1,6 @@
 """Runs the examples: `python examples [NAME …]`, such as `python examples vectors`.
 
-They talk to the server at THEMIS_URL, or to http://127.0.0.1:8080, each in a namespace of its own.
+They connect to THEMIS_URL (default http://127.0.0.1:8080), and each uses its own namespace.
 """
 
 from __future__ import annotations

@@ -67,7 +67,7 @@ class Run:
         self.open: dict[str, Transaction] = {}
 
     def attempt(self, step: Step) -> Any:
-        """The result of a step, or its error as a value."""
+        """Runs a step and returns its result. An error is returned as a value, not raised."""
         try:
             return self.run(step, self.open.get(step.get("in", ""), self.client))
         except ThemisError as error:

@@ -1,4 +1,4 @@
-"""Cancels calls after every number of turns of the event loop, and counts what stays open."""
+"""Cancels calls after every possible number of event loop iterations, and checks for leaks."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from themisdb import AsyncThemisClient, Protocol
 
 
 async def cancel_everywhere(call: Callable[[], Awaitable[object]]) -> None:
-    """Cancels ever later, until the call has completed several times."""
+    """Cancels the call a little later each time, until it has completed several times."""
     completed = turns = 0
     while completed < 3:
         task = asyncio.ensure_future(call())

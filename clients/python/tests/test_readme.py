@@ -11,7 +11,7 @@ samples = re.findall(r"^```python\n(.*?)^```$", readme.read_text(), re.MULTILINE
 
 def test_samples_of_the_readme_work(url: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert len(samples) > 10
-    # One after the other, as a reader would type them.
+    # The samples run in order and share their variables, as if a reader typed them in.
     names: dict[str, object] = {}
     for sample in samples:
         exec(compile(sample.replace("http://127.0.0.1:8080", url), "README.md", "exec"), names)

@@ -1,8 +1,8 @@
-"""Builds the package, installs it into an environment of its own, and tests it there.
+"""Builds the package, installs it into a separate virtual environment, and tests it there.
 
     THEMIS_URL=http://127.0.0.1:8080 python3 tools/check.py
 
-The server should hold nothing that matters. The environment is kept in `.check`.
+Use a server that holds no important data. The virtual environment is kept in `.check`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-//! Makes one function of the samples in the README, so that they run one after the other.
+//! Combines the code samples in the README into one function, so that they run in order.
 
 use std::path::Path;
 

@@ -93,7 +93,8 @@ impl Call {
 pub(crate) struct Caller {
     pub routes: ShardRoutes,
     transport: Transport,
-    /// A fork copies the connections, but not the threads that serve them.
+    /// The ID of the process that created the client. A forked child cannot use the client,
+    /// because it inherits the connections but not the threads that serve them.
     process: u32,
     /// The renewed access token, which overrides the configured credentials.
     renewed: Mutex<Option<Arc<str>>>,
@@ -129,7 +130,7 @@ impl Caller {
         self.transport.close();
     }
 
-    /// The body of the response.
+    /// Executes a call and returns the body of the response.
     pub async fn call(
         self: &Arc<Self>,
         call: &Call,
@@ -213,7 +214,7 @@ impl Caller {
         }
     }
 
-    /// Concurrent calls that fail authentication share one token renewal.
+    /// Renews the access token. Concurrent calls that fail authentication share one renewal.
     async fn renew(&self, renewal: &TokenRenewal, refused: Option<Arc<str>>) -> Result<()> {
         let _turn = self.renewing.lock().await;
         if *lock(&self.renewed) == refused {
@@ -225,7 +226,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Refreshes the shard map. An outdated map only costs a hop, so a call waits only for the first one.
+    /// Refreshes the shard map. A stale map only costs a forwarding hop, so a call waits for
+    /// the refresh only if there is no map yet.
     async fn refresh_routes(self: &Arc<Self>, scope: &Scope, end: Instant) {
         let Some(index) = self.routes.begin_refresh() else { return };
         let scope: Vec<_> = scope.iter().filter(|(name, _)| *name != TRANSACTION).cloned().collect();
@@ -236,7 +238,7 @@ impl Caller {
         tokio::spawn(async move { caller.fetch_map(index, &scope, Instant::now() + MAP_TIMEOUT).await });
     }
 
-    /// Keeps the cached map if the request fails or times out.
+    /// Fetches the shard map from a node. Keeps the cached map if the request fails or times out.
     async fn fetch_map(&self, index: usize, scope: &Scope, end: Instant) {
         let call = Call::read(Method::GET, "/v1/shard-map");
         let Ok(Ok(body)) = timeout_at(end, self.once(index, &call, scope, end)).await else { return };
@@ -327,7 +329,8 @@ impl Caller {
         Ok(headers)
     }
 
-    /// Each shard has its own clock, so the commit token is needed to order this client's writes.
+    /// Returns the commit token to send with a call, if any. Each shard has its own clock, so
+    /// the token is needed to order this client's writes.
     fn commit_token(&self, call: &Call) -> Option<String> {
         let is_needed = call.is_write && self.routes.is_sharded();
         is_needed.then(|| lock(&self.seen).clone()).filter(|seen| !seen.is_empty())

@@ -92,7 +92,8 @@ impl ClientBuilder {
         self
     }
 
-    /// With one shard, whether reads rotate over all nodes. On by default.
+    /// Sets whether reads are distributed round-robin over all nodes if the database has one
+    /// shard. Defaults to true.
     pub fn spread_reads(mut self, is_on: bool) -> Self {
         self.spreads_reads = is_on;
         self
@@ -156,7 +157,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Custom headers are sent with every request.
+    /// Adds a custom header, which is sent with every request.
     pub fn header(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
         self.headers.push((name.into(), value.into()));
         self
@@ -286,7 +287,8 @@ impl ThemisClient {
     ///
     /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        // Only the response tells which transaction must be rolled back.
+        // Finish the call even if this future is dropped, because the transaction cannot be
+        // rolled back without the ID in the response.
         let (client, options) = (self.clone(), options.clone());
         crate::finish(Box::pin(async move { client.start_transaction(&options).await })).await
     }
@@ -457,7 +459,8 @@ impl Transaction {
     /// - `TRANSACTION_LOST` if the node that held the transaction has lost it.
     /// - `UNKNOWN_OUTCOME` if no node reports the outcome before the timeout.
     pub async fn commit(mut self) -> Result<()> {
-        // The suffix stores the idempotency record on a shard that is already a participant.
+        // The suffix makes the server store the idempotency record on a shard that already
+        // takes part in the transaction.
         let suffix = self
             .home
             .or(*lock(&self.last_placement))

@@ -23,7 +23,7 @@ struct State {
     current: usize,
     turn: usize,
     leader: Option<usize>,
-    /// The node that holds the transactions with each id prefix.
+    /// Maps the prefix of a transaction ID to the node that issued it.
     owners: HashMap<String, usize>,
     avoided_since: HashMap<usize, Instant>,
 }

@@ -78,7 +78,7 @@ fn is_name(text: &str) -> bool {
         && text.chars().all(|c| is_start(c) || c.is_ascii_digit() || c == '-')
 }
 
-/// Only the form with hyphens, which is 36 characters long.
+/// Parses a UUID. Only the hyphenated form, which is 36 characters long, is accepted.
 fn uuid_in(text: &str) -> Option<Uuid> {
     if text.len() == 36 { Uuid::try_parse(text).ok() } else { None }
 }

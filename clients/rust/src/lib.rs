@@ -1,4 +1,4 @@
-//! Client for ThemisDB: documents, rows, graphs and places in one database, queried with AQL.
+//! Client for ThemisDB: documents, tables, graphs and geospatial data in one database, queried with AQL.
 //!
 //! ```no_run
 //! # async fn run() -> themisdb::Result<()> {

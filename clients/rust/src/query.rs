@@ -63,7 +63,8 @@ impl Query {
         self.option("maxRows", rows)
     }
 
-    /// Runs the query on the leader of this shard key value. It never filters rows.
+    /// Runs the query on the leader of the shard that owns this shard key value. This only
+    /// affects routing and never filters rows.
     pub fn shard_key(self, value: &str) -> Self {
         self.option("shardKey", value)
     }
@@ -133,7 +134,8 @@ impl Query {
         self.session.call(&Call::read(Method::POST, "/query/aql/explain").json(&body)).await
     }
 
-    /// Detects modifying queries. A false positive only sends a read to the leader.
+    /// Detects queries that modify data. A false positive is harmless: it sends a read to the
+    /// leader.
     fn is_modifying(&self) -> bool {
         let modifying = ["insert", "update", "replace", "remove", "upsert"];
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -194,7 +196,8 @@ impl<T: DeserializeOwned> Rows<T> {
             None => self.start().await?,
             Some(id) => {
                 let mut call = Call::read(Method::POST, format!("/cursor/{}", encode(id)));
-                // If a page was sent but not received, a retry would skip it.
+                // Fetching a page advances the cursor, so a retry after a lost response would
+                // skip a page.
                 call.is_repeatable = false;
                 self.query.session.call(&call.timeout(self.query.timeout)).await?
             }

@@ -22,7 +22,7 @@ pub(crate) struct ShardRoutes(Mutex<State>);
 
 #[derive(Default)]
 struct State {
-    /// `None` until the first response.
+    /// Whether the database has several shards. `None` until the first response arrives.
     is_sharded: Option<bool>,
     map: ShardMap,
     /// The node that reported a different shard map version.
@@ -108,7 +108,8 @@ impl ShardRoutes {
         lock(&self.0).colocated.contains(namespace).then(|| Placement::of_prefix(namespace))
     }
 
-    /// Returns a reference that is placed like a batch item, or `None` if any shard will do.
+    /// Returns a reference that routes to the same shard as a batch item, or `None` if the
+    /// item can go to any shard.
     pub fn reference_of(&self, namespace: &str, item: &Value) -> Option<String> {
         if let Some(reference) = item.as_str().or_else(|| item["ref"].as_str()) {
             return Some(reference.to_owned());
@@ -171,7 +172,7 @@ fn prefix_of(value: &str) -> String {
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Placement {
     Entity(Uuid),
-    /// The upper half of the ring tokens of a shard key value.
+    /// A shard key value, given as the upper 32 bits that all its ring tokens share.
     Value(u32),
 }
 

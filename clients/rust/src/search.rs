@@ -40,7 +40,8 @@ impl Search {
         self.option("fields", names)
     }
 
-    /// Allows one typing error in words of four or more characters, and two from eight on.
+    /// Enables fuzzy search, which allows one typo in words of at least four characters, and
+    /// two in words of at least eight.
     pub fn fuzzy(self) -> Self {
         self.option("fuzzy", true)
     }

@@ -331,14 +331,16 @@ impl Session {
         })
     }
 
-    /// Writes get an idempotency key, except inside a transaction, where only the commit needs one.
+    /// Sends a write with an idempotency key. Inside a transaction the key is omitted, because
+    /// only the commit needs one.
     pub(crate) async fn write<T: DeserializeOwned>(
         &self,
         mut call: Call,
         idempotency_key: Option<String>,
     ) -> Result<T> {
         if self.transaction.is_none() {
-            // The `@…` suffix makes the server store the idempotency record on that entity's shard.
+            // The `@…` suffix makes the server store the idempotency record on the shard of
+            // the entity being written.
             let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
             let key = idempotency_key.unwrap_or_else(|| format!("{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));

@@ -81,10 +81,10 @@ pub struct SearchPage {
     pub facets: std::collections::BTreeMap<String, Vec<FacetCount>>,
 }
 
-/// The number of matches that have a value.
+/// One value of a facet, and the number of matches that have this value.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct FacetCount {
-    /// A value of the attribute, or an element of it.
+    /// The attribute's value, or one of its elements if the attribute is an array.
     pub value: serde_json::Value,
     /// The number of matches.
     pub count: u64,

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Tests the client, packs it, and builds the examples as a project of their own that has the packed crate.
+# Tests the client, packages it, and builds the examples as a separate project against the packaged crate.
 set -eu
 cd "$(dirname "$0")/.."
 cargo fmt --all --check

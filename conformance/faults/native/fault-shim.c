@@ -1,8 +1,9 @@
-// Loaded before the C library (LD_PRELOAD): makes calls that write to disk fail, or lie, while the
-// control file says so. The file, named by FAULT_SHIM_CONTROL, holds three bytes:
-//   [0] errno of fdatasync and fsync on regular files, 0: as usual, 255: report success, sync nothing
-//   [1] errno of writes to regular files, 0: as usual
-//   [2] how many of 100 such calls fail
+// An LD_PRELOAD shim that makes disk writes and syncs fail, or makes syncs falsely report success. It is
+// controlled by the file that FAULT_SHIM_CONTROL names, which holds three bytes:
+//   [0] The errno for fdatasync and fsync on regular files. 0 disables the fault, and 255 reports success
+//       without syncing.
+//   [1] The errno for writes to regular files. 0 disables the fault.
+//   [2] The percentage of those calls that fail.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -26,7 +27,7 @@ __attribute__((constructor)) static void begin(void) {
   close(file);
 }
 
-// 0: do as usual.
+// Returns the fault to inject into this call, or 0 if the call should run normally.
 static int wanted(int which, int file) {
   if (control == NULL || control[which] == 0) return 0;
   struct stat facts;

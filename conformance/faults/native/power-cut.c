@@ -1,5 +1,5 @@
-// power-cut MOUNTPOINT…: cuts the power of file systems (ext4, xfs): from now on nothing reaches the
-// device, and what no fsync covered is lost when they are mounted again.
+// power-cut MOUNTPOINT…: simulates a power failure of ext4 or XFS file systems. No further write reaches the
+// device, and all unsynced data is gone when they are mounted again.
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #define FS_IOC_SHUTDOWN _IOR('X', 125, uint32_t)
-// The journal is not written out either.
+// The shutdown mode that flushes neither the data nor the journal.
 #define NO_LOG_FLUSH 2
 
 int main(int count, char **paths) {
@@ -17,7 +17,7 @@ int main(int count, char **paths) {
     files[i - 1] = open(paths[i], O_RDONLY | O_DIRECTORY);
     if (files[i - 1] < 0) return perror(paths[i]), 1;
   }
-  // All opened before, so that the cuts come as close together as they can.
+  // All mount points were opened in advance, so that the cuts are as close to simultaneous as possible.
   for (int i = 1; i < count; i++) {
     uint32_t how = NO_LOG_FLUSH;
     if (ioctl(files[i - 1], FS_IOC_SHUTDOWN, &how) != 0) return perror(paths[i]), 1;

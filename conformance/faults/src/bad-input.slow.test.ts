@@ -20,7 +20,7 @@ interface Body {
   readonly results: unknown[];
 }
 
-/** Rejects with `CODE: message`. */
+/** Sends a request. If it fails, rejects with an error of the form `CODE: message`. */
 async function send(
   node: number,
   method: string,
@@ -34,7 +34,7 @@ async function send(
   throw new Error(`${response.code}: ${(response.body as { error: Error }).error.message}`);
 }
 
-/** On a busy machine an election can refuse any request. */
+/** Retries the work, because on a busy machine any request may fail during an election. */
 function eventually<T>(work: () => Promise<T>): Promise<T> {
   return vi.waitFor(work, { timeout: 120_000, interval: 200 });
 }
@@ -90,7 +90,8 @@ beforeEach(async () => {
       `FOR k IN ${JSON.stringify(keys)} INSERT { _key: k, n: 0, label: k } IN ${name}`,
     );
   });
-  // A read waits until every shard has finished that commit, so no test begins with one in doubt.
+  // A read waits until the commit above has finished on every shard, so no test starts with a
+  // transaction in doubt.
   await sumAt(0);
 });
 

@@ -33,7 +33,7 @@ function checkLists({ entries, path }: History<ListTransaction>): Verdict {
   return { isGood: false, text: `${facts}: ${verdict.type} in ${path}\n${verdict.text}` };
 }
 
-/** `3 ok, 1 failed`. */
+/** Summarizes outcomes, as in `3 ok, 1 failed`. */
 function countsOf(types: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const type of types) counts.set(type, (counts.get(type) ?? 0) + 1);

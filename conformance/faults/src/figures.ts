@@ -4,7 +4,7 @@ export function percentile(values: readonly number[], p: number): number {
   return sorted[Math.max(0, Math.ceil((p / 100) * sorted.length) - 1)] ?? NaN;
 }
 
-/** `p50 12 ms, p99 40 ms, max 41 ms (8 values)` */
+/** Summarizes a distribution, as in `p50 12 ms, p99 40 ms, max 41 ms (8 values)`. */
 export function spread(values: readonly number[]): string {
   if (values.length === 0) return 'nothing measured';
   const at = (p: number): string => `${percentile(values, p).toFixed(0)} ms`;

@@ -44,7 +44,7 @@ export interface RoundResult {
    */
   readonly failoverMs: readonly number[];
   readonly strongReads: number;
-  /** Only with several shards. */
+  /** The bank workload, which runs only if there are several shards. */
   readonly bank: Bank | undefined;
   readonly notes: readonly string[];
   readonly violations: readonly Violation[];
@@ -52,7 +52,10 @@ export interface RoundResult {
 
 const settleMs = 1000;
 const attemptTimeoutMs = 1000;
-/** Long enough to outlast a fault, so that bank clients learn the outcome of the commits it affects. */
+/**
+ * The timeout of bank clients. It outlasts a fault, so that the clients learn the outcome of the commits
+ * that the fault delays.
+ */
 const bankTimeoutMs = 15_000;
 
 /** Runs one round: starts the load, injects the fault, heals it, and verifies the data. */

@@ -12,7 +12,7 @@ import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { commandPath, freePorts } from '@themisdb/testing/server-process';
 import { afterAll, expect, test } from 'vitest';
 
-// The commands are those of the documents, except for addresses and file paths.
+// Runs the commands from the founding documents verbatim, except for addresses and file paths.
 
 const cwd = mkdtempSync(join(tmpdir(), 'themis-founding-'));
 const patience = { timeout: 120_000, interval: 250 };
@@ -70,7 +70,7 @@ test('roadmap 6.1: from one node to two shards, and what 4.2 then shows', async 
     4,
   );
 
-  // One of the two nodes does not lead the shard with the catalog.
+  // Create a collection through each node, because only one of them leads the shard that holds the catalog.
   for (const [name, { client }] of Object.entries({ orders: one, films: two })) {
     const uuid = randomUUID();
     await client.put('relational', name, uuid, { name });

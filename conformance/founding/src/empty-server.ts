@@ -5,7 +5,10 @@ export interface EmptyServer {
   stop(): Promise<void>;
 }
 
-/** Starts a server without collections in this process, because the documents never create one. */
+/**
+ * Starts an empty server in this process. The examples in the founding documents never create a
+ * collection, so they must work without one.
+ */
 export function startEmptyServer(shards: number): Promise<EmptyServer> {
   const flags = { port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': shards };
   return startServer(makeConfig(flags));

@@ -3,7 +3,7 @@ import { parseJson } from '@themisdb/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startEmptyServer, type EmptyServer } from './empty-server.ts';
 
-// Requests as the documents send them: without any header but the content type.
+// Sends the requests exactly as the founding documents show them, with no header except the content type.
 
 const user = 'urn:themis:relational:customers:users:550e8400-e29b-41d4-a716-446655440000';
 const node = 'urn:themis:graph:social:nodes:7c9e6679-7425-40de-944b-e07fc1f90ae7';

@@ -40,7 +40,7 @@ describe.each([1, 4])('with %i shards', (shards) => {
   test('roadmap 2.5.5: batchGet', async () => {
     const [u1, u2, u3] = [uuidv4(), uuidv4(), uuidv4()];
     expect(await client.batchGet('document', 'posts', [u1])).toEqual([null]);
-    // Concurrent first puts all want to create the collection.
+    // These concurrent puts race to create the collection.
     await Promise.all([u1, u3].map((uuid) => client.put('document', 'posts', uuid, {})));
     const docs = await client.batchGet('document', 'posts', [u1, u2, u3]);
     expect(docs).toMatchObject([{ _key: u1 }, null, { _key: u3 }]);

@@ -38,7 +38,7 @@ const TESTS_CPU_SECONDS = 15;
 /** The wall clock limit, for tests that hang without using CPU. */
 const TESTS_TIMEOUT_MS = 180_000;
 
-/** All gates, for the core of one workspace. */
+/** Runs the conformance gates against the Raft core in one workspace. */
 export class Gates {
   readonly #dir: string;
   readonly #trials: TrialRunner;

@@ -7,10 +7,11 @@ import { runPlanted } from './table.ts';
 import { ROOT } from './workspace.ts';
 
 /**
- * `npm run conformance:raft-mutations`: plants known bugs in a copy of the core and shows which gate
- * catches each. `-- --score` measures a mutation score of the consensus files instead; `--only FILE`
- * restricts it to the survivors that an earlier run has printed, `--file NAME` to some files,
- * `--no-tests` leaves the unit tests out, and `--tests-only` G1 and G3.
+ * `npm run conformance:raft-mutations` plants known bugs in a copy of the Raft core and shows which gate
+ * catches each. With `-- --score`, it measures the mutation score of the consensus files instead. In
+ * that mode, `--only FILE` tries only the surviving mutants listed in the output of an earlier run,
+ * `--file NAME` mutates only matching files, `--no-tests` skips the unit tests, and `--tests-only` skips
+ * gates G1 and G3.
  */
 const { values } = parseArgs({
   options: {
@@ -29,7 +30,7 @@ const SCORE_MIN = 0.95;
 /** A short run catches most mutants. The few planted bugs get a longer one, because each must be caught. */
 const SCENARIOS = values.scenarios ?? (values.score ? '100' : '300');
 
-/** The compiled gates, which are loaded by path because they are not a package. */
+/** The exports of the compiled gates. They are loaded by path, because the gates are not a package. */
 interface Conformance {
   fetchRaftModule(): { ok: true; dir: string } | { ok: false; reason: string };
   buildGenerator(): { ok: true; program: string } | { ok: false; reason: string };
@@ -73,7 +74,7 @@ async function score(material: Material): Promise<number> {
   return rateOf(result) >= SCORE_MIN ? 0 : 1;
 }
 
-/** Mutants named in the output of an earlier run. */
+/** Returns the keys of the mutants listed in the output of an earlier run. */
 function keysIn(file: string): Set<string> {
   const lines = readFileSync(file, 'utf8').split('\n');
   return new Set(

@@ -164,7 +164,7 @@ function isLogCall(node: ts.Node): boolean {
   );
 }
 
-/** An id as log lines show it. */
+/** Whether the node is a `toString` call, which the core uses only to format IDs for log lines. */
 function isTextCall(node: ts.Node): boolean {
   return (
     ts.isCallExpression(node) &&

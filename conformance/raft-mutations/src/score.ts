@@ -18,9 +18,9 @@ const LEFT_OUT: ReadonlySet<string> = new Set([
 export interface ScoreOptions {
   /** No new mutant is started after this time. */
   readonly budgetSeconds: number;
-  /** Only files whose name contains this. */
+  /** Restricts the run to files whose name contains this text. */
   readonly file: string;
-  /** Only these mutants, by key; all where absent. */
+  /** Restricts the run to the mutants with these keys. If undefined, all mutants are tried. */
   readonly only: ReadonlySet<string> | undefined;
   readonly workers: number;
   /** Run G1 and G3. */
@@ -107,7 +107,10 @@ function checkEquivalents(keys: ReadonlySet<string>): void {
   if (gone.length > 0) throw new Error(`no such mutants any more: ${gone.join('; ')}`);
 }
 
-/** A fixed order that mixes all files, so that a run cut short is a fair sample. */
+/**
+ * Shuffles the mutants of all files deterministically, so that a run that is cut short is still a fair
+ * sample.
+ */
 function shuffle(mutants: Mutant[]): Mutant[] {
   let state = 1;
   const below = (bound: number): number => {

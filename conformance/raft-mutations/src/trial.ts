@@ -15,7 +15,7 @@ export interface TrialReport {
   /** Undefined if the gate was skipped because another one had already caught the mutation. */
   readonly g1: boolean | undefined;
   readonly g3: boolean | undefined;
-  /** Scenarios replayed until the first difference, or all of them. */
+  /** The number of scenarios that were replayed. Replay stops at the first difference. */
   readonly scenarios: number;
 }
 
@@ -76,7 +76,10 @@ function tryCore(mode: TrialMode): TrialReport {
   return report(true, isEqualG3(traces.length));
 }
 
-/** The traces of a recorded run of the generator; the first frame holds names. */
+/**
+ * Reads the traces from a recorded run of the generator. The first frame holds event names and is not a
+ * trace.
+ */
 function readTraces(file: string): Uint8Array[] {
   const bytes = readFileSync(file);
   const frames: Uint8Array[] = [];

@@ -17,8 +17,8 @@ export const ROOT: string = join(import.meta.dirname, '..', '..', '..');
 const CORE = join('packages', 'raft', 'src');
 
 /**
- * The core with its importers and their dependencies. They are copied so that edits to the working tree
- * during a long run cannot be mistaken for a caught mutant.
+ * The packages to copy: the Raft core, the packages that import it, and their dependencies. Copying them
+ * prevents edits to the working tree during a long run from being mistaken for a caught mutant.
  */
 const COPIED = ['base', 'kv', 'protocol', 'raft', 'testing'];
 const CONFORMANCE = ['raft-scripts', 'raft-oracle'];
@@ -65,7 +65,7 @@ export class Workspace {
   }
 }
 
-/** Source files of the core, tests and their helpers left out. */
+/** Lists the source files of the Raft core, excluding tests and test helpers. */
 export function coreFiles(): string[] {
   return readdirSync(join(ROOT, CORE), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))

@@ -8,8 +8,9 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// encoder appends values in the form the replaying side reads: unsigned varints, length-prefixed
-// bytes, one byte per flag. Presence is kept apart from emptiness only where it steers behaviour.
+// encoder appends values in the format that the TypeScript replayer reads: unsigned varints,
+// length-prefixed bytes, and one byte per flag. It distinguishes an absent value from an empty one only
+// where that affects behaviour.
 type encoder struct{ b []byte }
 
 func (e *encoder) u8(v byte) { e.b = append(e.b, v) }
@@ -167,7 +168,8 @@ func (e *encoder) basics(rn *raft.RawNode) {
 	e.uv(s.LeadTransferee)
 }
 
-// status leaves AutoLeave out: the library's copy of its configuration forgets it.
+// status omits AutoLeave, because the library does not preserve that field when it copies its
+// configuration.
 func (e *encoder) status(s raft.Status) {
 	e.set(s.Config.Voters[0])
 	e.set(s.Config.Voters[1])
@@ -212,7 +214,7 @@ func (e *encoder) settings(s *settings) {
 	e.flag(s.stepDownOnRemoval)
 }
 
-// limit writes "no limit" as 0 and any other limit one higher.
+// limit encodes "no limit" as 0, and any other limit as its value plus one.
 func (e *encoder) limit(v uint64) {
 	if v == noLimit {
 		e.uv(0)

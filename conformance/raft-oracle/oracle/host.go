@@ -64,7 +64,7 @@ type confAt struct {
 	conf  *pb.ConfState
 }
 
-// host drives one node: its disk, its application, and the work its Readys have asked for.
+// host drives one node. It owns the node's disk, its application, and the pending work from its Readys.
 type host struct {
 	id       uint64
 	disk     *disk
@@ -74,7 +74,7 @@ type host struct {
 	// The initial members of the group, until they are on disk.
 	firstMembers []uint64
 
-	// The application: what it has applied, and the configurations it can go back to.
+	// The application's state: its applied index, and the earlier configurations that a restart can return to.
 	applied uint64
 	confs   []confAt
 
@@ -87,7 +87,7 @@ type host struct {
 	appendWork, applyWork []*pb.Message
 	appendDone, applyDone []*pb.Message
 
-	// Recipes hold work back to bring about a certain order of events.
+	// Recipes set these flags to delay storage work, which forces a particular order of events.
 	appendIsHeld, applyIsHeld bool
 
 	last observed
@@ -162,7 +162,8 @@ func isConfChange(e *pb.Entry) bool {
 	return e.GetType() == pb.EntryConfChange || e.GetType() == pb.EntryConfChangeV2
 }
 
-// What the application does with a committed configuration change. All replicas decide alike.
+// The application's possible decisions about a committed configuration change. All replicas make the
+// same decision.
 const (
 	applyChange  byte = 0
 	cancelChange byte = 1 // applied with its node ids cleared
@@ -170,7 +171,7 @@ const (
 	skipChange   byte = 3 // covered by a snapshot installed meanwhile
 )
 
-// decide tells what the application does with a change, and the configuration that follows.
+// decide returns the application's decision about a configuration change, and the resulting configuration.
 func decide(e *pb.Entry, applied uint64, conf *pb.ConfState, seed uint64) (byte, *pb.ConfState) {
 	if e.GetIndex() <= applied {
 		return skipChange, conf
@@ -209,8 +210,8 @@ func cancelled(change pb.ConfChangeI) pb.ConfChangeI {
 	return c
 }
 
-// changed has the library compute the result of a change on a scratch configuration. Applying an
-// impossible change makes it panic, so the application must reject those.
+// changed uses the library to compute the result of a change on a scratch configuration. The library
+// panics on an invalid change, so the application has to detect and reject such changes first.
 func changed(conf *pb.ConfState, change *pb.ConfChangeV2) (*pb.ConfState, bool) {
 	changer := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0), LastIndex: 1}
 	cfg, progress, err := confchange.Restore(changer, conf)

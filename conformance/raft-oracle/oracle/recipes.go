@@ -286,7 +286,7 @@ func catchUpBySnapshot(w *world) {
 		w.settle(to(id), 2)
 		w.snapshotAndCompact(l, 1)
 	case 3:
-		// Lost altogether.
+		// The snapshot is lost.
 		w.net = slices.DeleteFunc(w.net, func(p packet) bool { return p.m.GetType() == pb.MsgSnap })
 		w.unreachable(l, id)
 	}
@@ -299,7 +299,7 @@ func catchUpBySnapshot(w *world) {
 	if w.isDead || !l.up() {
 		return
 	}
-	// The snapshot comes a second time, when the node has moved on and compacted its own log.
+	// Deliver the snapshot a second time, after the node has advanced and compacted its own log.
 	w.proposeSome(l, 3)
 	w.settle(nil, 4)
 	w.snapshotAndCompact(f, 1)
@@ -409,8 +409,8 @@ func compactBehindSlowFollower(w *world) {
 	w.settle(nil, 4)
 }
 
-// Leaders take turns while one node's writes are slow, so that the same positions of its log are
-// written several times before the first write is acknowledged.
+// Leadership changes repeatedly while one node's writes are slow, so that the same positions in its log
+// are written several times before the first write is acknowledged.
 func overwriteWhileAppending(w *world) {
 	slow := w.hosts[w.rng.IntN(len(w.hosts))]
 	for _, h := range w.hosts {
@@ -428,7 +428,7 @@ func overwriteWhileAppending(w *world) {
 			return
 		}
 		slow.appendIsHeld = true
-		// Some entries reach everybody, the next ones only the slow node.
+		// The first entries reach all nodes, and the following ones reach only the slow node.
 		if chance(w.rng, 0.6) {
 			w.proposeSome(l, 2)
 			w.settle(nil, 1)
@@ -447,7 +447,7 @@ func overwriteWhileAppending(w *world) {
 		if next == nil || w.isDead {
 			return
 		}
-		// The old leader comes back only after the next one's election.
+		// The old leader is reconnected only after its successor has been elected.
 		w.isolate(l.id)
 		w.elect(next, nil)
 		if !w.isDead && next.leads() && chance(w.rng, 0.7) {
@@ -463,7 +463,8 @@ func overwriteWhileAppending(w *world) {
 	w.settle(nil, 3)
 }
 
-// A write that began in one term ends in the next, when its entries are committed and wanted.
+// A log write starts in one term and completes in the next, when its entries are already committed and
+// waiting to be applied.
 func acknowledgeAppendOfOldTerm(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -491,7 +492,7 @@ func acknowledgeAppendOfOldTerm(w *world) {
 	w.settle(nil, 2)
 }
 
-// drain finishes held back writes one by one, and looks at what follows from each.
+// drain completes the delayed writes one at a time, and processes the consequences of each.
 func (w *world) drain(h *host) {
 	h.appendIsHeld = false
 	for i := 0; i < 30 && !w.isDead && h.up(); i++ {
@@ -512,7 +513,8 @@ func (w *world) drain(h *host) {
 	}
 }
 
-// A node is cut off (or only deaf), campaigns in vain, and comes back with a higher term or without.
+// A node is partitioned, possibly only for incoming messages, and campaigns without success. It then
+// rejoins, with or without a higher term.
 func rejoinAfterPartition(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -563,7 +565,7 @@ func loseQuorum(w *world) {
 	w.settle(nil, 2)
 }
 
-// Many entries are committed at once and handed out in pages.
+// Many entries are committed at once and delivered to the application in several batches.
 func commitInBulk(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -584,7 +586,7 @@ func commitInBulk(w *world) {
 	w.settle(nil, 3)
 }
 
-// Appends go out and nothing comes back.
+// The leader sends appends but receives no responses, so its in-flight window fills up.
 func fillInflights(w *world) {
 	l := w.anyLeader()
 	if l == nil {
@@ -615,7 +617,7 @@ func fillInflights(w *world) {
 	w.settle(nil, 4)
 }
 
-// A group of one acknowledges to itself.
+// The group shrinks to a single voter, which acknowledges its own entries.
 func shrinkToOneVoter(w *world) {
 	for i := 0; i < 4 && !w.isDead; i++ {
 		l := w.anyLeader()
@@ -792,7 +794,7 @@ const strangerID = 99
 // craftedMessage delivers a message that no healthy node would send now: stale, malformed or
 // misaddressed.
 func (w *world) craftedMessage(h *host) {
-	// Term 0 marks a local message; nothing from a network has it.
+	// Term 0 marks a local message, so a message from the network must have a higher term.
 	term := max(1, h.last.term)
 	from := w.someID()
 	make := func(typ pb.MessageType, fill func(m *pb.Message)) *pb.Message {
@@ -851,7 +853,7 @@ func (w *world) craftedMessage(h *host) {
 	case 8:
 		m = make(pick(w.rng, pb.MsgVote, pb.MsgPreVote), lower)
 	case 9:
-		// Several entries at once, changes of configuration among them.
+		// A proposal with several entries, some of which are configuration changes.
 		m = make(pb.MsgProp, func(m *pb.Message) {
 			m.Term = nil
 			for n := 2 + w.rng.IntN(3); n > 0; n-- {
@@ -861,7 +863,7 @@ func (w *world) craftedMessage(h *host) {
 				}
 				change := w.confChange(h)
 				if c := change.AsV2(); chance(w.rng, 0.2) {
-					// A sender may leave a default out.
+					// A sender may omit a field that has its default value.
 					for _, single := range c.Changes {
 						if single.GetType() == pb.ConfChangeAddNode {
 							single.Type = nil
@@ -878,7 +880,7 @@ func (w *world) craftedMessage(h *host) {
 		if !h.leads() || from == h.id {
 			return
 		}
-		// A rejection as nodes without hints send it, or one that is long out of date.
+		// A rejection without a log hint, as some implementations send it, or a long outdated rejection.
 		m = make(pb.MsgAppResp, func(m *pb.Message) {
 			last := h.disk.last()
 			m.Reject = new(true)
@@ -890,7 +892,8 @@ func (w *world) craftedMessage(h *host) {
 		if h.leads() || h.last.lead == 0 || h.last.state != raft.StateFollower {
 			return
 		}
-		// A snapshot that does not name its receiver, is older than what it holds, or holds nothing.
+		// A snapshot whose configuration omits the receiver, that is older than the receiver's log, or that
+		// is empty.
 		from = h.last.lead
 		m = make(pb.MsgSnap, func(m *pb.Message) {
 			switch w.rng.IntN(3) {
@@ -914,7 +917,7 @@ func (w *world) craftedMessage(h *host) {
 			m.Entries = []*pb.Entry{{Data: []byte{3, byte(w.rng.IntN(3))}}}
 		})
 	}
-	// A leader never hears of another one in its own term.
+	// Raft allows only one leader per term, so skip messages that would come from a second one.
 	fromLeader := ofType(pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap)(m)
 	if fromLeader && m.GetTerm() == term && from != h.last.lead {
 		return
@@ -922,8 +925,9 @@ func (w *world) craftedMessage(h *host) {
 	w.step(h, m)
 }
 
-// impossibleChange removes all voters, changes two at once without a joint state, enters a joint state
-// twice or leaves it unasked; or it is a random one, which is possible at times.
+// impossibleChange returns an invalid configuration change: it removes all voters, changes two voters
+// without a joint configuration, enters a joint configuration twice, or leaves one that was never
+// entered. It may also return a random change, which is sometimes valid.
 func (w *world) impossibleChange(h *host) pb.ConfChangeI {
 	c := &pb.ConfChangeV2{}
 	conf := h.conf()
@@ -947,7 +951,8 @@ func (w *world) impossibleChange(h *host) pb.ConfChangeI {
 	return c
 }
 
-// misuse does what the contract forbids; the library panics, and so must the other side.
+// misuse violates the library's contract. The library panics, and our implementation must fail at the
+// same point.
 func (w *world) misuse() {
 	up := w.upHosts()
 	if len(up) == 0 {

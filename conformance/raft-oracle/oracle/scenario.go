@@ -44,7 +44,8 @@ func (w *world) setUp() {
 	size := pick(w.rng, 1, 2, 3, 3, 3, 4, 5, 5, 6, 7)
 	common := randomSettings(w.rng)
 	if chance(w.rng, 0.1) {
-		// Overwritten entries take two leaders that both had followers, and slow writes.
+		// Overwriting entries requires slow writes and a group large enough for two leaders to have had
+		// followers.
 		size, common.async, w.weather.loss = 5, true, 0
 	}
 	for _, h := range w.hosts {
@@ -53,8 +54,8 @@ func (w *world) setUp() {
 			h.settings = common.varied(w.rng)
 		}
 	}
-	// How the group comes into being: from a snapshot, by bootstrap entries, or from a configuration
-	// that every node is given beforehand.
+	// Choose how the group is initialized: from a snapshot, with bootstrap entries, or from a
+	// configuration that every node is given in advance.
 	switch x := w.rng.Float64(); {
 	case x < 0.6:
 		w.setUpFromSnapshot(size, pick[uint64](w.rng, 1, 1, 2, 3, 5, 8))
@@ -181,7 +182,7 @@ func (w *world) upHosts() []*host {
 	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return !h.up() })
 }
 
-// onUp runs an action on a random node that is up, members before strangers.
+// onUp runs an action on a random running node, preferring members of the group.
 func (w *world) onUp(run func(h *host)) {
 	up := w.upHosts()
 	if len(up) == 0 || w.isDead {
@@ -234,7 +235,7 @@ func (w *world) workAll(h *host) {
 	}
 }
 
-// work does one step of what a node has to do; false where there is none.
+// work performs one step of a node's pending work. It returns false if there is none.
 func (w *world) work(h *host) bool {
 	if !h.up() || w.isDead {
 		return false
@@ -306,8 +307,8 @@ func (w *world) someDelivery() {
 	w.deliver(at)
 }
 
-// settle lets all nodes work and the network deliver, except what `hold` holds back, for some rounds
-// or until nothing moves.
+// settle runs all nodes and delivers all messages except those that `hold` selects. It stops after the
+// given number of rounds, or earlier if the group is idle.
 func (w *world) settle(hold func(m *pb.Message) bool, rounds int) {
 	for i := 0; i < rounds && !w.isDead; i++ {
 		moved := false
@@ -338,7 +339,7 @@ func (w *world) elect(h *host, hold func(m *pb.Message) bool) bool {
 	if !h.up() {
 		return false
 	}
-	// The leases of the others have to run out first.
+	// The other nodes refuse to vote until their leader lease has expired.
 	if h.settings.checkQuorum && chance(w.rng, 0.7) {
 		for _, other := range w.upHosts() {
 			for i := 0; i < other.settings.electionTicks && !other.leads() && !w.isDead; i++ {
@@ -536,8 +537,8 @@ func (w *world) restart(h *host) {
 	}
 	w.markIf(markRestartJoint, isJoint(h.confAt(applied)))
 	w.start(h, s, hard, applied, tell)
-	// A first member that got no further than this must not grow its membership entry by entry: after
-	// the first it would be a group of its own.
+	// An initial member whose log is still empty must be bootstrapped again. If it received the bootstrap
+	// entries one at a time, it would consider itself a single-node group after the first.
 	if h.firstMembers != nil && h.disk.last() == 0 && !w.isDead {
 		w.bootstrap(h, h.firstMembers)
 	}
@@ -551,13 +552,13 @@ func (w *world) someSnapshot() {
 	w.snapshotAndCompact(h, 0)
 }
 
-// snapshotAndCompact makes a snapshot at most `behind` entries behind what is applied (anywhere where
-// `behind` is 0), and mostly drops the log before it.
+// snapshotAndCompact takes a snapshot at most `behind` entries before the applied index, or at any
+// index if `behind` is 0. It usually also discards the log before the snapshot.
 func (w *world) snapshotAndCompact(h *host, behind uint64) {
 	if !h.up() || w.isDead {
 		return
 	}
-	// The node may still read entries that it does not know to be applied.
+	// The node may still read entries that it does not yet consider applied, so these must not be compacted.
 	applied := min(h.applied, h.rn.BasicStatus().Applied, h.disk.last())
 	lowest := h.disk.snapshotIndex() + 1
 	if behind > 0 {
@@ -605,7 +606,8 @@ func (w *world) isolate(id uint64) {
 	}
 }
 
-// end heals and compares everything once more, or misuses the library, which has to panic.
+// end finishes a scenario. It either heals the group and compares all state once more, or misuses the
+// library so that it panics.
 func (w *world) end() {
 	if chance(w.rng, 0.15) {
 		w.misuse()

@@ -54,8 +54,8 @@ func randomSettings(rng *rand.Rand) settings {
 	return s
 }
 
-// varied is the same configuration with some switches set otherwise, as in a group that is being
-// reconfigured node by node.
+// varied returns the configuration with some options changed, as in a group that is being reconfigured
+// one node at a time.
 func (s settings) varied(rng *rand.Rand) settings {
 	switch rng.IntN(6) {
 	case 0:

@@ -20,7 +20,8 @@ func must[T any](v T, err error) T {
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// quiet is a logger that says nothing; the library expects it to panic where it is told to.
+// quiet is a logger that discards all output. It still panics on request, because the library relies on
+// that.
 type quiet struct{}
 
 func (quiet) Debug(...any)            {}

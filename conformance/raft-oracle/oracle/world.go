@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Operations of a trace. The replaying side knows them by the same numbers.
+// The operation codes of a trace. src/operations.ts must use the same numbers.
 const (
 	opEnd byte = iota
 	opDisk
@@ -62,9 +62,9 @@ type packet struct {
 
 // world is one scenario: the nodes, the network between them, and the trace so far.
 //
-// Every operation on the library goes through `do`, which writes the operation, the election timeouts
-// drawn during it, and its result. An operation that makes the library panic ends the scenario: the
-// other side has to fail at the same place.
+// Every operation on the library goes through `do`, which records the operation, the election timeouts
+// drawn during it, and its result. An operation that makes the library panic ends the scenario, and our
+// implementation must fail at the same point.
 type world struct {
 	seed    uint64
 	rng     *rand.Rand
@@ -97,8 +97,8 @@ func newWorld(seed uint64) *world {
 	return w
 }
 
-// Read serves the library's only source of randomness, crypto/rand.Reader: it asks for one byte per
-// election timeout. What it gets is recorded, so that the other side can draw the same.
+// Read replaces crypto/rand.Reader, the library's only source of randomness. The library reads one byte
+// per election timeout. Each byte is recorded, so that the replay can draw the same timeouts.
 func (w *world) Read(p []byte) (int, error) {
 	if len(p) != 1 {
 		panic(fmt.Sprintf("%d random bytes asked for", len(p)))
@@ -180,7 +180,7 @@ func (w *world) guard(h *host, f func() error) (outcome byte) {
 	return outcome
 }
 
-// store records an operation on the disk alone.
+// store records an operation that affects only the disk.
 func (w *world) store(h *host) {
 	w.scratch.b = w.scratch.b[:0]
 	w.scratch.u8(outcomeOK)
@@ -208,8 +208,8 @@ func (w *world) giveDisk(h *host, snapshot *pb.Snapshot) {
 	w.store(h)
 }
 
-// start starts a node from its disk, telling it that the application has applied up to `applied`;
-// `tell` false leaves that unsaid, and the library hands out everything after the snapshot again.
+// start starts a node from its disk. If `tell` is true, the node is told that the application has
+// applied all entries up to `applied`. Otherwise the library redelivers every entry after the snapshot.
 func (w *world) start(h *host, s settings, hard *pb.HardState, applied uint64, tell bool) {
 	h.settings = s
 	h.disk.hard, h.disk.synced = hard, hard
@@ -272,7 +272,8 @@ func (w *world) campaign(h *host) {
 	w.markIf(markCampaignUnapplied, pending && before != raft.StateLeader && h.last.state == before)
 }
 
-// hasUnappliedChange tells whether a committed configuration change is not applied by the node.
+// hasUnappliedChange reports whether the node has a committed configuration change that it has not
+// applied yet.
 func (h *host) hasUnappliedChange() bool {
 	if slices.ContainsFunc(h.handedOut(), isConfChange) {
 		return true
@@ -382,14 +383,14 @@ func (w *world) reportSnapshot(h *host, peer uint64, failed bool) {
 	w.mark(markSnapshotReported)
 }
 
-// step hands over a message that no Ready has produced.
+// step delivers a fabricated message, which did not come from any node's Ready.
 func (w *world) step(h *host, m *pb.Message) {
 	w.op(opStep, h)
 	w.out.message(m)
 	w.do(h, func() error { return h.rn.Step(clone(m)) })
 }
 
-// Work of the Readys.
+// Processing of Readys.
 
 func (w *world) ready(h *host) {
 	if !h.settings.async {
@@ -412,7 +413,8 @@ func (w *world) ready(h *host) {
 	}
 }
 
-// route puts the messages of a Ready with asynchronous storage writes where they belong.
+// route sends each message of a Ready to the network or to a storage queue, when storage writes are
+// asynchronous.
 func (w *world) route(h *host, messages []*pb.Message) {
 	for _, m := range messages {
 		switch m.GetTo() {
@@ -474,8 +476,8 @@ func (w *world) applyThread(h *host) {
 // applyEntries simulates the application: it applies configuration changes and counts other entries.
 func (w *world) applyEntries(h *host, entries []*pb.Entry) {
 	var decisions []byte
-	// The decisions are an input of the operation, so they are taken before it: each is worked out on
-	// the configuration that the ones before it lead to.
+	// The application's decisions are an input of the operation, so they are made in advance. Each is
+	// based on the configuration that results from the preceding ones.
 	applied, conf := h.applied, h.conf()
 	for _, e := range entries {
 		if isConfChange(e) {
@@ -514,7 +516,8 @@ func (w *world) applyChange(h *host, e *pb.Entry, decision byte) {
 	h.confs = append(h.confs, confAt{e.GetIndex(), conf})
 }
 
-// respond delivers the first response of finished storage work: to its own node, or by the network.
+// respond delivers the first response of completed storage work, either to the local node or over the
+// network.
 func (w *world) respond(h *host, code byte, queue *[]*pb.Message) {
 	m := (*queue)[0]
 	*queue = (*queue)[1:]
@@ -543,7 +546,7 @@ func (w *world) applyConf(h *host, change pb.ConfChangeI) {
 	})
 }
 
-// The disk between Readys.
+// Disk operations between Readys.
 
 func (w *world) snapshot(h *host, index uint64) {
 	conf := h.confAt(index)
@@ -613,7 +616,7 @@ func (w *world) delay() int {
 	return w.rng.IntN(w.weather.delayMax)
 }
 
-// deliver takes the packet off the network; a node that is down does not get it.
+// deliver removes a packet from the network and delivers it. The packet is lost if its receiver is down.
 func (w *world) deliver(at int) {
 	p := w.net[at]
 	w.net = slices.Delete(w.net, at, at+1)
@@ -625,7 +628,7 @@ func (w *world) deliver(at int) {
 	m := clone(p.m)
 	code := opDeliver
 	if from := w.host(p.m.GetFrom()); m.GetType() == pb.MsgSnap && from != nil && chance(w.rng, 0.2) {
-		// The data stream of a snapshot may carry a newer one than was asked for.
+		// The transfer may deliver a newer snapshot than the one that the message announced.
 		if fresh := must(from.disk.MemoryStorage.Snapshot()); fresh.GetMetadata().GetIndex() > 0 {
 			m.Snapshot = fresh
 			code = opDeliverFresh
@@ -657,8 +660,8 @@ func (w *world) mayDeliver(p packet) bool {
 	return h == nil || !h.up() || !slices.ContainsFunc(h.handedOut(), isConfChange)
 }
 
-// clone copies what the library may write to: it fills in the receiver of messages it passes on, and
-// replaces refused configuration changes in a proposal.
+// clone copies the parts of a message that the library may modify. The library sets the receiver of
+// messages that it forwards, and replaces rejected configuration changes in a proposal.
 func clone(m *pb.Message) *pb.Message {
 	return &pb.Message{
 		Type: m.Type, To: m.To, From: m.From, Term: m.Term, LogTerm: m.LogTerm, Index: m.Index,

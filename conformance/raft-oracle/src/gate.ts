@@ -22,8 +22,8 @@ export interface GateOptions {
 }
 
 /**
- * Gate G3: replays scenarios until all are equal or one differs, which is printed in full. Memory is
- * bounded: one scenario at a time.
+ * Gate G3: replays the generated scenarios against our core, and stops at the first difference, which it
+ * prints in full. Only one scenario is in memory at a time.
  */
 export async function runGate(
   program: string,

@@ -27,8 +27,8 @@ export interface SeedRange {
 }
 
 /**
- * Runs the generator and yields its frames: first the names of the rare events it counts, then one trace
- * each. The pipe applies backpressure, so memory stays bounded.
+ * Runs the generator and yields its frames: first the names of the rare events that it counts, then one
+ * trace per frame. The pipe applies backpressure, so memory stays bounded.
  */
 export async function* generate(
   program: string,

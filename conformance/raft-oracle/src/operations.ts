@@ -1,4 +1,4 @@
-/** Operations of a trace; the generator (`oracle/world.go`) knows them by the same numbers. */
+/** The operation codes of a trace. They must match the numbers in the generator, `oracle/world.go`. */
 export const Op = {
   End: 0,
   Disk: 1,

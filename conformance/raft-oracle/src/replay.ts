@@ -30,7 +30,7 @@ export interface ScenarioResult {
   readonly marks: readonly number[];
 }
 
-/** Sees every operation with the library's result, for a transcript. */
+/** Called with every operation and the library's result, to print a transcript. */
 export type Observer = (step: number, op: number, node: number, expected: Uint8Array) => void;
 
 /** Replays one scenario, comparing after each operation; stops at the first difference. */

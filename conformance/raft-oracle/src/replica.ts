@@ -63,7 +63,7 @@ export class Disk implements Storage {
   }
 }
 
-/** One node of a replayed scenario, with the work its Readys have asked for. */
+/** One node of a replayed scenario, with the pending work from its Readys. */
 export class Replica {
   readonly id: number;
   disk: Disk;

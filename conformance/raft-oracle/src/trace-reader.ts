@@ -23,8 +23,8 @@ export const APPLY_THREAD_NAME = 1_000_002;
 export type TraceSettings = Omit<RaftConfig, 'id' | 'storage' | 'random' | 'applied'>;
 
 /**
- * Reads the values of a trace in the form that `oracle/encode.go` gives them: unsigned varints,
- * length-prefixed bytes, a byte per flag. Bytes returned share the trace's memory.
+ * Reads the values of a trace as `oracle/encode.go` encodes them: unsigned varints, length-prefixed
+ * bytes, and one byte per flag. The returned byte arrays share the trace's memory.
  */
 export class TraceReader {
   readonly #bytes: Uint8Array;

@@ -18,15 +18,15 @@ export type ScriptsResult =
   | { readonly ok: false; readonly reason: string };
 
 /**
- * Gate G1: every script of the library's `testdata` folders gives the same output here, character for
- * character. Differences are printed; `ok: false` means that the gate could not be tried.
+ * Gate G1: checks that our core produces exactly the expected output for every script in the library's
+ * `testdata` folders, and prints any differences. `ok: false` means that the gate could not be run.
  */
 export function runScripts(): ScriptsResult {
   const fetched = fetchRaftModule();
   return fetched.ok ? runScriptsUnder(fetched.dir) : fetched;
 }
 
-/** The same for a folder that holds the library's module. */
+/** Like `runScripts`, for a copy of the library's module in the given folder. */
 export function runScriptsUnder(dir: string): ScriptsResult & { ok: true } {
   const results = scriptsUnder(dir).map((path) => check(dir, path));
   const sum = (key: 'equal' | 'commands'): number => results.reduce((n, r) => n + r[key], 0);

@@ -3,9 +3,9 @@ import type { ScriptCommand } from '@themisdb/testing';
 import { slowCommittedIndex } from './slow-committed-index.ts';
 
 /**
- * Commands of the quorum scripts: `committed` and `vote`, over one majority (`cfg`) or, where `cfgj`
- * is given, a joint configuration. Values belong to voters in the order in which they are named in
- * both lists; `_` means that nothing is known of a voter.
+ * Runs a command of the quorum scripts, `committed` or `vote`, on a majority configuration (`cfg`) or,
+ * if `cfgj` is given, a joint configuration. Values are assigned to the voters in the order in which the
+ * two lists name them, and `_` means that the voter's value is unknown.
  */
 export function runQuorum(command: ScriptCommand): string {
   const isJoint = command.args.some(({ key }) => key === 'cfgj');

@@ -26,19 +26,22 @@ interface CaseSource {
     | 'cluster'
     | 'sharded'
     | 'secured';
-  /** The client is given `https` for `http`, or the reverse. */
+  /** Whether the client is given the wrong URL scheme: `https` instead of `http`, or the reverse. */
   readonly wrong_scheme?: boolean;
-  /** Is appended to each address that the client is given. */
+  /** A suffix that is appended to each address given to the client. */
   readonly address_suffix?: string;
   /** Kills the leader of the cluster when the attribute `n` of `things/counter` has this value. */
   readonly leader_dies_at?: number;
   /** The responses that the scripted server sends, in order. */
   readonly responses?: readonly ScriptedResponse[];
-  /** The responses to `/v1/shard-map`, for a client that fetches it in the background. They are not `seen`. */
+  /**
+   * The responses to `/v1/shard-map`, which clients fetch in the background. These requests are not
+   * included in `seen`.
+   */
   readonly maps?: readonly ScriptedResponse[];
-  /** The scripted server speaks HTTP only, as a proxy may. */
+  /** Whether the scripted server declines the upgrade to the frame protocol, as a proxy might. */
   readonly refuses_frames?: boolean;
-  /** The client of a scripted server has the key of an operator. */
+  /** Whether the client is given an operator key, in a case with a scripted server. */
   readonly signs?: boolean;
   /** The requests that the scripted server must have seen. */
   readonly seen?: readonly ValueObject[];
@@ -50,7 +53,7 @@ interface CaseSource {
 }
 
 export interface Case extends CaseSource {
-  /** File and name. */
+  /** The file name followed by the case name. */
   readonly id: string;
   /** A namespace of its own, so that no case sees the data of another. */
   readonly namespace: string;

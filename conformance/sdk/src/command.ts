@@ -23,7 +23,7 @@ export async function succeeds(
   return code === 0;
 }
 
-/** What the command writes to standard output. */
+/** Runs a command and returns its standard output. */
 export async function outputOf(
   { folder }: Language,
   [program, ...args]: Command,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ServerCluster, findLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 
-/** Three nodes, of which the leader can be killed in the middle of a case. */
+/** A three-node cluster whose leader can be killed in the middle of a case. */
 export class FailingCluster {
   readonly #nodes: readonly ServerProcess[];
   #isOver = false;
@@ -21,7 +21,8 @@ export class FailingCluster {
     const cluster = new FailingCluster(nodes);
     try {
       await Promise.all(nodes.map((node) => node.untilReady()));
-      // A transfer of leadership would end the open transactions of a case.
+      // Wait until the leaders are balanced, because a leadership transfer would abort the open
+      // transactions of a case.
       while (shards >= nodes.length && !(await cluster.#leadsEverywhere())) await sleep(100);
     } catch (error) {
       await cluster.stop();

@@ -10,7 +10,7 @@ export type Command = readonly [string, ...string[]];
 
 export interface Language {
   readonly name: string;
-  /** Where the commands run, below the root of the repository. */
+  /** The working directory of the commands, relative to the repository root. */
   readonly folder: string;
   /** Commands that detect the toolchain, each with a description of the requirement. */
   readonly needs: readonly (readonly [Command, string])[];
@@ -22,7 +22,10 @@ export interface Language {
   readonly overFrames?: boolean;
   /** The server types that this runtime cannot connect to. Their cases are skipped. */
   readonly cannotReach?: readonly Case['server'][];
-  /** Runs all examples; `THEMIS_URL` is the address of a server. They print the same in each language. */
+  /**
+   * Runs all examples against the server at `THEMIS_URL`. Their output must be the same in every
+   * language.
+   */
   readonly examples?: Command;
   /** Runs the cases in the file that is appended as the last argument. */
   readonly runner: Command;

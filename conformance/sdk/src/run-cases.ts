@@ -19,7 +19,10 @@ export interface CasesRun {
   readonly url: string;
   /** The folder for the runner's input file. */
   readonly folder: string;
-  /** The results of the language that ran first, by case. Others must give the same. */
+  /**
+   * The results of the language that ran first, by case. All other languages must produce the same
+   * results.
+   */
   readonly reference: Map<string, { readonly language: string; readonly results: Value }>;
 }
 
@@ -167,7 +170,7 @@ function unexpectedError(result: Value): string | undefined {
 
 function wrongRequests({ seen }: Case, requests: readonly ValueObject[]): string | undefined {
   if (seen === undefined) return undefined;
-  // A client may wait longer than it has to.
+  // The expected wait is a minimum, so cap the measured wait at that value before comparing.
   const capped = requests.map((request, index) => {
     const wanted = Number(seen[index]?.['waited_ms'] ?? 0);
     return { ...request, waited_ms: Math.min(wanted, Number(request['waited_ms'])) };

@@ -9,7 +9,7 @@ export interface ScriptedResponse {
   readonly status?: number;
   /** `$node1` and `$node2` are replaced with the server addresses. */
   readonly body?: Value;
-  /** Sent as it is, in place of `body`. */
+  /** A raw response body, which is sent instead of `body`. */
   readonly text?: string;
   readonly hang_up?: boolean;
   readonly delay_ms?: number;
@@ -23,7 +23,7 @@ export interface ScriptedResponse {
   readonly placement?: string;
   /** The header `X-Themis-Shard-Key`. */
   readonly shard_key?: string;
-  /** The node that the header `X-Themis-Leader` names, from 1. */
+  /** The 1-based number of the node that the header `X-Themis-Leader` names. */
   readonly leader?: number;
 }
 
@@ -49,7 +49,7 @@ export class Script {
   readonly refusesFrames: boolean;
   readonly #responses: readonly ScriptedResponse[];
   readonly #maps: readonly ScriptedResponse[];
-  /** The nodes that were asked for one of `#maps`. */
+  /** The nodes from which the client has requested the shard map. */
   readonly #mapSources: number[] = [];
   readonly #urls: readonly string[];
   #lastMs: number | undefined;

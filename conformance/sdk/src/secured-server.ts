@@ -82,7 +82,10 @@ export class SecuredServer {
   }
 }
 
-/** The options of a client that signs as the operator of an authority that no server knows. */
+/**
+ * Returns the options of a client that signs with an operator certificate from an untrusted certificate
+ * authority.
+ */
 export function foreignSigner(folder: string): ValueObject {
   const nowMs = Date.now();
   const authorities = makeAuthorities(cluster, nowMs);
@@ -116,7 +119,7 @@ async function untilReady(client: ThemisClient, server: ServerProcess): Promise<
   }
 }
 
-/** Returns the password. */
+/** Creates a user and returns the user's password. */
 async function addUser(
   client: ThemisClient,
   { name, role }: { readonly name: string; readonly role: string },

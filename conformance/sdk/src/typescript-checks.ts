@@ -9,7 +9,7 @@ import {
 } from '@opentelemetry/sdk-trace-base';
 import { makeTransport, ThemisClient } from '@themisdb/client';
 
-// Tests of the TypeScript client that need it built, in a plain process.
+// Tests of the TypeScript client that need the built package and run in a plain Node.js process.
 
 const url = process.env['THEMIS_URL']!;
 

@@ -47,7 +47,7 @@ interface RunnerCase {
   readonly steps: readonly Step[];
 }
 
-/** The arguments of all steps together. */
+/** The union of the arguments that any kind of step can have. */
 interface Step {
   readonly do: string;
   /** The name of an open transaction to run in. */
@@ -132,7 +132,7 @@ class Run {
     });
   }
 
-  /** The result of a step, or its error as a value. */
+  /** Runs a step and returns its result. An error is returned as a value instead of being thrown. */
   async attempt(step: Step): Promise<unknown> {
     try {
       return await this.#run(step, this.#open.get(step.in ?? '') ?? this.#client);

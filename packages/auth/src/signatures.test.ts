@@ -44,7 +44,8 @@ test('token signatures match the Wycheproof vectors', async () => {
     onTestFinished(close);
     const tokens = new OidcVerifier({ ...settings, issuer }, env);
     for (const [id, isValid, token] of cases) {
-      // No vector has claims, so a token with a valid signature fails later, on its missing claims.
+      // The test vectors have no claims, so a token with a valid signature is still rejected, but for
+      // its missing claims.
       const refusal = await Promise.resolve(tokens.verify(token)).then(() => '', String);
       expect(refusal).toContain('the token is not valid');
       expect([id, refusal.includes('Claims Set')]).toEqual([id, isValid]);

@@ -6,8 +6,8 @@ const hourMs = 3_600_000;
 const addressesMax = 100;
 
 /**
- * Rate-limits each user on this node, and audits once an hour the addresses from which each credential
- * is used.
+ * Rate-limits each user on this node. Once an hour, it also records in the audit log the addresses from
+ * which each credential is used.
  */
 export class UserTraffic {
   readonly #audit: Pick<AuditLog, 'count'>;

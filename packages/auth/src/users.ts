@@ -251,7 +251,8 @@ export class Users {
    */
   addCode(principal: Principal): Promise<IssuedToken> {
     if (!('name' in principal)) throw unauthenticated('log in before requesting a code');
-    // The resulting login could bypass the router and its restrictions.
+    // Refuse requests that came through a restricted router, because the resulting login could bypass
+    // its restrictions.
     if (principal.via !== undefined)
       throw unauthenticated(
         'a router without the capability admin cannot request a code; connect to a node directly',
@@ -282,7 +283,8 @@ export class Users {
    */
   async logInByCode(code: string): Promise<IssuedToken> {
     const hash = hashToken(code);
-    // Anonymous callers must not be able to cause a transaction with a guess.
+    // Check the code against the snapshot first, so that anonymous callers cannot start transactions by
+    // guessing.
     const id = idOfToken(code);
     if (id !== undefined && this.#state.snapshot.token(id) === undefined)
       await this.#state.catchUp();
@@ -305,7 +307,8 @@ export class Users {
    * Ends the login that authenticated the principal, and every login and code derived from it. Has no
    * effect on API keys.
    *
-   * @param successor A login that replaces this one. If it was derived from this one, both stay valid.
+   * @param successor A new login that replaces the current one. If it was derived from the current
+   * login, both stay valid.
    */
   async logOut(principal: Principal, successor?: TokenRecord): Promise<void> {
     const id = 'token' in principal ? principal.token : undefined;
@@ -395,8 +398,9 @@ export class Users {
   }
 
   /**
-   * Limits the codes and logins that stem from one API key, certificate or password, because every change
-   * of users reads all tokens. The least recently used login gives way to a new one.
+   * Limits the number of codes and logins derived from one API key, certificate or password, by evicting
+   * the least recently used login. The limit is needed because every change to the auth records reads
+   * all tokens.
    */
   async #makeRoom(change: AuthChange, record: TokenRecord): Promise<void> {
     if (record.kind === 'key') return;

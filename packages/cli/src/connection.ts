@@ -30,7 +30,7 @@ export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClien
   const auth = token === undefined ? undefined : { token };
   const tls = tlsOf(terminal);
   const operator = operatorOf(terminal, tls);
-  // The calls of one command may be about the node that responds, so they stay on it.
+  // A command may ask about the responding node itself, so all its calls must go to the same node.
   return new ThemisClient({
     url: urls,
     namespace,

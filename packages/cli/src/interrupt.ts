@@ -1,6 +1,9 @@
 import type { Terminal } from './terminal.ts';
 
-/** Read at startup, because the parent may exit while a server is still opening its data. */
+/**
+ * The parent's process ID. It is read at startup, because the parent may exit while a server is still
+ * opening its data.
+ */
 const initialParent = process.ppid;
 
 /**
@@ -22,8 +25,8 @@ export function onInterrupt(ask: () => void): () => void {
 }
 
 /**
- * Calls `stop` once if the `npx` that started this command is terminated. npx forwards SIGTERM only to the
- * shell between itself and the command, so the command notices nothing but a new parent process.
+ * Calls `stop` once if the `npx` that started this command is terminated. npx forwards SIGTERM only to
+ * the intermediate shell, so the command can detect this only by the change of its parent process.
  */
 export function onNpxExit(variables: Terminal['variables'], stop: () => void): void {
   const { npm_lifecycle_event: event, npm_lifecycle_script: command = '' } = variables;

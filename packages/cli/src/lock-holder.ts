@@ -7,7 +7,7 @@ import { join } from 'node:path';
 export function lockHolder(folder: string): number | undefined {
   try {
     const { ino } = statSync(join(folder, 'state/LOCK'));
-    // 1: POSIX  ADVISORY  WRITE 4711 08:01:1835017 0 EOF
+    // A line of /proc/locks looks like this: 1: POSIX  ADVISORY  WRITE 4711 08:01:1835017 0 EOF
     const line = readFileSync('/proc/locks', 'utf8')
       .split('\n')
       .find((text) => text.includes(`:${ino} `));

@@ -46,7 +46,7 @@ export class SavedLogins {
 function keyOf(url: string): string {
   const full = url.includes('://') ? url : `http://${url}`;
   if (!URL.canParse(full)) return url;
-  // Two databases may share a host, and must not see each other's tokens.
+  // The key includes the path, because two databases behind one host must not receive each other's tokens.
   const { origin, pathname } = new URL(full);
   return origin + pathname.replace(/\/+$/, '');
 }

@@ -14,7 +14,7 @@ class Script implements Transport {
     this.#replies = replies;
   }
 
-  // A broken connection rejects, as it does in a real one.
+  // The method is async so that a broken connection rejects instead of throwing, as in a real transport.
   // eslint-disable-next-line typescript/require-await
   async send(): Promise<TransportResponse> {
     return this.#replies[Math.min(this.sent++, this.#replies.length - 1)]!();

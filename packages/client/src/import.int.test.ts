@@ -6,7 +6,7 @@ import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { freePorts } from '@themisdb/testing/server-process';
 import { ThemisClient } from './index.ts';
 
-/** Long enough for a commit on a busy machine. */
+/** The request timeout. It is short, but leaves enough time for a commit on a busy machine. */
 const requestTimeoutMs = 1500;
 const folder = mkdtempSync(join(tmpdir(), 'themis-client-import-'));
 let servers: RunningServer[];
@@ -35,7 +35,8 @@ beforeAll(async () => {
       ),
     ),
   );
-  // Such a short timeout would expire before a leader is elected.
+  // Wait until the nodes are ready, because the short request timeout would expire during the first
+  // election.
   for (const url of urls) {
     while ((await fetch(`${url}/readyz`)).status !== 200) {
       await new Promise((resolve) => setTimeout(resolve, 10));

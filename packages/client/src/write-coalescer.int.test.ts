@@ -17,7 +17,10 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** A new collection, and the number of batches sent to it. The responses to the first `lost` of them do not arrive. */
+/**
+ * Creates a collection and counts the batches sent to it. The responses to the first `lost` batches are
+ * dropped.
+ */
 async function begin(name: string, lost = 0) {
   const sent = { batches: 0 };
   const send: typeof http.send = async (request) => {

@@ -18,7 +18,10 @@ import { nodeProfile, type Profile } from './profile.ts';
  * issuer.
  */
 export type Authorities = Readonly<Record<Identity['kind'], Certified>> & {
-  /** The key is absent if it is external. It is only needed to create the intermediates. */
+  /**
+   * The root authority. Its key is needed only to create the intermediates, and is absent if it is
+   * stored externally.
+   */
   readonly root: { readonly certificate: X509Certificate; readonly key?: KeyObject };
 };
 

@@ -2,8 +2,8 @@ import { createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { decrypt, encrypt, nonceBytes, tagBytes } from './xaes.ts';
 
 /**
- * The location of a value. It is authenticated with the ciphertext, which therefore cannot be decrypted
- * elsewhere.
+ * The location of a value. It is authenticated together with the ciphertext, so a ciphertext that is
+ * copied to another location cannot be decrypted.
  */
 export interface FieldLocation {
   /** `namespace/collection`. */
@@ -88,7 +88,10 @@ export class FieldCipher {
   }
 }
 
-/** The encoding is unambiguous because only the last part can contain a zero byte. */
+/**
+ * Encodes a location as authenticated data. The encoding is unambiguous because only the last part can
+ * contain a zero byte.
+ */
 function contextOf({ collection, entity, field }: FieldLocation): Uint8Array {
   return Buffer.from(`${collection}\0${entity}\0${field}`);
 }

@@ -40,8 +40,8 @@ export function identityOf(certificate: X509Certificate): Identity | undefined {
 }
 
 /**
- * The second format supports authorities that issue only SPIFFE IDs; their trust domain is not checked.
- * The third identifies a node.
+ * The accepted formats of an identity URI. The first is our own. The second supports authorities that
+ * issue only SPIFFE IDs, whose trust domain is not checked. The third always identifies a node.
  */
 const uriForms = [
   /^urn:themis:(?<kind>node|operator|user):(?<cluster>[^:]+):(?<name>[^:]+)$/,

@@ -68,7 +68,7 @@ export function certifyAuthority(
     extensions: [
       // A root may sign intermediates; an intermediate has a path length of zero.
       extension('2.5.29.19', der.sequence(der.boolean(true), ...(issuer ? [zero] : [])), true),
-      // keyCertSign and cRLSign
+      // Key usage: keyCertSign and cRLSign.
       extension('2.5.29.15', der.bits(Uint8Array.of(0b0000_0110), 1), true),
     ],
   });
@@ -88,7 +88,7 @@ export function issue(issuer: Certified, options: IssueOptions): Certified {
     days,
     extensions: [
       extension('2.5.29.19', der.sequence(), true),
-      // digitalSignature
+      // Key usage: digitalSignature.
       extension('2.5.29.15', der.bits(Uint8Array.of(0b1000_0000), 7), true),
       extension('2.5.29.37', der.sequence(...usages.map(der.oid))),
       extension('2.5.29.17', der.sequence(...names)),

@@ -32,7 +32,7 @@ test('of 100,000 mutated certificates none is accepted, and none throws', () => 
     for (let i = 0; i <= n % 4; i++)
       bytes[dice.readUInt16BE(3 * i) % raw.length]! ^= dice[3 * i + 2]!;
     const certificate = parsed(bytes);
-    // OpenSSL reads some other encodings of the very same certificate.
+    // Skip mutations that OpenSSL parses as just another encoding of the original certificate.
     if (certificate === undefined || certificate.raw.equals(raw)) continue;
     if (identityOf(certificate) && isIssuedBy(certificate, authority.certificate))
       accepted.push(bytes.toString('base64'));

@@ -44,15 +44,15 @@ export class RootKeys {
   }
 
   /**
-   * Tries every key, so that the key file's lines need no fixed positions. Returns undefined if no key
-   * matches.
+   * Decrypts a value by trying every key, so that the order of the lines in the key file does not
+   * matter. Returns undefined if no key matches.
    */
   decrypt(namespace: string, name: string, encrypted: string): Uint8Array | undefined {
     for (const cipher of this.#usable(namespace)) {
       const text = cipher.decrypt(locationOf(name), encrypted);
       if (text !== undefined) return text;
     }
-    // Earlier versions numbered the shared keys.
+    // Fall back to the format of earlier versions, which identified a shared key by its number.
     return new FieldCipher(this.shared).decrypt(locationOf(name), encrypted);
   }
 

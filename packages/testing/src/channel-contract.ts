@@ -15,7 +15,10 @@ export interface ChannelSide {
 }
 
 export interface ChannelFixture {
-  /** Opens a channel; the first end is node 1, the second node 2, both of cluster `test`, role `node`. */
+  /**
+   * Opens a channel between node 1 and node 2. Both ends belong to the cluster `test` and have the role
+   * `node`.
+   */
   open(first: ChannelSide, second: ChannelSide): Promise<[ShardChannel, ShardChannel]>;
   /** Runs a test body. A simulated transport advances virtual time here. */
   run(body: () => Promise<void>): Promise<void>;

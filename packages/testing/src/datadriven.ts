@@ -28,9 +28,9 @@ export interface ScriptCommand {
   readonly line: number;
   readonly name: string;
   readonly args: readonly ScriptArg[];
-  /** Lines between directive and separator, joined; no newline at the end. */
+  /** The lines between the directive and the separator, without a trailing newline. */
   readonly input: string;
-  /** Every line ends in a newline; empty for no output. */
+  /** The expected output, in which every line ends with a newline. It is empty if no output is expected. */
   readonly expected: string;
   /** The 0-based line range [from, to) from the first separator to the end of the expected output. */
   readonly block: { readonly from: number; readonly to: number };

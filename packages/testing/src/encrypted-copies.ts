@@ -71,7 +71,7 @@ async function run(
   } else if (name === 'index') {
     const spec = { type: 'persistent', fields: values('fields'), unique: has('unique') };
     const made = database.createIndex(first, { ...spec, sparse: has('sparse') });
-    // An index can have an encrypted attribute only as a whole.
+    // An index cannot cover a part of an encrypted attribute, so such indexes are skipped.
     await made.catch((error: unknown) => {
       if (!isThemisError(error) || error.code !== 'INVALID_INDEX') throw error;
     });

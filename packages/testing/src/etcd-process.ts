@@ -60,7 +60,7 @@ export interface Etcd {
 export interface EtcdOptions {
   /** More flags, without their dashes. */
   readonly flags?: Readonly<Record<string, string>>;
-  /** A second address for the clients of a single member, such as one with TLS. */
+  /** An additional client URL for a single-member cluster, for example one that uses TLS. */
   readonly secondUrl?: string;
 }
 

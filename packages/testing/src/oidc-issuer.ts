@@ -7,7 +7,7 @@ import { exportJWK, exportSPKI, generateKeyPair, SignJWT } from 'jose';
 export interface TestIssuer {
   readonly issuer: string;
   readonly tokenWith: (claims?: object) => Promise<string>;
-  /** Tokens that have to be refused, by what is wrong with them. */
+  /** Returns tokens that must be rejected, keyed by a description of their defect. */
   readonly wrongTokens: () => Promise<Readonly<Record<string, string>>>;
   readonly close: () => void;
 }

@@ -104,7 +104,8 @@ export class PostgresProcess {
     mkdirSync(this.#folder, { recursive: true });
     if (uid !== undefined) {
       chownSync(this.#folder, uid, gid!);
-      // That user must be able to traverse the parent folder, which is private to us.
+      // The PostgreSQL user must be able to traverse the parent folder, which only its owner can access
+      // so far.
       chmodSync(dirname(this.#folder), 0o711);
     }
     chmodSync(this.#folder, 0o700);
@@ -139,7 +140,10 @@ function binaries(): string | undefined {
   return existsSync(join(folder, 'initdb')) ? folder : undefined;
 }
 
-/** PostgreSQL refuses to run as root, so root hands the folder to the package's own user. */
+/**
+ * Returns the user to run as. PostgreSQL refuses to run as root, so root uses the account that the
+ * PostgreSQL package created.
+ */
 function asUser(): { uid?: number; gid?: number } {
   if (process.getuid?.() !== 0) return {};
   const id = (flag: string): number => Number(execFileSync('id', [flag, 'postgres']).toString());

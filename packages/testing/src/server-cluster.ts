@@ -3,13 +3,13 @@ import { freePorts, ServerProcess, type ConfigRest } from './server-process.ts';
 
 export interface ServerClusterOptions {
   readonly folder: string;
-  /** 1 is a single server, which needs no peers. */
+  /** The number of nodes. With 1, the server runs standalone. */
   readonly nodes: number;
   readonly config?: ConfigRest;
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
   /** Returns the Node.js flags for a node's process. */
   readonly nodeFlagsOf?: (node: number) => readonly string[];
-  /** Puts something, such as a proxy, between the nodes. */
+  /** Routes the connections between the nodes through an intermediary, such as a proxy. */
   readonly openLinks?: (peerPorts: readonly number[]) => Promise<Links>;
 }
 

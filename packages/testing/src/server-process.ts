@@ -73,12 +73,15 @@ export class ServerProcess {
     return this.isRunning ? undefined : this.#child?.exitCode;
   }
 
-  /** The last 64 KiB that the process wrote to both outputs since it was started. `logPath` has all of it. */
+  /**
+   * The last 64 KiB of the process's standard output and standard error since it started. The file at
+   * `logPath` has the complete log.
+   */
   get log(): string {
     return this.#log;
   }
 
-  /** `variables` apply to this start only. */
+  /** Starts the process. The environment `variables` apply to this start only. */
   start(variables: Readonly<Record<string, string>> = {}): void {
     if (this.isRunning) throw new Error(`the server at ${this.url} runs already`);
     const { nodeFlags = [] } = this.#options;
@@ -122,7 +125,10 @@ export class ServerProcess {
     throw new Error(`the server at ${this.url} was not ready within ${timeoutMs} ms`);
   }
 
-  /** SIGSTOP and SIGCONT pause and wake it, SIGKILL ends it at once. */
+  /**
+   * Sends a signal to the process: SIGSTOP pauses it, SIGCONT resumes it, and SIGKILL ends it
+   * immediately.
+   */
   signal(signal: NodeJS.Signals): void {
     if (this.pid === undefined) return;
     if (signal === 'SIGKILL') this.#wasKilled = true;
@@ -143,7 +149,7 @@ export class ServerProcess {
     if (this.isRunning) await once(this.#child!, 'exit');
   }
 
-  /** Processor time of the running process, all its threads and children. */
+  /** Returns the CPU time of the running process, including all its threads and child processes. */
   cpuSeconds(): number {
     const { pid } = this;
     if (pid === undefined) return 0;
@@ -158,7 +164,10 @@ export class ServerProcess {
   }
 }
 
-/** User and system time from /proc/PID/stat, so only on Linux. A tick there is 10 ms. */
+/**
+ * Reads the user and system CPU time from /proc/PID/stat, which counts in ticks of 10 ms. Works only on
+ * Linux.
+ */
 export function cpuSecondsOf(pid: number): number {
   return secondsIn(`/proc/${pid}/stat`);
 }
@@ -169,7 +178,7 @@ export function mainThreadCpuSecondsOf(pid: number): number {
 
 function secondsIn(path: string): number {
   const stat = readFileSync(path, 'latin1');
-  // The name in brackets may hold spaces.
+  // Skip the process name, which is in parentheses and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / 100;
 }
@@ -183,8 +192,8 @@ export async function freePorts(count: number): Promise<number[]> {
 const portMin = 10_100;
 const portCount = 18_000;
 /**
- * Starts at a random offset and only increases, so that the port of a restarting server is not
- * reassigned.
+ * The counter from which ports are allocated. It starts at a random offset and only increases, so that
+ * the port of a restarting server is not reassigned.
  */
 let portsGiven = Math.floor(Math.random() * portCount);
 

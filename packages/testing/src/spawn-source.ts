@@ -2,7 +2,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
-/** Standard output can be read; standard error goes to ours. */
+/** A child process whose standard output is piped and whose standard error is inherited. */
 export type SourceProcess = ChildProcessByStdio<null, Readable, null>;
 
 /** Flags of Node with which a process or a worker thread can run a TypeScript file of the repository. */

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { transform } from 'rolldown/utils';
 
-/** The build holds everything but `src/testing`. */
+/** Matches the source files that have a built counterpart, which are all except those in `src/testing`. */
 const inBuild = /\/packages\/([^/]+)\/src\/(?!testing\/)(.+)\.ts$/;
 
 /** Resolves to the built file where one exists, unless the `themis-src` condition requests sources. */

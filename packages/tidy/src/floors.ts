@@ -44,7 +44,8 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   // An app: runs in the browser, and nothing imports it.
   admin: { floor: 7, only: ['client', 'aql', 'protocol'] },
   testing: { floor: 3, node: true, testOnly: true },
-  // Test-only, so that it may use `testing`; yet `themisdb sim` offers it to users.
+  // The simulator is marked test-only so that it may import `testing`, although `themisdb sim` offers
+  // it to users.
   simulator: {
     floor: 5,
     beside: ['server', 'client'],

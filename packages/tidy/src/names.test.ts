@@ -59,7 +59,8 @@ test('the code has no to-do markers', () => {
 });
 
 test('the lock file holds what every platform installs', () => {
-  // npm ci refuses a lock file without an entry for each optional dependency, even foreign ones.
+  // `npm ci` rejects a lock file that lacks an entry for any optional dependency, even one for another
+  // platform.
   const { packages } = readJson('package-lock.json') as {
     packages: Record<string, { optionalDependencies?: Record<string, string> }>;
   };

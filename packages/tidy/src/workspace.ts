@@ -40,7 +40,7 @@ const skipped = new Set(['node_modules', 'dist', '.git', 'target', '.cache']);
 /** The default data folder of a server started in the repository. */
 const dataFolder = join(root, 'data');
 
-/** Paths below `folder`, relative to the repository, of files whose name `keep` accepts. */
+/** Lists the files under `folder` whose names `keep` accepts, as paths relative to the repository. */
 export function files(folder: string, keep: (name: string) => boolean): string[] {
   const start = join(root, folder);
   if (!existsSync(start)) return [];
@@ -83,7 +83,7 @@ export function importsOf(path: string): Import[] {
   }));
 }
 
-/** `@scope/name/sub` or `name/sub` without the sub-path. */
+/** Returns the package name of an import specifier such as `@scope/name/sub` or `name/sub`. */
 export function packageOf(specifier: string): string {
   return specifier
     .split('/')

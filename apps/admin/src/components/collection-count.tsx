@@ -16,12 +16,15 @@ const words = {
   },
 };
 
-/** Counting points reads every series, so larger collections show only the number of series. */
+/**
+ * The maximum number of series for which points are counted. Counting reads every series, so larger
+ * collections show only their number of series.
+ */
 const countedSeriesMax = 100;
 
 interface CollectionCountProps {
   readonly collection: CollectionBody;
-  /** Abbreviates the number, and omits the points. */
+  /** Whether to abbreviate the number and omit the count of time series points. */
   readonly isShort?: boolean;
 }
 

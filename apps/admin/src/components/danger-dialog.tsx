@@ -3,7 +3,7 @@ import { useId, useState, type FormEvent, type ReactElement } from 'react';
 import { FailureBar } from './states.tsx';
 
 interface DangerDialogProps {
-  /** Also the text of the button. */
+  /** The title of the dialog, which is also the label of its button. */
   readonly title: string;
   /** Describes what the action destroys. */
   readonly loss: string;

@@ -34,7 +34,7 @@ interface TimeChartProps<T extends Sample> {
   readonly end: number;
   readonly series: readonly Series<T>[];
   readonly isStacked: boolean;
-  /** The axis begins at 0; otherwise near the lowest value. Default true. */
+  /** Whether the value axis starts at 0 rather than near the lowest value. Defaults to true. */
   readonly isFromZero?: boolean;
   /** The line is broken between points that are further apart than this. */
   readonly gapMs?: number;
@@ -157,7 +157,10 @@ export function TimeChart<T extends Sample>({
 
 type Row = Readonly<Record<string, number | null>>;
 
-/** Whether a value lies between two gaps. It is then on no line, and must be drawn as a dot. */
+/**
+ * Whether a value has a gap on both sides. Such a value is not part of any line, so it is drawn as a
+ * dot.
+ */
 function isAlone(rows: readonly Row[], name: string, at: number): boolean {
   const has = (index: number): boolean => typeof rows[index]?.[name] === 'number';
   return has(at) && !has(at - 1) && !has(at + 1);

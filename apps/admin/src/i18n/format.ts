@@ -9,7 +9,7 @@ export interface Format {
   /** Formats a fraction from 0 to 1 as a percentage. */
   percent(share: number): string;
   bytes(value: number): string;
-  /** From milliseconds: `14 ms`, `2.1 s`, `3 min`. */
+  /** Formats a duration given in milliseconds, such as `14 ms`, `2.1 s` or `3 min`. */
   duration(ms: number): string;
   time(date: Date, hasSeconds?: boolean): string;
   date(date: Date): string;
@@ -19,7 +19,7 @@ export interface Format {
    * like time buckets.
    */
   axisTime(date: Date, spanMs: number, isWhole?: boolean): string;
-  /** `12 min ago`, `in 9 days`. */
+  /** Formats a relative time, such as `12 min ago` or `in 9 days`. */
   ago(date: Date, now?: number): string;
 }
 

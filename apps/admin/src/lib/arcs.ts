@@ -1,4 +1,4 @@
-/** Tokens as 16 hexadecimal digits; `last` is included. */
+/** A range of ring tokens, each written as 16 hexadecimal digits. `last` is inclusive. */
 export interface TokenRange {
   readonly first: string;
   readonly last: string;
@@ -21,7 +21,10 @@ export function pointAt(turn: number, radius: number): { readonly x: number; rea
   return { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
 }
 
-/** An SVG path around the origin. It has two halves, because one arc cannot be a whole circle. */
+/**
+ * Returns the SVG path of an arc around the origin. It is drawn in two halves, because a single SVG arc
+ * cannot be a full circle.
+ */
 export function arcPath([start, end]: Span, radius: number, gap = 0): string {
   const inset = Math.min(gap, (end - start) / 4);
   const stops = [start + inset, (start + end) / 2, end - inset].map((turn) => place(turn, radius));

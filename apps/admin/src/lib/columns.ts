@@ -12,7 +12,10 @@ export interface ResultColumn {
 }
 
 const sampleMax = 200;
-/** Bars are not drawn for longer results, where they do not help comparison. */
+/**
+ * The maximum number of rows for which bars are drawn. In longer results they do not help to compare
+ * values.
+ */
 const barRowsMax = 200;
 const characterPx = 7.4;
 /** The width of the type label next to the column name. */
@@ -49,7 +52,7 @@ export function columnsOf(
     else see(undefined, row);
   }
   for (const name of hidden) found.delete(name);
-  // An edge is known by its ends, and its key is usually generated.
+  // The `_key` of an edge also comes last, because it is usually generated and `_from` and `_to` say more.
   const isLast = (name: string | undefined): number =>
     Number(bookkeeping.has(name) || (name === '_key' && found.has('_from')));
   return [...found]

@@ -1,6 +1,6 @@
 /**
- * A value as one line of at most about `max` characters. Reads only as much of it as is shown: a cell may
- * hold megabytes.
+ * Formats a value as one line of roughly `max` characters at most. It reads only the part that is shown,
+ * because a cell may hold megabytes.
  */
 export function preview(value: unknown, max = 200): string {
   if (typeof value === 'string') return cut(value, max).replaceAll(/\s+/g, ' ');

@@ -2,7 +2,7 @@ import { ValueCipher } from '@themisdb/client';
 import { makeStore, type Store } from './store.ts';
 import { read, write } from './stored.ts';
 
-/** Texts and parameters of queries can hold personal data. */
+/** The stores that are encrypted, because query texts and parameters can contain personal data. */
 const names = ['query-history', 'query-saved', 'query-tabs'] as const;
 type Name = (typeof names)[number];
 

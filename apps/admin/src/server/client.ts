@@ -16,7 +16,7 @@ const client = new ThemisClient({
 
 const namespaces = new Map<string, ThemisClient>();
 
-/** The client of this page's own node, in one namespace. */
+/** Returns a client for the given namespace, connected to the node that served this page. */
 export function clientOf(namespace: string): ThemisClient {
   let found = namespaces.get(namespace);
   if (found === undefined) namespaces.set(namespace, (found = client.namespace(namespace)));

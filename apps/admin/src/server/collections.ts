@@ -9,7 +9,7 @@ interface CollectionsQuery {
   readonly queryFn: () => Promise<readonly CollectionBody[]>;
 }
 
-/** The collections of a namespace; none when there is no such namespace yet. */
+/** Lists the collections of a namespace. The list is empty if the namespace does not exist yet. */
 export function collectionsQuery(namespace: string): CollectionsQuery {
   return {
     queryKey: ['collections', namespace],

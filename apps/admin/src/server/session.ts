@@ -20,7 +20,7 @@ export interface Caller {
 /** The current user. Undefined until the server has identified the user. */
 export const caller = makeStore<Caller | undefined>(undefined);
 
-/** Credentials must not show in the status bar. */
+/** Headers that keep a request out of the status bar, which must not show credentials. */
 const headers = { [quietHeader]: '1' };
 
 /**
@@ -95,8 +95,8 @@ async function protectSession(): Promise<void> {
   if (key !== undefined) await openWithKey(key);
   stopWatching?.();
   if (idleMs === undefined) return;
-  // Polling counts as activity on the server. The sign-in form stops it, so the session expires even if
-  // this request is lost.
+  // The server counts polling as activity. Showing the sign-in form stops the polling, so the session
+  // expires even if the logout request is lost.
   stopWatching = whenIdle(idleMs, () => {
     needsSignIn.set(true);
     client.request('POST', '/auth/logout', { headers }).catch(() => undefined);

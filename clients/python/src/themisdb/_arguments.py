@@ -9,10 +9,10 @@ from typing import Any
 def bind(
     method: str, args: Sequence[Any], kwargs: Mapping[str, Any], *signatures: Sequence[str]
 ) -> Sequence[Any]:
-    """Returns the arguments in the order of the signature that they fit.
+    """Returns the arguments in the order of the first signature that they match.
 
     Raises:
-        TypeError: If they fit none.
+        TypeError: If the arguments match none of the signatures.
     """
     for names in signatures:
         rest = names[len(args) :]

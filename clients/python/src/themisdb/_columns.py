@@ -20,7 +20,7 @@ _by_type: Converters = {
 
 
 def converters_of(columns: Iterable[Mapping[str, Any]]) -> Converters:
-    """Returns a function for each column whose type JSON lacks."""
+    """Returns a conversion function for each column whose type does not exist in JSON."""
     found = {
         column["name"]: _decimal(column.get("scale", 0))
         if column["type"] == "decimal"

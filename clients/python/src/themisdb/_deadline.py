@@ -24,7 +24,7 @@ class Deadline:
 
     @property
     def socket_timeout(self) -> float:
-        # Zero would mean "do not block" to a socket.
+        # Never return zero, which would put a socket into non-blocking mode.
         return max(0.001, self.remaining)
 
     def check(self) -> None:

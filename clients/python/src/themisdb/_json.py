@@ -54,7 +54,7 @@ def _other(value: Any) -> object:
 
 
 def _exact(value: Decimal) -> object:
-    """Returns a number if one holds the value exactly, and otherwise a string."""
+    """Converts a decimal to a number if that preserves its value, and otherwise to a string."""
     if not value.is_finite():
         return math.nan
     number = float(value)
@@ -69,7 +69,9 @@ def _numpy_kind(value: Any) -> str | None:
 
 
 def _numpy_days(value: Any) -> object:
-    """Converts dates. NumPy's times have no zone, and `tolist` would make some of them integers."""
+    """Converts NumPy dates. NumPy times are not supported, because they have no time zone and
+    `tolist` would turn some of them into integers.
+    """
     if value.dtype.name != "datetime64[D]":
         raise TypeError
     return value.tolist()

@@ -80,7 +80,9 @@ class ShardRoutes:
         self._shard_keys[name] = unquote(attribute)
 
     def reference_of(self, namespace: str, item: object) -> str | None:
-        """Returns a reference that is placed like a batch item, or None if any shard will do."""
+        """Returns a reference that routes to the same shard as a batch item, or None if the item
+        can go to any shard.
+        """
         if isinstance(item, str):
             return item
         fields = _fields_of(item)

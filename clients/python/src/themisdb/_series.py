@@ -19,7 +19,9 @@ TagFilter: TypeAlias = Mapping[str, str | float | bool | Sequence[str | float | 
 
 
 def times_in_json(times: Times) -> object:
-    """Converts NumPy and pandas datetime arrays to epoch milliseconds, or to text if finer."""
+    """Converts NumPy and pandas datetime arrays to epoch milliseconds, or to ISO 8601 strings if
+    they are more precise than a millisecond.
+    """
     if getattr(getattr(times, "dtype", None), "kind", None) != "M":
         return times
     numpy: Any = import_module("numpy")
@@ -28,6 +30,6 @@ def times_in_json(times: Times) -> object:
         raise InvalidField("a time is missing (NaT); drop such points first")
     fine = numpy.asarray(times, dtype="datetime64[us]")
     if (fine > millis).any():
-        # The server rounds these itself, and reports the points that fall together.
+        # The server rounds these to milliseconds, and reports the points that then coincide.
         return numpy.datetime_as_string(fine, timezone="UTC").tolist()
     return millis.astype("int64").tolist()

@@ -87,7 +87,7 @@ def _cells_of(row: Any) -> Mapping[object, object]:
 
 
 def _dtype_of(values: Sequence[Any]) -> str | None:
-    """Returns a type where the one that pandas infers would change values."""
+    """Returns an explicit dtype if the one that pandas would infer could alter the values."""
     present = [value for value in values if value is not None]
     types: set[object] = {type(value) for value in present}
     has_gaps = len(present) < len(values)

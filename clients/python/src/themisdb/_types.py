@@ -131,7 +131,7 @@ class SearchOptions(TypedDict, total=False):
 
 
 class FacetCount(TypedDict):
-    """The number of matches that have a value."""
+    """One value of a facet, and the number of matches that have this value."""
 
     value: Any
     count: int

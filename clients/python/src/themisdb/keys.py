@@ -66,7 +66,7 @@ def parse_urn(text: str) -> Urn:
 
 
 def _parse_error(text: str, index: int, why: str) -> InvalidUrn:
-    """`index` counts the parts between colons."""
+    """Builds the error for an invalid URN. `index` identifies the colon-separated part at fault."""
     offset = min(sum(len(part) + 1 for part in text.split(":")[:index]), len(text))
     return InvalidUrn(
         f"URN {text[:200]!r} at offset {offset}: {why}; the form is {_FORM}",

@@ -68,7 +68,7 @@ impl Run {
         })
     }
 
-    /// The result of a step, or its error as a value.
+    /// Runs a step and returns its result. An error is converted to a value.
     pub async fn attempt(&mut self, source: &Value) -> Value {
         let step = Step::new(source, &self.saved);
         let result = match step.text("do") {
@@ -342,7 +342,7 @@ fn hit_value(hit: &SearchHit) -> Value {
     json!({ "urn": hit.urn, "uuid": hit.uuid, "score": hit.score, "entity": hit.entity, "highlights": highlights })
 }
 
-/// A stream that is dropped closes its cursor in the background.
+/// Waits until no cursor is open, because a dropped stream closes its cursor in the background.
 async fn until_closed(client: &ThemisClient) -> Result<()> {
     while client.request("GET", "/queries", None).await?["queries"] != json!([]) {
         tokio::task::yield_now().await;

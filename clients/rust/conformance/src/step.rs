@@ -37,7 +37,7 @@ impl Step {
     }
 }
 
-/// Replaces `"$name.member"` by what an earlier step saved.
+/// Replaces each `"$name.member"` with the value that an earlier step saved.
 fn resolve(value: &Value, saved: &HashMap<String, Value>) -> Value {
     match value {
         Value::String(text) if text.starts_with('$') => {

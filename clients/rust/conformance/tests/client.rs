@@ -109,7 +109,8 @@ fn a_client_outlives_the_runtime_that_opened_its_connection() {
     }
 }
 
-/// Web frameworks require handlers of this shape.
+/// Web frameworks spawn their handlers, so a transaction that borrows its arguments must be
+/// `Send`.
 #[tokio::test]
 async fn a_transaction_that_borrows_can_be_spawned() {
     async fn echo(client: &ThemisClient, text: &str) -> Result<Vec<String>, BoxError> {

@@ -1,4 +1,4 @@
-//! The samples of the README.
+//! Runs the code samples in the README.
 #![allow(unused_variables)]
 
 include!(concat!(env!("OUT_DIR"), "/readme.rs"));

@@ -1,4 +1,4 @@
-//! Calls as spans of OpenTelemetry.
+//! Tests that calls are recorded as OpenTelemetry spans.
 
 use std::sync::mpsc::{Sender, channel};
 

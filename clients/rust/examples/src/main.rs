@@ -1,5 +1,5 @@
-//! Runs the examples, or those named, such as `time_series`. They talk to the server at `THEMIS_URL`, or to
-//! <http://127.0.0.1:8080>, each in a namespace of its own.
+//! Runs all examples, or only the named ones, such as `time_series`. They connect to `THEMIS_URL` (default
+//! <http://127.0.0.1:8080>), and each uses its own namespace.
 
 mod changes;
 mod documents;

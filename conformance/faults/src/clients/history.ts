@@ -1,7 +1,10 @@
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { once } from 'node:events';
 
-/** The formats of packages/simulator: one operation on a register, or one transaction over lists. */
+/**
+ * An operation on a register. This and the transaction over lists use the history formats of
+ * packages/simulator.
+ */
 export interface RegisterOperation {
   readonly process: string;
   readonly key: string;

@@ -18,7 +18,7 @@ export interface RequestOptions {
 }
 
 export interface HttpClientOptions {
-  /** Read on every request, because nodes may be replaced. */
+  /** The node addresses. The list is reread for every request, because nodes may be replaced. */
   readonly endpoints: readonly string[];
   /** The index of the initial endpoint. */
   readonly first: number;
@@ -68,7 +68,8 @@ export class HttpClient {
       outgoing.on('error', (error: NodeJS.ErrnoException) =>
         end({ type: error.code === 'ECONNREFUSED' ? 'refused' : 'lost' }),
       );
-      // A request that the timer destroys after its response has begun emits no error.
+      // If the timer destroys a request after its response has begun, the request emits only `close`,
+      // not `error`.
       outgoing.on('close', () => end({ type: 'lost' }));
       outgoing.on('response', (message) => {
         const chunks: Buffer[] = [];

@@ -40,7 +40,8 @@ export function useRegisters(
     // The operation may still be in flight, so the client continues as a new process.
     if (outcome.type === 'unknown') {
       epoch++;
-      // Each pending write multiplies the checker's search space.
+      // Pause to limit the number of unresolved writes, each of which multiplies the checker's search
+      // space.
       await sleep(afterOpenMs);
     }
     return outcome;

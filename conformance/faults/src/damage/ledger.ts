@@ -123,7 +123,10 @@ export function logOf({ logPath, logFrom }: Pick<Damage, 'logPath' | 'logFrom'>)
   return readFileSync(logPath).subarray(logFrom).toString();
 }
 
-/** A damaged state stays marked until a fetched one replaces it. */
+/**
+ * Whether the node has replaced its damaged state with a copy from a peer. The marker file is removed
+ * only then.
+ */
 function isStateFetched(damage: Damage): boolean {
   const mark = join(dirname(dirname(damage.flip.path)), 'state.damaged');
   return saysItRebuilds(logOf(damage)) && !existsSync(mark);
@@ -143,7 +146,7 @@ const repairWords: Readonly<Record<Repair, string>> = {
   'turned-back': 'turned back by the run',
 };
 
-/** `8 detected (6 refused …, 2 found …)`. */
+/** Summarizes counts by type, as in `8 detected (6 refused …, 2 found …)`. */
 function counted<Type extends string>(
   total: string,
   words: Readonly<Record<Type, string>>,

@@ -88,7 +88,7 @@ async function repair(scene: FaultContext, victim: number, damage: Damage): Prom
   scene.note(`node ${by} took the place of node ${id} within ${tookMs} ms`);
 }
 
-/** `node2/000012.sst`. */
+/** Shortens a file path for display, as in `node2/000012.sst`. */
 function placeOf(path: string): string {
   return `${basename(resolve(path, '../../..'))}/${basename(path)}`;
 }
@@ -128,7 +128,7 @@ async function scanAt(url: string, collection: string): Promise<void> {
   if (!response.ok) throw new Error(await response.text());
 }
 
-/** A count alone would not read the documents. */
+/** Returns a query that reads every document of a collection, which a simple count would not do. */
 function wholeScan(collection: string): string {
   return `FOR d IN ${collection} FILTER LENGTH(TO_STRING(d)) > 0 COLLECT WITH COUNT INTO n RETURN n`;
 }

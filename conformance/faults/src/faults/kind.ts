@@ -31,7 +31,7 @@ export interface FaultKind {
   readonly holdMs: number;
   /** The minimum cluster size for this fault. */
   readonly nodesMin?: number;
-  /** Whether the time to the first write after the fault measures failover. */
+  /** Whether the time from the fault to the first successful write is reported as the failover time. */
   readonly isFailover?: true;
   /** Marks an unsurvivable fault, which proves that the checks can detect data loss. Not run by default. */
   readonly isPlanted?: true;

@@ -12,7 +12,7 @@ export interface ShimState {
 
 export const EIO = 5;
 export const ENOSPC = 28;
-/** Reports success and syncs nothing. */
+/** A fault in which a sync reports success without syncing anything. */
 export const LIE = 255;
 
 /**

@@ -112,7 +112,7 @@ export class AuditForwarder {
   async #post(body: string, signal: AbortSignal): Promise<void> {
     const { url, authorizationFile } = this.#options;
     const authorization = authorizationFile && (await readFile(authorizationFile, 'utf8')).trim();
-    // Checked here because the error thrown by fetch would quote the secret.
+    // Validate the header value here, because the error that fetch would throw quotes the secret.
     if (/[^ -~]/.test(authorization))
       throw new Error('audit.authorizationFile must have one line of ASCII');
     const limit = new Cancellation()

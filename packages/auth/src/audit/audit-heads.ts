@@ -90,7 +90,7 @@ export class AuditHeads {
       this.keep()
         .catch((error: unknown) => {
           if (this.#isClosed) return;
-          // The next poll, here or on a new leader, retries.
+          // The next poll tries again, on this node or on a new leader.
           log.write('debug', 'could not record the heads of the audit logs', {
             error: String(error),
           });

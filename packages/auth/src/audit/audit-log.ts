@@ -181,7 +181,10 @@ export class AuditLog {
 
 const newline = 0x0a;
 
-/** Accepts a damaged line too, so that the node can start; `AuditCheck` reports the damage. */
+/**
+ * Returns the head that a line represents. A damaged line is accepted so that the node can start;
+ * `AuditCheck` reports the damage.
+ */
 function headOf(line: string): AuditHead {
   const n = Number(/^\{"n":(\d+),/.exec(line)?.[1] ?? 0);
   return { n, hash: hashOfLine(line) };

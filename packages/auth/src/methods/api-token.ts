@@ -5,7 +5,7 @@ import type { AuthState } from '../state/auth-state.ts';
 import { hashToken, idOfToken } from '../state/token.ts';
 import { unauthenticated, type AuthMethod, type Credential } from './method.ts';
 
-/** A login that was created further in the future is refused. */
+/** A login whose creation time lies more than this far in the future is rejected. */
 const futureMsMax = 3_600_000;
 /** A cached token is looked up again after this interval, which also records that it is in use. */
 const cacheMs = 1000;
@@ -14,7 +14,10 @@ const cacheMs = 1000;
 export class ApiTokenMethod implements AuthMethod {
   readonly #state: AuthState;
   readonly #clock: Pick<Clock, 'nowMs'>;
-  /** Valid tokens, cached so that few requests need a hash. Cleared when the snapshot changes. */
+  /**
+   * A cache of valid tokens, which saves hashing the token on most requests. It is cleared when the
+   * snapshot changes.
+   */
   readonly #cache = new Map<string, { readonly principal: Principal; readonly endsMs: number }>();
   #cachedFrom: AuthSnapshot | undefined;
 
@@ -43,7 +46,7 @@ export class ApiTokenMethod implements AuthMethod {
       this.#cachedFrom = this.#state.snapshot;
     }
     const entry = this.#cache.get(text);
-    // More than `cacheMs` is left if the clock was set back.
+    // A remaining time above `cacheMs` means that the clock was set back, so the entry is not trusted.
     const leftMs = (entry?.endsMs ?? 0) - this.#clock.nowMs();
     return leftMs > 0 && leftMs <= cacheMs ? entry?.principal : undefined;
   }
@@ -58,7 +61,8 @@ export class ApiTokenMethod implements AuthMethod {
     const { expiresMs = Infinity, user: name, certificate, id: token } = record;
     const nowMs = this.#clock.nowMs();
     if (loginActivity.endOf(record) <= nowMs) return undefined;
-    // A login from a time when the clock was ahead would otherwise last that much longer.
+    // Reject a login that was created while the clock was far ahead, because it would stay valid for
+    // too long.
     if (record.kind === 'login' && record.createdMs > nowMs + futureMsMax) return undefined;
     loginActivity.note(record, nowMs);
     const holder = { name, token, ...(expiresMs !== Infinity && { endsMs: expiresMs }) };

@@ -8,7 +8,10 @@ const freeFailures = 5;
 const delayMsMax = 60_000;
 const perAddressMax = 50;
 const windowMs = 60_000;
-/** Bounds the memory that an attacker with many addresses can consume. */
+/**
+ * The maximum number of tracked entries, which bounds the memory that an attacker with many addresses
+ * can consume.
+ */
 const cachedMax = 10_000;
 
 /** The maximum number of queued login attempts per address. */
@@ -107,7 +110,7 @@ export class LoginThrottle {
   }
 }
 
-/** The first 64 bits of an IPv6 address, because a client can choose the others freely. */
+/** Reduces an IPv6 address to its first 64 bits, because a client can choose the remaining bits freely. */
 function networkOf(address: string): string {
   if (!address.includes(':') || address.includes('.')) return address;
   const [head = [], tail = []] = address.split('::').map((half) => half.split(':').filter(Boolean));

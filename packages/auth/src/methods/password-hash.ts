@@ -12,7 +12,10 @@ interface Work {
 const usual = { blockSize: 8, parallel: 3 };
 const hashBytes = 32;
 
-/** More concurrent hashes would starve disk writes, which use the same thread pool. */
+/**
+ * The maximum number of concurrent hash computations. More would starve disk writes, which use the same
+ * thread pool.
+ */
 const concurrentMax = 2;
 const waitingMax = 200;
 
@@ -71,7 +74,7 @@ export async function verifyPassword(
   return timingSafeEqual(given, expected) && stored !== undefined;
 }
 
-/** Omits characters that are easily confused, such as l and 1. */
+/** The alphabet of generated passwords. It omits characters that are easily confused, such as l and 1. */
 const letters = 'abcdefghijkmnpqrstuvwxyzABCDEFGHJKLMNPQRSTUVWXYZ23456789';
 
 /** Generates a password with 139 random bits, in six groups of four characters. */

@@ -6,8 +6,8 @@ export interface UserRecord {
   readonly type: 'user';
   readonly name: string;
   /**
-   * The result of `hashPassword`. Absent for single sign-on users, the only users who can log in through
-   * OIDC.
+   * The result of `hashPassword`. It is absent for single sign-on users, and only users without a
+   * password can log in through OIDC.
    */
   readonly password?: string;
   /** The expiry time of a generated password. Chosen passwords do not expire. */
@@ -26,7 +26,10 @@ export interface TokenRecord {
   readonly certificate?: string;
   /** The capabilities in that certificate. */
   readonly capabilities?: readonly string[];
-  /** The login, API key or certificate that this login or code was derived from, and ends with. */
+  /**
+   * The login, API key or certificate from which this login or code was derived. When the parent ends,
+   * so does this token.
+   */
   readonly parent?: string;
   readonly hash: string;
   readonly label?: string;

@@ -36,8 +36,8 @@ const [admin, operator, monitor] = [
 ];
 
 /**
- * Maps the capabilities in an operator's certificate to a role. Signed requests are checked again, per
- * capability.
+ * Maps the capabilities in an operator's certificate to a role. A signed request is additionally checked
+ * for the specific capabilities that it needs.
  */
 function roleOf(capabilities: readonly string[] | undefined): typeof admin {
   if (capabilities === undefined || capabilities.includes('admin')) return admin;

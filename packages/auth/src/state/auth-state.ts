@@ -31,7 +31,10 @@ export interface AuthStateOptions {
 const pollMs = 250;
 /** The minimum interval between two catch-ups, which bounds the load that unknown credentials can cause. */
 const catchUpMs = 100;
-/** A running query holds rows, and an open transaction holds writes, whose permissions are not checked again. */
+/**
+ * The further permissions that work in flight relies on. A running query has already read rows, and an
+ * open transaction has buffered writes, and neither is authorized again.
+ */
 const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
   'query:run': ['entity:read', 'encrypted:read'],
   'transaction:use': ['entity:write'],
@@ -88,8 +91,8 @@ export class AuthState {
   }
 
   /**
-   * Registers a listener for new snapshots. Its argument returns false for work in flight that relies on a
-   * permission that was just withdrawn.
+   * Registers a listener for new snapshots. The listener receives an authorizer, which returns false for
+   * work in flight that relies on a permission that was just withdrawn.
    */
   onChange(listener: (mayContinue: Authorizer) => void): void {
     this.#listeners.push(listener);

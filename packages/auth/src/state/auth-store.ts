@@ -84,7 +84,7 @@ export class AuthStore {
     return result?.toString();
   }
 
-  /** Later reads must see the changes that this node has made. */
+  /** Returns the options for a read, which make it see all changes that this node has made. */
   #reading(maxLagMs: number): RunOptions {
     return { readOnly: true, maxLagMs, after: this.#lastChange };
   }

@@ -28,8 +28,8 @@ export class LoginActivity {
   }
 
   /**
-   * Returns the uses that are newer than the stored ones, but only once one is newer by a tenth of the
-   * idle timeout.
+   * Returns the login uses that are newer than the stored ones. To limit writes, it returns nothing
+   * until at least one use is newer by a tenth of the idle timeout.
    */
   unsaved(): readonly LoginUse[] {
     let isDue = false;

@@ -31,8 +31,8 @@ export function hashToken(text: string): string {
 }
 
 /**
- * Returns a fingerprint of a stored password hash, which changes with the password. Users without a
- * password share one.
+ * Returns a fingerprint of a stored password hash, which changes with the password. All users without a
+ * password have the same fingerprint.
  */
 export function passwordIdOf(stored: string | undefined): string {
   return hashToken(stored ?? '');

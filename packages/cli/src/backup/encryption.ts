@@ -19,7 +19,7 @@ import { mustBePrivate } from '../private-key-file.ts';
 export interface FileProtection {
   /** Undefined if the file is not encrypted. */
   readonly salt: string | undefined;
-  /** Returns a stream that encrypts or decrypts, which are the same in counter mode. */
+  /** Returns a stream that encrypts or decrypts. In counter mode, both are the same operation. */
   cipher(): Transform;
   /** Returns a hash for the bytes of the file. It is keyed if the file is encrypted. */
   checksum(): Pick<Hash, 'digest'> & { update(bytes: Uint8Array): unknown };
@@ -29,7 +29,10 @@ export const passphraseOption = '--passphrase-file <file>';
 const passphraseLengthMin = 12;
 const scryptCost = { N: 2 ** 17, r: 8, p: 1, maxmem: 2 ** 28 };
 
-/** Returns the protection of a file. Without `salt`, it is that of a new file. */
+/**
+ * Returns the cipher and checksum of a file. If `salt` is omitted, a new salt is generated for a new
+ * file.
+ */
 export function protectionOf(
   passphrase: string | undefined,
   salt: string = randomBytes(16).toString('hex'),

@@ -7,7 +7,8 @@ import type { BackupPart } from './manifest.ts';
 
 /**
  * Verifies a file against its checksum in the manifest, and returns its contents, which are read on demand.
- * @throws BACKUP_CORRUPT, or INVALID_FIELD unless there is a passphrase exactly if the file is encrypted.
+ * @throws BACKUP_CORRUPT if the checksum does not match.
+ * @throws INVALID_FIELD if the file is encrypted and no passphrase is given, or the reverse.
  */
 export async function readPart(
   folder: string,

@@ -34,7 +34,7 @@ export async function writePart(
     },
   });
   try {
-    // A file that an interrupted backup left behind would keep its mode.
+    // Remove any file left by an interrupted backup, because overwriting it would keep its old permissions.
     rmSync(partial, { force: true });
     const output = createWriteStream(partial, { mode: 0o600 });
     await pipeline(watch.pass(stream), createGzip(), protection.cipher(), count, output);

@@ -87,10 +87,10 @@ export interface MemberChange {
 }
 
 /**
- * Changes the members of the cluster, and resolves only when the change is complete. The cluster continues it
- * if the request times out or the manager changes.
+ * Changes the members of the cluster, and resolves only when the change is complete. The cluster
+ * continues the change even if the request times out or the manager changes.
  *
- * @throws MEMBER_CHANGE_REFUSED, also if the change was lost or reversed while this waited.
+ * @throws MEMBER_CHANGE_REFUSED if the change is rejected, or is lost or reverted during the wait.
  */
 export async function changeMembers(
   client: ThemisClient,
@@ -117,7 +117,7 @@ export async function changeMembers(
   });
 }
 
-/** Returns the members according to the node that has applied the most of shard 1. */
+/** Returns the members as reported by the node whose replica of shard 1 is most up to date. */
 async function membersOf(client: ThemisClient): Promise<readonly number[]> {
   const { nodes } = await topologyOf(client);
   const [newest] = [...nodes].sort((a, b) => (b.applied_index ?? 0) - (a.applied_index ?? 0));

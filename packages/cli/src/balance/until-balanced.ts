@@ -9,8 +9,8 @@ export const balancePath = '/api/admin/rebalance';
 const pollMs = 250;
 
 /**
- * Shows progress until all moves have finished, and returns the final state. The cluster runs the moves, so
- * they continue if this is interrupted.
+ * Shows progress until all moves have finished, and returns the final state. The cluster runs the moves,
+ * so they continue if the command is interrupted.
  *
  * @throws MOVE_REFUSED if the moves are paused, or if a job that was seen running has been canceled.
  */
@@ -76,7 +76,10 @@ function mustBeAbleToFinish(
     throw themisError('MOVE_REFUSED', { message: `job ${awaited} was canceled or undone` });
 }
 
-/** The next manager continues the moves, so its election is only a delay. */
+/**
+ * Reports an error during an election as a temporary state, because the next manager will continue the
+ * moves. Rethrows other errors.
+ */
 function whileElecting(error: unknown): Balance {
   if (!hasCode(error, 'NO_LEADER', 'NOT_LEADER', 'UNKNOWN_OUTCOME', 'REQUEST_TIMEOUT')) throw error;
   return {

@@ -20,7 +20,7 @@ interface Topology {
 
 type Heads = readonly (AuditHead & { readonly node: number })[];
 
-/** The audit log of one node, and its last position as recorded by the other nodes. */
+/** The audit log of one node, and its most recent head as recorded by the other nodes. */
 interface Log {
   readonly name: string;
   readonly lines: AsyncIterable<string>;

@@ -149,7 +149,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   expect(now.collections().map(({ name }) => name)).toContain('later');
   await now.close();
 
-  // The target has three shards, whereas the original database had one.
+  // Restore into two shards, although the original database had three.
   const then = await restored('then', '--to', pointInTime, '--shards', '2');
   expect(await then.query(shop).first()).toEqual({
     ...all,

@@ -88,8 +88,8 @@ async function backUpInto(
 }
 
 /**
- * Returns the token at which an incremental backup continues, after checking that it could be restored:
- * the earlier files are present, and use the same passphrase.
+ * Returns the resume token from which an incremental backup continues. It first checks that the backup
+ * could be restored: the earlier files must be present and use the same passphrase.
  */
 async function endOfChain(
   folder: string,

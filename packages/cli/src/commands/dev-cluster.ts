@@ -55,7 +55,7 @@ async function run(flags: Flags, terminal: Terminal): Promise<number> {
     terminal,
   );
   const interrupts = new Interrupts(terminal);
-  // The nodes must still be stopped after the terminal has closed.
+  // Ignore output errors, so that the nodes are still stopped if the terminal has been closed.
   for (const stream of [terminal.stdout, terminal.stderr]) stream.on('error', () => {});
   try {
     await Promise.race([cluster.start(), interrupts.next()]);

@@ -26,7 +26,7 @@ function startImport(file: string, ...flags: readonly string[]): ChildProcess {
   });
 }
 
-/** Offset up to which the import is known to be stored. */
+/** Returns the byte offset in the file up to which the import is known to be committed. */
 function doneBytes(file: string): number {
   try {
     const text = readFileSync(`${file}.themis-import`, 'utf8');

@@ -14,9 +14,12 @@ import { main } from '../bin/main.ts';
 const fixture = fileURLToPath(new URL('../../testdata/backup-format-1', import.meta.url));
 const rootKey = Buffer.alloc(32, 7).toString('base64');
 const admin = { user: 'root', password: 'correct horse battery' };
-/** Has the custom role `support` in the namespace `crm`, which does not include `encrypted:read`. */
+/**
+ * A user with the custom role `support` in the namespace `crm`. That role does not include
+ * `encrypted:read`.
+ */
 const supporter = { user: 'sam', password: 'staple paper clip' };
-/** Has the role `viewer` in the namespace `default`. */
+/** An API key with the role `viewer` in the namespace `default`. */
 const apiKey = 'thk_c6d1fbb7048b6a090f_k7jB_agakLi7wcMHFvSW7D2EiaCH_0_lpcrgBrpLVhU';
 
 describe.each([1, 2])('a backup of format 1, restored with %i shard(s)', (shards) => {
@@ -34,7 +37,10 @@ describe.each([1, 2])('a backup of format 1, restored with %i shard(s)', (shards
   const expectError = (query: string, code: string, client = root): Promise<void> =>
     expect(rows(query, client)).rejects.toMatchObject({ code });
 
-  /** Expects the rows of a query, and that it reads an index rather than the whole collection. */
+  /**
+   * Checks that a query returns these rows, and that it uses an index instead of scanning the
+   * collection.
+   */
   async function expectIndexed(query: string, results: unknown[], client = root): Promise<void> {
     const response = await client.request('POST', '/query/aql', { json: { query } });
     expect(response).toMatchObject({ results, stats: { scannedFull: 0 } });

@@ -27,7 +27,7 @@ describe.skipIf(!isCommandBuilt())('themisdb secure', () => {
     return (await run(process.execPath, [command, ...args], { cwd: folder, env })).stdout;
   }
 
-  /** The commands of docs/how-to/secure.md, in their order; no file is edited. */
+  /** Runs the commands in docs/how-to/secure.md in order, without editing any file. */
   test('sets up a three-node cluster that requires authentication', async () => {
     const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
     const made = await themis('secure', '--cluster', 'shop', ...addresses);

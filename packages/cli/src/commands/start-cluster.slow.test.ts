@@ -15,7 +15,10 @@ import {
   Writer,
 } from '../testing/processes.ts';
 
-/** A leader may stall on a busy machine. A dead leader is still detected by its closed connections. */
+/**
+ * A long election timeout, because a leader may stall on a busy machine. A dead leader is still detected
+ * quickly by its closed connections.
+ */
 const variables = { THEMIS_CLUSTER_ELECTION_MS: '2000' };
 
 describe.skipIf(!isCommandBuilt())('three processes', () => {

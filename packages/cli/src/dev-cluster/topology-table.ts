@@ -33,7 +33,7 @@ export interface Topology {
   }[];
 }
 
-/** GET /api/admin/cluster as lines of text. */
+/** Formats the response of GET /api/admin/cluster as a text table. */
 export function rowsTable(response: unknown): string {
   const topology = response as Topology;
   return alignColumns(

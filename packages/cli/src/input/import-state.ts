@@ -39,7 +39,7 @@ export function isSameFile(file: string, state: ImportState<unknown>): boolean {
   return state.fileBytes === size && state.fileMtimeMs === mtimeMs;
 }
 
-/** Replaced atomically: a crash leaves the old state or the new one. */
+/** Saves the state atomically, so that a crash leaves either the old state or the new one. */
 export function writeState(file: string, state: ImportState<unknown>): void {
   const path = statePath(file);
   writeFileSync(`${path}.new`, JSON.stringify(state));

@@ -81,8 +81,8 @@ class ValueScanner {
       const byte = piece[i]!;
       if (this.#isInString) {
         this.#stepInString(byte);
-        // A raw newline is invalid here. A carriage return is equally invalid but keeps the value on
-        // one line.
+        // A raw newline in a string is invalid JSON and would split the NDJSON line. Replace it with a
+        // carriage return, which the server rejects just the same.
         if (byte === code.newline) piece[i] = code.carriageReturn;
       } else if (byte <= code.space) {
         if (from >= 0 && this.#depth === this.#floor) endValue(i);
@@ -149,7 +149,7 @@ class ValueScanner {
     return true;
   }
 
-  /** True when the byte ends a value. */
+  /** Consumes one byte and returns whether it ends a value. */
   #step(byte: number): boolean {
     if (byte === code.quote) this.#isInString = true;
     else if (byte === code.openArray || byte === code.openObject) this.#depth++;

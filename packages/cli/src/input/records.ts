@@ -35,7 +35,7 @@ export interface RecordFile {
   /** The attribute from which the server derives the key. */
   readonly keyFrom: string | undefined;
   read(start: Place): AsyncIterable<Chunk>;
-  /** Returns hints about the data read so far that the user may have wanted to import differently. */
+  /** Returns warnings about values read so far that the user may have wanted to import differently. */
   warnings(): readonly string[];
 }
 

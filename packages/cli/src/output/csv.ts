@@ -15,7 +15,7 @@ export function csvCell(value: unknown): string {
   return isPlain ? quoted(value) : `"${value}"`;
 }
 
-/** One record with its line end. */
+/** Formats one CSV record, including its line ending. */
 export function csvLine(cells: readonly string[]): string {
   // A blank line would be skipped on import.
   return (cells.length === 1 && cells[0] === '' ? '""' : cells.join(',')) + '\r\n';

@@ -81,7 +81,7 @@ function asRow(value: unknown): Row {
 
 const derived: ReadonlySet<string> = new Set(['_id', '_rev', '_urn']);
 
-/** In order of first appearance. */
+/** Returns the column names in order of first appearance. */
 function columnsOf(rows: readonly Row[]): string[] {
   const names = new Set<string>();
   for (const row of rows) {
@@ -105,7 +105,7 @@ export function renderCell(value: unknown): string {
   return clean(stringifyJson(value));
 }
 
-/** Control characters from data must not reach the terminal. */
+/** Replaces control characters, so that data cannot send escape sequences to the terminal. */
 function clean(text: string): string {
   return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (c) =>
     c === '\n' ? '↵' : c === '\t' ? ' ' : '�',

@@ -9,8 +9,8 @@ import type { Terminal } from '../terminal.ts';
  * A private key that only a shell command can use, such as one in an HSM. The command reads a SHA-256
  * digest and writes its ECDSA signature, either as DER or as the 64 bytes of r and s.
  *
- * @throws CONFIG_INVALID if the public key is unusable. Signing throws it if the command fails, or if its
- * signature does not match the public key.
+ * @throws CONFIG_INVALID if the public key is unusable. Signing throws the same error if the command
+ * fails or returns a signature that does not match the public key.
  */
 export function commandSigner(
   command: string,

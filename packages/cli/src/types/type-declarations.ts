@@ -57,7 +57,7 @@ const typeOfColumn: Readonly<Record<string, string>> = {
   object: 'Record<string, unknown>',
 };
 
-/** `order-items` as `OrderItems`. */
+/** Converts a collection name to a type name, such as `order-items` to `OrderItems`. */
 function typeNameOf(collection: string): string {
   const words = collection.split(/[^A-Za-z0-9]+/).filter((word) => word !== '');
   const name = words.map((word) => word[0]!.toUpperCase() + word.slice(1)).join('');

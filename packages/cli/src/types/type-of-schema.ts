@@ -105,7 +105,10 @@ export function memberName(name: string): string {
   return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(name) ? name : JSON.stringify(name);
 }
 
-/** Whether a bound keeps whole numbers in the range that clients read as `number`. */
+/**
+ * Whether a schema's minimum or maximum is a safe integer, so that clients read the values as `number`
+ * rather than `bigint`.
+ */
 function isSafe(bound: Value | undefined): boolean {
   return typeof bound === 'number' && Math.abs(bound) <= Number.MAX_SAFE_INTEGER;
 }

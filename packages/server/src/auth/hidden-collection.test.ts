@@ -86,7 +86,7 @@ test('neither a foreign key nor a graph names a hidden collection', async () => 
   }
   const grants = [{ role: 'editor', namespaces: ['*'], collections: ['open', 'links', 'rows'] }];
   await asRoot('PATCH', '/api/admin/users/carla', { grants });
-  // The end of an edge is data that Carla may read.
+  // Carla may read this edge and therefore its `_to`, so it must no longer name the hidden collection.
   await asRoot('PATCH', '/entity/links/l', { _to: 'shown/k' });
   const edge = { _from: 'rows/r', _to: 'rows/r' };
   for (const [method, path, json, expected] of [

@@ -22,7 +22,7 @@ test('a login that is used on one node stays alive on all, and an idle one ends 
       .status;
   const passFortyMinutes = async (): Promise<void> => {
     vi.setSystemTime(Date.now() + 40 * 60_000);
-    // Cluster time follows the wall clocks with its next sample.
+    // Cluster time catches up with the wall clocks only at its next sample.
     for (const node of cluster.nodes)
       while ((await node.send('GET', '/readyz')).json.clock_offset_ms !== undefined)
         await sleep(100);

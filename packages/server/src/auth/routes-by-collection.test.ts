@@ -81,7 +81,7 @@ const writes: readonly Probe[] = [
 ];
 
 const lists = ['GET /collections', 'GET /graphs', 'GET /changefeed'];
-/** These name no collection, or have tests of their own below. */
+/** The routes to skip, because they name no collection or have their own tests below. */
 const others =
   /^\/(cursor\/|transaction\/|(namespaces|analyzers|changefeed\/stream|query\/aql\/parse|v1\/shard-map)$)/;
 
@@ -162,7 +162,8 @@ test('every route is in a table, names no collection, or is refused', async () =
 });
 
 test.each(reads.map((probe) => [probe]))('%j reads only what may be read', async (probe) => {
-  // Like the name of a missing collection, that of a hidden one is taken for the value of a shard key.
+  // If a key names a hidden collection, it is treated as a shard key value, just as if the collection
+  // did not exist.
   const absent =
     probe[0] === 'GET /v1/shard-for-key' ? /"token":"\w{8}0{8}"/ : /(COLLECTION|GRAPH)_NOT_FOUND/;
   for (const who of Object.values(callers)) {

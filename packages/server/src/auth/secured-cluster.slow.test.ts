@@ -51,7 +51,7 @@ function targetIn(namespace: string): ScriptTarget {
   const query: ScriptTarget['query'] = async (text, params, options) => {
     const json = { query: text, params, options: { ...options, batchSize: 10_000 } };
     const { results = [] } = await post(namespace, '/query/aql', json);
-    // A URN has the namespace in it, and each copy has its own.
+    // Blank out the URNs, because they contain the namespace, which differs between the copies.
     return JSON.parse(JSON.stringify(results, (key, value) => (key === '_urn' ? '' : value)));
   };
   return {

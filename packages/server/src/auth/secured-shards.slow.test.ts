@@ -219,7 +219,7 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   );
   await expect(intruder.call('status', emptyBytes)).rejects.toMatchObject(refused);
 
-  // Only the leader of shard 1 runs a forwarded change of users.
+  // A forwarded change to users runs only on the leader of shard 1.
   const leader = await cluster.leader();
   const follower = 3 - leader.id;
   const member = await connect(follower, 'node', leader);

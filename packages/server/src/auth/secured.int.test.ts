@@ -118,7 +118,7 @@ test('other certificates, older TLS and plain HTTP are refused', async () => {
     testClient(server.url, { cert: read('node.crt'), key: read('node.key'), ca }),
     testClient(server.url, { ca, maxVersion: 'TLSv1.2' }),
     testClient(server.url.replace('https:', 'http:')),
-    // This client does not know the authority.
+    // This client does not trust the cluster's certificate authority.
     testClient(server.url),
   ];
   for (const [n, client] of refused.entries()) {

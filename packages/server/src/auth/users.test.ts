@@ -321,7 +321,8 @@ test('a throttled client cannot detect the right password, even if its owner has
     return (await server.send('GET', '/auth/whoami', { headers })).status;
   };
   expect(await guess(json.password)).toBe(200);
-  // A real block lasts a second, which may be over too soon on a busy machine.
+  // Mock the throttle, because a real block lasts only a second and could expire too soon on a busy
+  // machine.
   const block = vi
     .spyOn(LoginThrottle.prototype, 'attempt')
     .mockRejectedValue(themisError('TOO_MANY_REQUESTS', { message: 'blocked' }));

@@ -64,7 +64,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
   });
 
   test('can log in and sign requests until they appear in the revocation list', async () => {
-    // The capabilities are a sequence of one text, "revoke".
+    // The capabilities extension is a DER sequence with the single string "revoke".
     const olga = issue('olga', [
       named('test/operator/olga'),
       '1.3.6.1.4.1.32473.7.5=DER:30080c067265766f6b65',
@@ -124,7 +124,7 @@ describe.skipIf(!hasOpenssl)('certificates made by another program (needs OpenSS
         node,
         'keyUsage=critical,digitalSignature',
         'extendedKeyUsage=serverAuth,clientAuth',
-        // It names the provisioner.
+        // The step-ca extension that names the provisioner.
         '1.3.6.1.4.1.37476.9000.64.1=DER:30080201010401610400',
       ],
     },

@@ -14,7 +14,7 @@ describe('timers', () => {
     nodeTimers.after(1, () => seen.push('a'));
     nodeTimers.after(1, () => seen.push('never')).cancel();
     nodeTimers.after(2 ** 33, () => seen.push('in a hundred days')).cancel();
-    // Something must keep the process alive: the timers of the Env do not.
+    // Keep the process alive with an interval, because the timers of the Env do not.
     const alive = setInterval(() => {}, 1_000);
     await done;
     clearInterval(alive);

@@ -39,7 +39,9 @@ runNetworkContract('node:tls', async () => ({
   dispose: async () => {},
 }));
 
-/** Whether a connection is accepted at all; what was accepted is in `accepted`. */
+/**
+ * Tries to connect to the first node over `network`, and returns the connections that the node accepted.
+ */
 async function tryConnect(network: Network): Promise<readonly NetworkConnection[]> {
   const accepted: NetworkConnection[] = [];
   const listener = await first.listen('127.0.0.1:0', (connection) => accepted.push(connection));

@@ -14,7 +14,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 const ndjson = { 'content-type': 'application/x-ndjson' };
-/** Neighbours that become one double, and the ends of the range. */
+/** Adjacent integers that would round to the same double, and the extremes of the 64-bit range. */
 const ids = [
   '-9223372036854775808',
   '-9007199254740993',

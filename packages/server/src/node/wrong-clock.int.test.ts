@@ -130,7 +130,8 @@ test('a leader whose clock jumps serves by cluster time, and reports its offset'
     400,
   );
 
-  // All clocks jump. One confirmation, sent to any node, ends the hold on all.
+  // After all clocks have jumped, one confirmation sent to any node releases the retention hold on
+  // every node.
   const held = async (): Promise<boolean[]> =>
     (await leader.send('GET', '/api/admin/clock')).json.nodes.map(
       (node: object) => 'retention_time' in node,

@@ -31,7 +31,7 @@ export function runInteraction(group: Interaction, command: ScriptCommand): stri
     handler(group, command);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    // An error shows even where the output is silenced.
+    // An error is printed even if the output is silenced.
     if (output.isQuiet) return error.message;
     output.write(error.message);
   }

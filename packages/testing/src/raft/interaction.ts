@@ -30,7 +30,7 @@ const OUTCOME_TEXT: Readonly<Record<StepOutcome, string>> = {
 export class Interaction {
   readonly output: ScriptOutput = new ScriptOutput();
   readonly nodes: ScriptNode[] = [];
-  /** In flight, in the order they were sent. */
+  /** The messages in flight, in the order in which they were sent. */
   #messages: Message[] = [];
 
   addNodes(count: number, options: Partial<NodeOptions>, initial: Snapshot): void {
@@ -42,7 +42,7 @@ export class Interaction {
         messageBytesMax: NO_LIMIT,
         inflightMessagesMax: 2 ** 31 - 1,
         logger: this.output,
-        // Scripts that depend on the timeout set it.
+        // No randomness is needed, because scripts that depend on the election timeout set it explicitly.
         random: () => 0,
       };
       this.nodes.push(new ScriptNode({ ...defaults, ...options }, initial, this.output));
@@ -71,7 +71,7 @@ export class Interaction {
     this.send(this.node(id).processApply());
   }
 
-  /** Delivers or loses what is in flight; returns the number of messages. */
+  /** Delivers or drops the in-flight messages for these recipients, and returns their number. */
   deliver(recipients: readonly Recipient[], type?: MessageType): number {
     let count = 0;
     for (const { id, drop } of recipients) {

@@ -18,7 +18,7 @@ import {
 } from '@themisdb/raft';
 import type { ScriptOutput } from './output.ts';
 
-/** The log in memory, whose snapshot is always that of the latest applied state. */
+/** An in-memory log whose snapshot always reflects the latest applied state. */
 class HistoryStorage extends MemoryStorage {
   #latest: Snapshot = EMPTY_SNAPSHOT;
 
@@ -88,7 +88,7 @@ export class ScriptNode {
     return outgoing;
   }
 
-  /** Does the oldest append work; returns the responses to deliver. */
+  /** Performs the oldest queued append, and returns the responses to deliver. */
   processAppend(): readonly Message[] {
     const work = this.appendWork.shift();
     if (work === undefined) {
@@ -101,7 +101,7 @@ export class ScriptNode {
     return this.#respond(work);
   }
 
-  /** Does the oldest apply work; returns the responses to deliver. */
+  /** Applies the oldest queued batch of entries, and returns the responses to deliver. */
   processApply(): readonly Message[] {
     const work = this.applyWork.shift();
     if (work === undefined) {

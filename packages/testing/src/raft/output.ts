@@ -27,7 +27,7 @@ export class ScriptOutput implements RaftLogger {
     this.#text = '';
   }
 
-  /** False for a level that does not exist. */
+  /** Sets the log level. Returns false if there is no level with that name. */
   setLevel(name: string): boolean {
     const level = LEVELS.find((candidate) => candidate === name.toLowerCase());
     if (level !== undefined) this.#level = level;

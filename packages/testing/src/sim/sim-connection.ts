@@ -42,7 +42,7 @@ export class SimConnection implements NetworkConnection {
   #inbox: Segment[] = [];
   #isDelivering = false;
   #isPaused = false;
-  /** Bytes written that the other end has not taken. */
+  /** The number of bytes written that the other end has not read yet. */
   #unread = 0;
   #isSaturated = false;
   #hasEnded = false;
@@ -147,7 +147,7 @@ export class SimConnection implements NetworkConnection {
     this.#holdEpoch++;
   }
 
-  /** Resends the segments that a blocked path held back, once it is clear. */
+  /** Resends the segments that were held back by a blocked path, once the path is clear. */
   release(): void {
     if (this.#held === 0 || this.#wire.isBlocked(this.host, this.remoteHost)) return;
     this.#held = 0;

@@ -7,19 +7,20 @@ interface PendingChange {
   readonly order: number;
   /** The bytes written at `position`. Absent if only the size changed. */
   readonly bytes?: Uint8Array;
-  /** Where the bytes go, or the new size. */
+  /** The offset of the write or, if `bytes` is absent, the new file size. */
   readonly position: number;
-  /** Covered by a sync that failed: no later sync makes it durable. */
+  /** Whether a failed sync covered this change, in which case no later sync makes it durable. */
   doomed: boolean;
 }
 
 /**
- * A file's content: as the process sees it, as the medium holds it, and the changes in between.
+ * The content of a file: the version that the process sees, the durable version on the medium, and the
+ * pending changes between the two.
  *
- * At a crash each pending change is lost or kept, a write sector by sector (a sector of 512 bytes is
- * written wholly or not at all). After a failed sync the kernel forgets that the pages it covered were
- * dirty, so a later sync that succeeds says nothing about them (LSFMM 2018, "PostgreSQL's fsync()
- * surprise"); the same happens here.
+ * In a crash, each pending change is either lost or kept. A write is decided sector by sector, and each
+ * 512-byte sector is written completely or not at all. After a failed sync, a real kernel marks the
+ * affected pages as clean, so a later successful sync does not make them durable (LSFMM 2018,
+ * "PostgreSQL's fsync() surprise"). This class behaves the same way.
  */
 export class SimInode {
   #current: SparseBytes = new SparseBytes();

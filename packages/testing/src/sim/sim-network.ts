@@ -24,7 +24,10 @@ export interface SimNetworkOptions {
 type OnConnection = (connection: NetworkConnection) => void;
 
 interface Host {
-  /** The number of the current process. Listeners and connections of earlier ones are dead. */
+  /**
+   * The generation of the host's current process. Listeners and connections of earlier generations are
+   * dead.
+   */
   life: number;
   /** False between a silent crash and the restart, while the host does not even refuse connections. */
   isUp: boolean;
@@ -44,7 +47,7 @@ export class SimNetwork {
   readonly #paths: SimPaths;
   readonly #hosts = new Map<string, Host>();
   #connections: SimConnection[] = [];
-  /** The number of connections at which the forgotten ones are next removed. */
+  /** The number of connections that triggers the next removal of fully closed connections. */
   #sweepAt = 0;
   #waiting: (() => void)[] = [];
 

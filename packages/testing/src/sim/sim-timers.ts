@@ -2,8 +2,8 @@ import type { TimerHandle, Timers } from '@themisdb/base';
 import type { SimScheduler } from './scheduler.ts';
 import type { Trace } from './trace.ts';
 
-// A turn of the event loop takes a little time, or a loop that yields until a timer fires would
-// never end.
+// Each event loop iteration takes a little virtual time. Otherwise a loop that yields until a timer
+// fires would never end.
 const turnMs = 0.001;
 
 /** Timers on virtual time. */
@@ -46,7 +46,7 @@ export class SimTimers implements Timers {
     return this.sleep(turnMs);
   }
 
-  /** The process died: no timer set before this call fires. */
+  /** Simulates the death of the process by cancelling all timers set so far. */
   crash(): void {
     this.#life++;
   }

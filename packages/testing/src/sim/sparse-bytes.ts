@@ -9,7 +9,7 @@ export class SparseBytes {
     return this.#size;
   }
 
-  /** Fewer bytes than asked for only at the end of the file. */
+  /** Reads a range. The result is shorter than `length` only at the end of the file. */
   read(position: number, length: number): Uint8Array {
     const out = new Uint8Array(Math.max(Math.min(length, this.#size - position), 0));
     forPages(position, out.length, (page, from, count, at) => {

@@ -21,7 +21,7 @@ export class Trace {
     if (this.#last.length > 2 * this.#kept) this.#last.splice(0, this.#kept);
   }
 
-  /** 16 hexadecimal digits and the number of entries: equal for equal histories. */
+  /** Returns a fingerprint of the history, made of 16 hexadecimal digits and the number of entries. */
   hash(): string {
     const part = (value: number): string => (value >>> 0).toString(16).padStart(8, '0');
     return `${part(this.#a)}${part(this.#b)}-${this.#count}`;

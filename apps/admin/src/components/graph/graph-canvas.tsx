@@ -23,7 +23,7 @@ interface GraphCanvasProps {
   readonly onChoose: (id: string | undefined) => void;
   /** Fixed vertex positions. Without them, a force-directed layout is used. */
   readonly places?: ReadonlyMap<string, Point> | undefined;
-  /** Whether the first view includes the outliers among the places. */
+  /** Whether the initial view includes the outliers among the fixed positions. */
   readonly fitsAll?: boolean;
   /** Unlabelled points drawn behind the graph. */
   readonly dots?: readonly Point[] | undefined;
@@ -115,7 +115,8 @@ export function GraphCanvas({
     }, reindexEdges);
   }, [arranged, chosen, colors, path, places]);
 
-  // Runs after the colour effect, which the first render needs. The renderer survives selection changes.
+  // This effect must run after the one above, because the first render needs its colours. The renderer
+  // is not recreated when the selection changes.
   useEffect(() => {
     home.current = whole;
     const renderer = new Sigma(arranged, place.current!, {
@@ -232,8 +233,8 @@ function arrange(
     const size =
       (places === undefined ? 3 : 2.2) + (places === undefined ? 11 : 6) * Math.sqrt(count / most);
     const at = places?.get(id) ?? { x: Math.cos(angle), y: Math.sin(angle) };
-    // Sigma labels the largest vertex of each area, and among equals the first by id. An invisible
-    // difference in size spreads the labels over the alphabet.
+    // Sigma labels the largest vertex in each area and breaks ties by ID, which favours names early in
+    // the alphabet. An invisible difference in size removes that bias.
     const tieBreak = ((i * goldenRatio) % 1) / 100;
     out.addNode(id, { label, size: size + tieBreak, ...at });
   });

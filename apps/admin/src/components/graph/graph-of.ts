@@ -8,7 +8,7 @@ export interface GraphEdge {
 }
 
 export interface GraphVertex {
-  /** `airports/ATL` */
+  /** The document ID, such as `airports/ATL`. */
   readonly id: string;
   /** The display name, taken from the document if the result includes it. */
   readonly label: string;
@@ -20,7 +20,10 @@ export interface ResultGraph {
   readonly edges: readonly GraphEdge[];
 }
 
-/** Deep enough to find edges in rows, in `{ v, e }` and in paths with `vertices` and `edges`. */
+/**
+ * The maximum nesting depth to search. It reaches edges that are rows, are inside `{ v, e }`, or are
+ * part of a path.
+ */
 const depthMax = 4;
 export const labelNames = ['iata', 'name', 'title', 'label', '_key'];
 

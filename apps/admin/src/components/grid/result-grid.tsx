@@ -46,7 +46,7 @@ const words = {
 interface ResultGridProps {
   readonly rows: readonly unknown[];
   readonly label?: string;
-  /** Index in `rows`. */
+  /** The index of the selected row in `rows`. */
   readonly selected?: number | undefined;
   readonly onSelect?: (index: number) => void;
   /** The number shown at the first row. Default 1. */

@@ -20,7 +20,7 @@ interface RingProps {
   readonly onChoose: (shard: string) => void;
 }
 
-/** A narrower range has no room for the number of its shard. */
+/** The minimum share of the ring at which a range has room for its shard number. */
 const numberedShareMin = 0.03;
 
 /**

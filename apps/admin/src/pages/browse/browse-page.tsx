@@ -16,7 +16,10 @@ import { NewDocument } from './new-document.tsx';
 import { words } from './texts.ts';
 import './browse.css';
 
-/** `/browse/<namespace>/<collection>`, with the chosen document and the filters in the query. */
+/**
+ * The page `/browse/<namespace>/<collection>`. The selected document and the filters are in the query
+ * string.
+ */
 export function BrowsePage(): ReactElement {
   const text = useWords(words);
   const { parts, query } = useAddress();

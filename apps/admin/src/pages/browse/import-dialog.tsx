@@ -13,7 +13,7 @@ import { words } from './texts.ts';
 
 interface ImportDialogProps {
   readonly collection: CollectionBody;
-  /** A file that was dropped. */
+  /** The file that the user dragged onto the page, if any. */
   readonly given: File | undefined;
   readonly onClose: () => void;
 }

@@ -57,7 +57,7 @@ export function Place({
   );
 }
 
-/** The token space as a ring, from the top clockwise, with a tick at the token. */
+/** Draws the token ring clockwise from the top, with a tick mark at the given token. */
 function TokenRing({ token }: { readonly token: string }): ReactElement {
   const share = Number.parseInt(token.slice(0, 8), 16) / 2 ** 32;
   const angle = 2 * Math.PI * share - Math.PI / 2;

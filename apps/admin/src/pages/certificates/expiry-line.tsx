@@ -20,7 +20,7 @@ export function ExpiryLine({ certificates }: WithCertificates): ReactElement {
   const next = ordered[0] ?? certificates[0]!;
   const spanDays = daysLeft(next) < 80 ? 90 : 420;
   const placeOf = (days: number): string => `${(100 * Math.max(0, days)) / spanDays}%`;
-  // Certificates that are too close for labels of their own share a mark.
+  // Certificates whose expiry dates are too close together for separate labels share one mark.
   const marks: { days: number; names: string[] }[] = [];
   for (const certificate of ordered.filter((one) => daysLeft(one) < spanDays)) {
     const days = daysLeft(certificate);

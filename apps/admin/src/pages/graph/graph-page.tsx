@@ -25,7 +25,7 @@ import './graph-page.css';
 
 const isEdges = ({ type }: CollectionBody): boolean => type === 'edge';
 
-/** `/graph/<namespace>/<collection of edges>`. */
+/** The page `/graph/<namespace>/<edge collection>`. */
 export function GraphPage(): ReactElement {
   const text = useWords(words);
   const { parts } = useAddress();

@@ -5,7 +5,7 @@ import { labelNames } from '../../components/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Field } from '../../server/fields-of.ts';
 
-/** Sorting more edges than this without an index is noticeably slow. */
+/** The maximum number of edges to sort without an index. Sorting more is noticeably slow. */
 const sortedMax = 200_000;
 const neighboursMax = 100;
 const dotsMax = 5_000;

@@ -17,7 +17,7 @@ const kinds = ['rebalance', 'split', 'merge', 'move'] as const;
 interface Plan {
   readonly kind: (typeof kinds)[number];
   readonly from: string;
-  /** Empty for a split into a new shard. */
+  /** The target shard. It is empty for a split into a new shard. */
   readonly to: string;
   readonly first: string;
   readonly last: string;

@@ -23,7 +23,10 @@ export const demoLoad = makeStore<
   { readonly loaded?: readonly string[]; readonly error?: unknown } | undefined
 >(undefined);
 
-/** The list is empty if this installation does not include the demo data, and undefined until it is known. */
+/**
+ * Returns the list of demo collections. It is undefined while loading, and empty if this installation
+ * has no demo data.
+ */
 export function useDemoList(): readonly DemoCollection[] | undefined {
   return useQuery({
     queryKey: ['demo'],
@@ -34,7 +37,10 @@ export function useDemoList(): readonly DemoCollection[] | undefined {
   }).data;
 }
 
-/** The demo collections that are missing or empty after an interrupted load. None if no load was started. */
+/**
+ * Returns the demo collections that an interrupted load has left missing or empty. The list is empty if
+ * no load was ever started.
+ */
 export function unfinishedOf(
   list: readonly DemoCollection[],
   collections: readonly CollectionBody[],

@@ -4,7 +4,7 @@ import { useMetrics } from '../../server/metrics.ts';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
 
-/** Requests of the last hour. */
+/** Charts the request rate over the last hour. */
 export function LoadChart(): ReactElement {
   const text = useWords(words);
   const points = useMetrics(60).data?.points ?? [];

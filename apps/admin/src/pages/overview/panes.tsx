@@ -94,7 +94,7 @@ function NodeState({ node }: { readonly node: NodeBody }): ReactElement {
     de: { up: 'erreichbar', down: 'antwortet nicht', leads: 'Leader' },
   });
   if (!node.is_reachable) return <Status state="broken">{down}</Status>;
-  // With several shards, most nodes lead some.
+  // Mark the leader only if there is one shard. With several shards, most nodes lead at least one.
   const isLeader = node.role === 'leader' && node.shards?.length === 1;
   return <Status state="fine">{isLeader ? leads : up}</Status>;
 }

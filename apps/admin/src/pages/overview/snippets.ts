@@ -1,7 +1,8 @@
 export type SnippetLanguage = 'TypeScript' | 'Python' | 'Java' | 'Rust' | 'curl' | 'Shell';
 
 /**
- * Quoted separately, so that import scanners do not mistake the snippets below for imports of this file.
+ * The quoted package name. It is interpolated so that import scanners do not mistake the snippets below
+ * for real imports.
  */
 const published = `'themisdb'`;
 

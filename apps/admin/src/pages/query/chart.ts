@@ -16,7 +16,7 @@ export interface Drawable {
 const isNumber = ({ type }: ResultColumn): boolean => type === 'int' || type === 'float';
 const ordered = /date|time|year|month|day|hour|week/i;
 
-/** Undefined when there is nothing to draw. */
+/** Returns the charting options for the rows, or undefined if they cannot be charted. */
 export function drawableOf(rows: readonly unknown[]): Drawable | undefined {
   const columns = columnsOf(rows).filter(
     (column): column is ResultColumn & { name: string } =>

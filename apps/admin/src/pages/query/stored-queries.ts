@@ -7,7 +7,7 @@ export interface PastQuery {
   readonly typed: Readonly<Record<string, string>>;
   readonly namespace: string;
   readonly at: number;
-  /** Undefined when it failed. */
+  /** The number of rows returned, or undefined if the query failed. */
   readonly rows?: number | undefined;
   readonly ms: number;
 }
@@ -27,7 +27,7 @@ export const history = makePrivateStore<readonly PastQuery[]>('query-history', [
 export const saved = makePrivateStore<readonly SavedQuery[]>('query-saved', []);
 
 const historyMax = 100;
-/** Longer queries could exhaust the browser's storage quota. */
+/** The maximum length of a stored query. Longer queries could exhaust the browser's storage quota. */
 const textMax = 20_000;
 
 /** Adds a query to the history. A repeated query moves to the top. */

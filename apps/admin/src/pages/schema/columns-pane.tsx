@@ -14,7 +14,10 @@ import { useWords } from '../../i18n/language.ts';
 import { ColumnInputs } from './column-inputs.tsx';
 import { words } from './texts.ts';
 
-/** A column in the dialog. `oldName` tells a renamed column from a new one, so that it keeps its values. */
+/**
+ * A column being edited in the dialog. `oldName` distinguishes a renamed column, which keeps its values,
+ * from a new one.
+ */
 type DraftColumn = ColumnBody & { readonly oldName?: string };
 
 function changeOf(

@@ -18,7 +18,7 @@ import { CreateCollection } from './create-collection.tsx';
 import { words } from './texts.ts';
 import './schema.css';
 
-/** `/schema/<namespace>/<collection>`. */
+/** The page `/schema/<namespace>/<collection>`. */
 export function SchemaPage(): ReactElement {
   const text = useWords(words);
   const { parts } = useAddress();

@@ -16,7 +16,10 @@ interface HitProps {
   readonly hit: TextHit;
 }
 
-/** One search result: its highlights, of which the first links to the document, and a few other attributes. */
+/**
+ * Shows one search hit with its highlights and a few other attributes. The first highlight links to the
+ * document.
+ */
 export function Hit({ collection, hit: { score, d, marked } }: HitProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();

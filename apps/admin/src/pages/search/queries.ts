@@ -27,8 +27,8 @@ export interface TextHit {
 }
 
 /**
- * Returns readable queries for a page of hits and for the number of matches, which a hybrid search does not have.
- * Their bind parameters are `words` and, in a hybrid search, `near`.
+ * Returns readable queries for one page of hits and for the total number of matches. A hybrid search has
+ * no such total. The bind parameters are `words` and, in a hybrid search, `near`.
  */
 export function searchQueries(
   collection: CollectionBody,

@@ -15,7 +15,7 @@ import { words } from './texts.ts';
 
 const hasTexts = (collection: CollectionBody): boolean => textFieldsOf(collection).length > 0;
 
-/** `/search/<namespace>/<collection with a text index>`. */
+/** The page `/search/<namespace>/<collection>`, for collections with a text index. */
 export function SearchPage(): ReactElement {
   const text = useWords(words);
   const { parts } = useAddress();

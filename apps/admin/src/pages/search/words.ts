@@ -1,4 +1,6 @@
-/** Makes the word that is being typed a prefix, unless it is excluded or inside quotes. */
+/**
+ * Turns the word that is being typed into a prefix search, unless the word is excluded or inside quotes.
+ */
 export function whileTyping(typed: string): string {
   const isQuoted = typed.split('"').length % 2 === 0;
   return !isQuoted && /(?:^|\s)(?!-)\S*[\p{L}\p{N}]$/u.test(typed) ? `${typed}*` : typed;
@@ -12,7 +14,7 @@ const characters: Readonly<Record<string, string>> = {
   '#39': "'",
 };
 
-/** Splits the HTML of a highlight into plain texts, of which every second is a match. */
+/** Splits the HTML of a highlight into pieces of plain text. The pieces at odd indexes are the matches. */
 export function piecesOf(html: string): readonly string[] {
   return html
     .split(/<\/?em>/)

@@ -29,8 +29,8 @@ export const sizes: readonly BucketSize[] = [
 const bucketsMax = 400;
 
 /**
- * The finest size that gives a readable curve over `spanMs`. It is not finer than the points, which lie
- * `stepMs` apart: otherwise most buckets would be empty.
+ * Returns the smallest bucket size that gives a readable curve over `spanMs`. A bucket is never shorter
+ * than `stepMs`, the interval between points, because most buckets would then be empty.
  */
 export function bucketSize(spanMs: number, stepMs: number): BucketSize {
   const least = Math.max(spanMs / bucketsMax, stepMs);

@@ -12,7 +12,7 @@ test('picks the finest readable bucket that is not finer than the points', () =>
   expect(bucketSize(30 * day, day).name).toBe('P1D');
   expect(bucketSize(60_000, 10).name).toBe('PT1S');
   expect(bucketSize(1e15, 0).name).toBe('P1Y');
-  // A week without points does not count.
+  // The long gap before the last point must not affect the estimated interval.
   expect(stepOf([{ times: [0, 1, 2, 3, 700] }])).toBe(1);
   expect(stepOf([{ times: [5] }])).toBe(0);
 });

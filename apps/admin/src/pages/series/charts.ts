@@ -4,7 +4,7 @@ export type Tags = Readonly<Record<string, TagValue>>;
 
 export interface Row {
   readonly at: number;
-  /** One for each line; null in a bucket without points. */
+  /** One value per line. It is null if the bucket has no points of that line. */
   readonly values: readonly (number | null)[];
 }
 
@@ -17,7 +17,7 @@ export interface ChartBody {
   readonly more: number;
 }
 
-/** One line per available colour. */
+/** The maximum number of lines in a chart, which is the number of available colours. */
 const linesMax = 6;
 
 /** Tags that usually name the measured quantity. Different quantities do not share a scale. */
@@ -27,7 +27,7 @@ export function measureOf(tags: readonly string[]): string | undefined {
   return measures.find((name) => tags.includes(name));
 }
 
-/** A chart for each value of the tag `by`, with a line for each series. */
+/** Builds one chart for each value of the tag `by`, with one line per series. */
 export function chartsOf(
   series: SeriesAggregateResponse['series'],
   column: string,

@@ -7,7 +7,7 @@ const lastMax = 20;
 
 export interface SeriesHead {
   readonly tags: Tags;
-  /** The last points. */
+  /** The timestamps of the most recent points. */
   readonly times: readonly number[];
   readonly values: readonly number[];
 }

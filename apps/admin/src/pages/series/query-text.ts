@@ -8,7 +8,7 @@ export type AggregateFunction = (typeof functions)[number];
 /** The selected values of each tag. A tag that is not listed matches any value. */
 export type Chosen = Readonly<Record<string, readonly TagValue[]>>;
 
-/** The AQL names of the aggregate functions that AQL also has. */
+/** Maps each time series aggregate function to its AQL equivalent, if there is one. */
 const aqlFunctions: Partial<Record<AggregateFunction, string>> = {
   avg: 'AVG(p.value)',
   min: 'MIN(p.value)',

@@ -14,7 +14,7 @@ import { words } from './texts.ts';
 
 const isSeries = ({ model }: CollectionBody): boolean => model === 'timeseries';
 
-/** `/series/<namespace>/<collection of time series>`. */
+/** The page `/series/<namespace>/<time series collection>`. */
 export function SeriesPage(): ReactElement {
   const text = useWords(words);
   const { parts } = useAddress();

@@ -15,7 +15,7 @@ import { useLogRates } from './use-log-rates.ts';
 import { words } from './texts.ts';
 import './shards.css';
 
-/** `/shards/<chosen shard>`. */
+/** The page `/shards/<selected shard>`. */
 export function ShardsPage(): ReactElement {
   const text = useWords(words);
   const response = useTopology();

@@ -47,7 +47,10 @@ export function nearOf(typed: string, collection: string): string | readonly num
   return typed.includes('/') ? typed : `${collection}/${typed}`;
 }
 
-/** The AQL that defines the vector `near`, scores the document `d` against it, and sorts the best first. */
+/**
+ * Returns the AQL fragments that define the vector `near`, score the document `d` against it, and sort
+ * the best matches first.
+ */
 export function nearness(
   index: VectorIndex,
   isVector: boolean,

@@ -15,7 +15,7 @@ import { words } from './texts.ts';
 
 const hasVectors = (collection: CollectionBody): boolean => vectorIndexOf(collection) !== undefined;
 
-/** `/vectors/<namespace>/<collection with a vector index>`. */
+/** The page `/vectors/<namespace>/<collection>`, for collections with a vector index. */
 export function VectorsPage(): ReactElement {
   const text = useWords(words);
   const { parts } = useAddress();

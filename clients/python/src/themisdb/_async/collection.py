@@ -26,10 +26,10 @@ class AsyncCollection:
         self._converters: Converters = {}
 
     async def typed(self) -> AsyncCollection:
-        """Returns a handle whose reads give each column the Python type of its declaration.
+        """Returns a handle whose reads convert each declared column to its Python type.
 
         The types are `Decimal`, `bytes`, `datetime`, `date`, `UUID` and `float`. Call this again
-        after a change of the columns.
+        after the column definitions have changed.
 
         Example:
             items = await client.collection("items").typed()
@@ -39,7 +39,7 @@ class AsyncCollection:
         return handle
 
     def convert(self, row: Document) -> Document:
-        """Converts the columns in a row of a query, as the reads of a `typed` handle do."""
+        """Converts the columns of a query result row, as a `typed` handle does for its reads."""
         if not self._converters:
             return row
         return row | {
@@ -285,9 +285,9 @@ class AsyncCollection:
         stored only once.
 
         Args:
-            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. Its named
-                index is stored like a column, and missing values are omitted. The whole input
-                is buffered in memory.
+            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. A DataFrame's
+                named index is stored like a column, and its missing values are omitted. The whole
+                input is buffered in memory.
             on_duplicate: How to handle an existing key: `error`, `ignore`, `replace` or
                 `update`.
             idempotency_key: Calls with the same key take effect once and return the same
@@ -339,7 +339,7 @@ class AsyncCollection:
             name: The new name. This handle keeps the old one.
             add_columns: The definitions of new columns.
             drop_columns: The names of the columns to drop with their values.
-            rename_columns: The new name by the old one.
+            rename_columns: A mapping from old column names to new ones.
             alter_columns: The `name` of each column, with the properties to change.
             add_foreign_keys: The definitions of new foreign keys.
             timeout: The timeout in seconds.
@@ -349,7 +349,8 @@ class AsyncCollection:
             The new definition.
 
         Raises:
-            SchemaViolation: If an existing document does not fit. Nothing has changed then.
+            SchemaViolation: If an existing document violates the new definition. The collection
+                is then left unchanged.
         """
         named = {
             "name": name,

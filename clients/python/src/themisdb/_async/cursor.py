@@ -17,7 +17,7 @@ from ..errors import BadRequest
 from .runtime import ListLike, Startable, finish
 from .session import AsyncSession
 
-# Detects modifying queries. A false positive only sends a read to the leader.
+# Detects queries that modify data. A false positive is harmless: it sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
@@ -103,7 +103,7 @@ class AsyncCursor(Startable, ListLike):
             call = Call(method="DELETE", path=path, repeatable=True)
             await finish(lambda: self._session.call(call))
         except ThemisError:
-            # The server expires idle cursors anyway.
+            # The failure is harmless, because the server expires idle cursors.
             pass
 
     async def __aenter__(self) -> Self:
@@ -166,7 +166,7 @@ class AsyncCursor(Startable, ListLike):
         return await self._session.write(call)
 
     async def _fetch(self, cursor: str) -> dict[str, Any]:
-        # If a page was sent but not received, a retry would skip it.
+        # Fetching a page advances the cursor, so a retry after a lost response would skip a page.
         call = Call(
             method="POST",
             path=f"/cursor/{quote(cursor, safe='')}",

@@ -73,7 +73,7 @@ def _in_background(work: Awaitable[T]) -> "asyncio.Future[T]":
 def _forget(task: "asyncio.Future[Any]") -> None:
     _background.discard(task)
     if not task.cancelled():
-        # Marks the error as seen, because a cancelled caller cannot receive it.
+        # Mark the exception as retrieved, or asyncio would log it if the caller was cancelled.
         task.exception()
 
 
@@ -120,6 +120,8 @@ class Startable(ABC):
 
 
 class ListLike:
-    """Only the blocking cursor acts as a list, because `len()` and indexing cannot be awaited."""
+    """An empty placeholder. Only the blocking cursor can act as a list, because `len()` and
+    indexing cannot be awaited.
+    """
 
     _kept: list[Any] | None = None

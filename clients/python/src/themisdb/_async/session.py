@@ -54,8 +54,8 @@ class AsyncSession:
         """
         if self.transaction is not None:
             return await self.call(replace(call, repeatable=False))
-        # The `@…` suffix makes the server store the idempotency record on that entity's
-        # shard.
+        # The `@…` suffix makes the server store the idempotency record on the shard of the entity
+        # being written.
         key = idempotency_key or str(uuid.uuid4()) + (
             f"@{call.placement}" if call.placement else ""
         )

@@ -133,7 +133,8 @@ class Caller:
             with suppress(ThemisError):
                 self.routes.keep(self._once(origin, call, None, Deadline(timeout)))
 
-        # An outdated map only costs a hop, so no call waits for a new one.
+        # A stale shard map only costs a forwarding hop, so a call waits for the refresh only if
+        # there is no map yet.
         if self.routes.has_map:
             detach(fetch)
         else:

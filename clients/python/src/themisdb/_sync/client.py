@@ -75,7 +75,8 @@ class Transaction(Scope):
                 again to find out.
         """
         self._is_open = False
-        # The suffix stores the idempotency record on a shard that is already a participant.
+        # The suffix makes the server store the idempotency record on a shard that already takes
+        # part in the transaction.
         placement = self._session.home or self._session.last_placement
         suffix = f"@{placement}" if placement else ""
         self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
@@ -130,7 +131,7 @@ class Transaction(Scope):
         except ThemisError:
             raise
         except BaseException:
-            # A cancelled commit may not have been sent.
+            # A cancelled commit may not have been sent, so the transaction may still be open.
             finish(self._rollback_quietly)
             raise
 
@@ -181,7 +182,7 @@ class ThemisClient(Scope):
                 until it fails, then fails over to the next. Writes go to the leader.
             namespace: The namespace to use.
             timeout: The timeout of a call in seconds, including retries.
-            max_retries: The attempts after the first, instead of `attempts_max`.
+            max_retries: The maximum number of retries. An alternative to `attempts_max`.
             token: An API key or access token, or a function that supplies one for every request.
             renew_token: Returns a new access token when the server rejects the current one. The
                 call is retried with the new token, which is also used for later calls.
@@ -194,7 +195,8 @@ class ThemisClient(Scope):
                 `bounded=<milliseconds>` or `eventual`.
             session: Enables session consistency: reads on any node see this client's earlier
                 writes and reads.
-            spread_reads: With one shard, whether reads rotate over all nodes.
+            spread_reads: Whether reads are distributed round-robin over all nodes if the database
+                has one shard.
             attempts_max: The maximum number of attempts for a call, including the first.
             connections_max: The maximum number of connections for each of the two protocols.
             headers: Custom headers to send with every request.
@@ -256,7 +258,7 @@ class ThemisClient(Scope):
             name: The collection name.
             model: The data model, such as `vector` or `timeseries`.
             type: `edge` for a collection of graph edges.
-            shard_key: The attribute whose value places an entity on a shard.
+            shard_key: The attribute whose value determines the shard of an entity.
             if_not_exists: Leaves an existing collection unchanged instead of failing.
             **more: Other fields of the collection definition, such as `schema`.
 
@@ -310,8 +312,8 @@ class ThemisClient(Scope):
             read_only: Starts a read-only transaction.
             retry_of: The ID of an attempt that failed with `WriteConflict`. The retry gets
                 priority.
-            shard_key: Runs the transaction on the leader of this shard key value. It never
-                filters rows.
+            shard_key: Runs the transaction on the leader of the shard that owns this value. This
+                only affects routing and never filters rows.
         """
         body: dict[str, object] = {"read_only": read_only}
         body |= {} if isolation is None else {"isolation": isolation}
@@ -358,8 +360,8 @@ class ThemisClient(Scope):
                 outside the database.
             isolation: The isolation level. Defaults to `serializable`.
             attempts_max: The maximum number of attempts.
-            shard_key: Runs the transaction on the leader of this shard key value. It never
-                filters rows.
+            shard_key: Runs the transaction on the leader of the shard that owns this value. This
+                only affects routing and never filters rows.
 
         Returns:
             The result of `body`.

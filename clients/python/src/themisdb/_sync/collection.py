@@ -27,10 +27,10 @@ class Collection:
         self._converters: Converters = {}
 
     def typed(self) -> Collection:
-        """Returns a handle whose reads give each column the Python type of its declaration.
+        """Returns a handle whose reads convert each declared column to its Python type.
 
         The types are `Decimal`, `bytes`, `datetime`, `date`, `UUID` and `float`. Call this again
-        after a change of the columns.
+        after the column definitions have changed.
 
         Example:
             items = client.collection("items").typed()
@@ -40,7 +40,7 @@ class Collection:
         return handle
 
     def convert(self, row: Document) -> Document:
-        """Converts the columns in a row of a query, as the reads of a `typed` handle do."""
+        """Converts the columns of a query result row, as a `typed` handle does for its reads."""
         if not self._converters:
             return row
         return row | {
@@ -286,9 +286,9 @@ class Collection:
         stored only once.
 
         Args:
-            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. Its named
-                index is stored like a column, and missing values are omitted. The whole input
-                is buffered in memory.
+            documents: Mappings, newline-delimited JSON as bytes, or a DataFrame. A DataFrame's
+                named index is stored like a column, and its missing values are omitted. The whole
+                input is buffered in memory.
             on_duplicate: How to handle an existing key: `error`, `ignore`, `replace` or
                 `update`.
             idempotency_key: Calls with the same key take effect once and return the same
@@ -340,7 +340,7 @@ class Collection:
             name: The new name. This handle keeps the old one.
             add_columns: The definitions of new columns.
             drop_columns: The names of the columns to drop with their values.
-            rename_columns: The new name by the old one.
+            rename_columns: A mapping from old column names to new ones.
             alter_columns: The `name` of each column, with the properties to change.
             add_foreign_keys: The definitions of new foreign keys.
             timeout: The timeout in seconds.
@@ -350,7 +350,8 @@ class Collection:
             The new definition.
 
         Raises:
-            SchemaViolation: If an existing document does not fit. Nothing has changed then.
+            SchemaViolation: If an existing document violates the new definition. The collection
+                is then left unchanged.
         """
         named = {
             "name": name,

@@ -18,7 +18,7 @@ from ..errors import BadRequest
 from .runtime import ListLike, Startable, finish
 from .session import Session
 
-# Detects modifying queries. A false positive only sends a read to the leader.
+# Detects queries that modify data. A false positive is harmless: it sends a read to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
@@ -104,7 +104,7 @@ class Cursor(Startable, ListLike):
             call = Call(method="DELETE", path=path, repeatable=True)
             finish(lambda: self._session.call(call))
         except ThemisError:
-            # The server expires idle cursors anyway.
+            # The failure is harmless, because the server expires idle cursors.
             pass
 
     def __enter__(self) -> Self:
@@ -167,7 +167,7 @@ class Cursor(Startable, ListLike):
         return self._session.write(call)
 
     def _fetch(self, cursor: str) -> dict[str, Any]:
-        # If a page was sent but not received, a retry would skip it.
+        # Fetching a page advances the cursor, so a retry after a lost response would skip a page.
         call = Call(
             method="POST",
             path=f"/cursor/{quote(cursor, safe='')}",

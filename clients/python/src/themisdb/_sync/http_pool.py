@@ -16,8 +16,8 @@ from .runtime import Slots, finish
 class HttpPool:
     """A pool of HTTP connections that stays intact when a call is cancelled at any point.
 
-    The pool of httpcore loses connections at some of those points. So each connection is a
-    transport of its own, which is closed unless its exchange was completed.
+    The pool in httpcore can leak a connection if a call is cancelled at the wrong moment. This pool
+    therefore gives each connection its own transport, and closes it if an exchange does not finish.
     """
 
     def __init__(self, connect: Callable[[], httpx.HTTPTransport], size: int) -> None:

@@ -21,7 +21,7 @@ T = TypeVar("T")
 
 
 def finish(work: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
-    """Runs work, which nothing can cancel in a blocking client."""
+    """Runs work to its end. No protection is needed, because blocking calls cannot be cancelled."""
     return work()
 
 
@@ -32,7 +32,7 @@ def detach(work: Callable[[], None]) -> None:
 
 
 class Startable(ABC):
-    """Work that can start as soon as it is made."""
+    """Work that can start as soon as it is created."""
 
     @abstractmethod
     def _start(self) -> Self: ...
@@ -42,7 +42,7 @@ class Startable(ABC):
 
 
 class ListLike(ABC):
-    """Gives a cursor `len()`, indexing and `==`. The first of them fetches and keeps all rows."""
+    """Gives a cursor `len()`, indexing and `==`. The first use fetches and keeps all rows."""
 
     _kept: list[Any] | None = None
 

@@ -502,11 +502,11 @@ class Scope:
         facet_limit: int | None = None,
         **options: Unpack[SearchOptions],
     ) -> SearchPage:
-        """Runs a full-text search, and also counts all matches, for a page of results.
+        """Runs a full-text search and returns one page of hits, with the total number of matches.
 
         Args:
             query: The full-text query, as in `search`.
-            facets: Attributes by whose values to count the matches.
+            facets: The attributes for which to count the matches per value.
             facet_limit: The maximum number of values per facet. Defaults to 10.
             options: See `SearchOptions`, usually `offset` and `limit`.
 
@@ -671,7 +671,7 @@ class Scope:
         return (self._session.read("POST", "/ts/aggregate", _given(body)))["series"]
 
     def _reference(self, *name: str) -> str:
-        """Takes a reference, or a model, a collection and a UUID."""
+        """Builds a reference from a model, a collection and a UUID, or returns the given one."""
         if len(name) == 1:
             return name[0]
         model, collection, uuid = name
@@ -741,6 +741,6 @@ def _given(members: Mapping[str, object]) -> dict[str, object]:
 
 
 def _absent(error: Mapping[str, Any]) -> None:
-    """None for a missing entity; any other error, such as a missing collection, is raised."""
+    """Returns None for a missing entity. Raises any other error, such as a missing collection."""
     if error["code"] != "ENTITY_NOT_FOUND":
         raise error_from_body(error)

@@ -55,8 +55,8 @@ class Session:
         """
         if self.transaction is not None:
             return self.call(replace(call, repeatable=False))
-        # The `@…` suffix makes the server store the idempotency record on that entity's
-        # shard.
+        # The `@…` suffix makes the server store the idempotency record on the shard of the entity
+        # being written.
         key = idempotency_key or str(uuid.uuid4()) + (
             f"@{call.placement}" if call.placement else ""
         )

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 import { readResponse, type TestResponse } from '../../testing/test-server.ts';
 
-/** Long enough for a commit on a busy machine. */
+/** The request timeout. It is short, but leaves enough time for a commit on a busy machine. */
 const requestTimeoutMs = 1500;
 
 let cluster: TestCluster;
@@ -35,7 +35,7 @@ function beginImport(node: TestNode): { outgoing: ClientRequest; response: Promi
 
 test('an import through a follower may take longer than a request', async () => {
   const { outgoing, response } = beginImport(follower);
-  // Exceeds the request timeout plus the grace period for forwarding.
+  // This loop takes longer than the request timeout plus the grace period for forwarding.
   for (let n = 0; n < 5; n++) {
     await sleep(0.6 * requestTimeoutMs);
     outgoing.write('{"n":2}\n');

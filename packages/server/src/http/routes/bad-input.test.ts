@@ -618,7 +618,10 @@ test.each(['abc', '-1', '0', '1.5', '1e99', ''])('X-Request-Timeout: %j', async 
   expect(response.json.detail).toContain('X-Request-Timeout must be a whole number');
 });
 
-/** Sends bytes and reads until the server closes, or for `leave` closes at once. */
+/**
+ * Sends raw bytes and reads until the server closes the connection. With `leave`, disconnects
+ * immediately instead.
+ */
 function sendRaw(bytes: Uint8Array, leave = false): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

@@ -14,8 +14,9 @@ import {
 import { startServerProcess, type ServerProcess } from '../../testing/server-process.ts';
 import { routes } from './index.ts';
 
-// A real server with a heap of 256 MB. Its watchdog counts processor time, so it turns a stall into an exit
-// however busy the machine is. HOSTILE_STRIDE=1 sends every generated request instead of a sample.
+// Runs a real server with a 256 MB heap. Its watchdog measures CPU time, so only a real stall makes it
+// exit, however busy the machine is. HOSTILE_STRIDE=1 sends every generated request instead of a
+// sample.
 const stride = Number(process.env['HOSTILE_STRIDE'] ?? 7);
 const folder = mkdtempSync(join(tmpdir(), 'themis-hostile-'));
 const timeoutMs = 600_000;

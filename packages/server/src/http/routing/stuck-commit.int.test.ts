@@ -12,7 +12,7 @@ import {
   type TestServer,
 } from '../../testing/test-server.ts';
 
-// A whole node on RocksDB and a real log, on a disk whose syncs hang.
+// Tests a complete node with RocksDB and a real log, on a disk whose syncs hang.
 
 let data: string;
 let time: FakeTime;

@@ -14,7 +14,7 @@ function send(text: string): { socket: Socket; closed: Promise<string> } {
   const socket = connect(server.running.port, '127.0.0.1');
   const chunks: Buffer[] = [];
   socket.on('data', (chunk) => chunks.push(chunk));
-  // Being cut off may show as a reset.
+  // When the server drops the connection, the client may see a reset.
   socket.on('error', () => undefined);
   socket.write(text);
   const closed = new Promise<string>((resolve) =>

@@ -11,7 +11,10 @@ async function findRoles(): Promise<void> {
   [follower, other] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
 }
 
-/** Wraps a check that holds only while the same node leads; a busy machine may cause an election. */
+/**
+ * Wraps a check that is valid only while the leader stays the same, because a busy machine may cause an
+ * election.
+ */
 function whileLed(check: () => Promise<void>): () => Promise<void> {
   return async () => {
     for (;;) {

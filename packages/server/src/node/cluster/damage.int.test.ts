@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 
-// Real RocksDB, real files: a byte of a table is flipped while the node is down.
+// Uses RocksDB with real files, and corrupts its table files while the node is down.
 
 const rows = 3000;
 let cluster: TestCluster;
@@ -54,7 +54,8 @@ test('a flipped bit in a table is found, and the node gets its state from a peer
   await cluster.stopNode(damaged);
   const folder = cluster.folderOf(damaged);
   expect(flipBits(join(folder, 'state'))).toBeGreaterThan(0);
-  // The damage is found either at startup, and repaired at once, or by the first read, which may be the node's own.
+  // The damage is detected either at startup, where it is repaired immediately, or by the first read,
+  // which may be an internal one.
   await cluster.startNode(damaged);
   while (damaged.failed === undefined && (await damaged.send('GET', '/readyz')).status !== 200)
     await sleep(10);

@@ -12,7 +12,7 @@ test('with shards, other nodes report the true outcome of the commits of a lost 
     expect(response.status, response.text).toBeLessThan(300);
     return String(response.json.id);
   };
-  // Leaders of shards may still be changing.
+  // Each write is retried, because the shard leaders may still be changing.
   const write = (key: string, commits: boolean): Promise<Record<string, string>> =>
     vi.waitFor(async () => {
       await done('POST', '/collections?if_not_exists=true', { json: { name: 'c' } });

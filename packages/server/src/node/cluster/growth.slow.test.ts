@@ -56,7 +56,8 @@ test('a node returns after all the members that it knew but one have changed, an
   await cluster.stopNode(first);
   await operator.order('/api/v1/reshard/split', { from: 'shard-002' });
   await operator.untilBalanced();
-  // Only a node that the absent one has never heard of can lead shard 1 after this restart.
+  // Restart the second node without the manager role, so that the next leader of shard 1 is unknown to
+  // the absent node.
   await cluster.stopNode(second);
   await cluster.startNode(second, { roles: 'shard' });
   await cluster.startNode(absent, { 'cluster-shards': 5 });

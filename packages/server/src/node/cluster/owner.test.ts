@@ -14,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.stop());
 
-/** A transaction that has written, with the header that names it. */
+/** Begins a transaction, writes the key in it, and returns the header that identifies the transaction. */
 async function begin(key: string): Promise<Record<string, string>> {
   const begun = await followers[0]!.send('POST', '/transaction/begin');
   const headers = { 'x-themis-transaction': String(begun.json.id) };

@@ -55,7 +55,7 @@ async function untilSpread(of: readonly TestNode[]): Promise<void> {
 
 test('every shard has a leader, and the leaders spread over the nodes', async () => {
   await untilSpread(nodes);
-  // Simulate one node having briefly been the only one.
+  // Move all leadership to node 2, as if it had briefly been the only running node.
   for (const { data } of nodes)
     for (const replica of data.shards.values()) await replica.transferLeadership(2);
   await untilSpread(nodes);
@@ -105,7 +105,7 @@ test('a write on one node invalidates a cached result on another', async () => {
   for (const { data } of nodes) await data.store.syncCatalog();
   const request = { text: 'RETURN COUNT(votes)', namespace: 'default', options: { cache: true } };
   for (let count = 0; count < 4; count++) {
-    // A leader change in between causes a cache miss.
+    // Repeat until the cache is hit, because a leader change between two queries causes a miss.
     for (let isHit = false; !isHit;) {
       const run = await reader.data.queries.execute(request);
       expect(await run.all()).toEqual([count]);
@@ -164,7 +164,7 @@ test('when a node dies, the others keep serving every shard', async () => {
   const others = [stopping, third];
   expect(await leaders(nodes)).toContain(dead.id);
   const waiting = third.data.store.waitForChange(token!, new AbortController().signal);
-  // Its connections break without a leadership transfer.
+  // Simulate a crash: the node's connections break without a leadership transfer.
   await dead.cluster.close();
   await writeToAll(others, 'after');
   await waiting;
@@ -184,7 +184,7 @@ test('a new node replaces a dead one in every shard', async () => {
   for (const { cluster } of [first, third]) cluster.nodes.setNodes(addresses);
   const change = { type: 'replace', nodeId: dead.id, by: fresh.id } as const;
   const options = { timeoutMs: 20_000, signal: new AbortController().signal };
-  // As if an earlier attempt had ended after one shard.
+  // Simulate an earlier attempt at the replacement that was interrupted after one shard.
   const learn = { type: 'add-learner', nodeId: fresh.id } as const;
   await atLeader([first, third], 1, ({ data }) => data.replica.changeMembers(learn));
   await atLeader([first, third], 2, ({ data }) => data.shards.get(2)!.changeMembers(change)).catch(

@@ -99,7 +99,7 @@ test('a key rotation resumes after a restart, after which the old root key is no
   };
   expect(await versions()).toEqual(new Set([1]));
   const full = (await server.send('GET', '/api/admin/backup')).text;
-  // Entities that a later schema would refuse are rotated like all others.
+  // Key rotation must also re-encrypt entities that violate a schema added after they were written.
   const schema = { rule: { required: ['missing'] }, level: 'moderate' };
   expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
     200,
@@ -128,7 +128,8 @@ test('a key rotation resumes after a restart, after which the old root key is no
   await copy.stop();
   expect(emails.json.results.sort()).toEqual(secrets.toSorted());
 
-  // At this version the entities had search tokens of the first key, which the later backup no longer uses.
+  // Restore to a version at which the entities still had search tokens from the first key, which the
+  // later backup no longer uses.
   const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
   await restoreInto(`${data}-early`, deps(), { upTo });
   const early = await start({ data: `${data}-early`, 'encryption-keys': keys });

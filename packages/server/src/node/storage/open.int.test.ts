@@ -6,7 +6,7 @@ import { themisError } from '@themisdb/protocol';
 import type { RaftTransport } from '@themisdb/replication';
 import { openData } from './open.ts';
 
-// Real RocksDB in a real folder.
+// These tests use RocksDB in a real folder.
 
 test('a node that joined and is damaged asks the nodes of its configuration for the state', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { NodeData } from '../../contract/node-data.ts';
 import { openData, type OpenDataOptions } from './open.ts';
 
-// Real RocksDB in a real folder.
+// These tests use RocksDB in a real folder.
 
 let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'themis-shards-'))));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { StallDetector, type Finding } from './stall-detector.ts';
 
-/** Samples are half a second apart by default. */
+/** A run of `times` similar samples. By default, they are half a second apart. */
 interface Step {
   readonly times: number;
   readonly beats?: number;

@@ -27,8 +27,8 @@ export type Reading =
   | { readonly type: 'unsupported'; readonly clause: string };
 
 /**
- * Reads AQL into the builder. The form is accepted only if writing it gives the same query again, so the builder
- * never drops or changes a part that it does not understand.
+ * Parses AQL into the builder's form. The form is accepted only if it generates the same query again, so
+ * the builder never drops or changes a part that it does not understand.
  */
 export function readQuery(text: string): Reading {
   if (text.trim() === '') return { type: 'form', form: emptyForm };

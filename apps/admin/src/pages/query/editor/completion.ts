@@ -4,7 +4,7 @@ import { sourcesOf } from './sources.ts';
 /** An AQL function, as the server defines it. */
 export interface FunctionInfo {
   readonly name: string;
-  /** `CONCAT(value*)` */
+  /** The signature, such as `CONCAT(value*)`. */
   readonly signature: string;
   readonly summary: string;
 }

@@ -9,7 +9,7 @@ import { useFormat } from '../../../i18n/format.ts';
 import { useWords } from '../../../i18n/language.ts';
 import { words } from '../texts.ts';
 
-/** Graphs with more vertices are slow to lay out and unreadable. */
+/** The maximum number of vertices to draw. Larger graphs are slow to lay out and unreadable. */
 const drawnMax = 2_000;
 
 export function GraphView({ rows }: { readonly rows: readonly unknown[] }): ReactElement {

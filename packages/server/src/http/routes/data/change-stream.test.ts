@@ -26,7 +26,7 @@ afterEach(() => {
 interface Event {
   readonly id?: string;
   readonly event?: string;
-  // Inspected by the tests.
+  // The type is `any` because the tests inspect events of many shapes.
   // eslint-disable-next-line typescript/no-explicit-any
   readonly data?: any;
   readonly remark?: string;
@@ -42,7 +42,7 @@ class Follower {
     this.#blocks = blocksOf(message);
   }
 
-  /** Undefined at the end of the stream. */
+  /** Returns the next event, or undefined at the end of the stream. */
   async next(): Promise<Event | undefined> {
     const { done, value } = await this.#blocks.next();
     return done === true ? undefined : (value as Event);
@@ -226,7 +226,7 @@ test('applies backpressure: does not read ahead of the client', async () => {
   try {
     for await (const chunk of message) seen += (chunk as Buffer).length;
   } catch {
-    // Cut off.
+    // The server has closed the connection, as expected.
   }
   expect(seen).toBeLessThan(30_000_000);
   expect(message.complete).toBe(false);

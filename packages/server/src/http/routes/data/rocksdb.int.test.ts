@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
-// The whole node on RocksDB and a real log, stopped and started again on the same folder.
+// Tests a complete node with RocksDB and a real log, which is stopped and restarted on the same folder.
 
 const data = mkdtempSync(join(tmpdir(), 'themis-http-'));
 let server: TestServer;

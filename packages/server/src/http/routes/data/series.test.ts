@@ -232,7 +232,9 @@ test('steady counters have the same rate, however the range and the buckets are 
 type Sample = readonly [time: number, value: number];
 const quarter = 15 * minute;
 
-/** The starts of the buckets in a stretch of time, found by reading the clock every quarter of an hour. */
+/**
+ * A naive reference for bucket boundaries, which finds them by checking the local time every 15 minutes.
+ */
 function plainStarts(from: number, to: number, hours: number, timeZone: string): number[] {
   const clock = new Intl.DateTimeFormat('sv-SE', {
     timeZone,
@@ -251,7 +253,10 @@ function plainStarts(from: number, to: number, hours: number, timeZone: string):
   return starts;
 }
 
-/** The rise of a counter up to a time, with straight lines between its points. */
+/**
+ * A naive reference for the increase of a counter up to a given time, with linear interpolation between
+ * points.
+ */
 function plainRise(points: readonly Sample[], until: number): number {
   return points.slice(1).reduce((sum, [time, value], i) => {
     const [before, previous] = points[i]!;
@@ -289,7 +294,7 @@ test.each([
     for (const fill of ['none', 'null', 'previous', 'linear']) {
       const from = middle - prng.below(45 * hour);
       const to = middle + 4 * hour + prng.below(48 * hour);
-      // Each bucket, cut into its parts before, in and after the range.
+      // Split each bucket into the parts before, inside and after the time range.
       const parts = starts.slice(0, -1).flatMap((time, i) => {
         const cuts = [
           time,

@@ -24,7 +24,10 @@ final class Call {
   /** The cluster to sign the request for. Set after the server demands an operator's signature. */
   String signFor;
 
-  /** False if the response names a resource that the caller must release. */
+  /**
+   * Whether an interrupt may abandon the call. It may not if the response identifies a resource
+   * that the caller must release.
+   */
   boolean isInterruptible = true;
 
   Duration timeout;
@@ -53,7 +56,8 @@ final class Call {
 
   Call body(String type, String text) {
     headers.put("content-type", type);
-    // Encoding would turn a lone surrogate into a question mark.
+    // Validate the text first, because encoding would silently turn a lone surrogate into a
+    // question mark.
     Json.checkText(text, "");
     body = text;
     return this;

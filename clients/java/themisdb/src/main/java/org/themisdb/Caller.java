@@ -100,7 +100,7 @@ final class Caller {
     }
   }
 
-  /** Concurrent calls that fail authentication share one token renewal. */
+  /** Renews the access token. Concurrent calls that fail authentication share one renewal. */
   private void renew(Supplier<String> refused) {
     synchronized (renewing) {
       if (token != refused) return;
@@ -113,7 +113,8 @@ final class Caller {
     String origin = routes.beginRefresh();
     if (origin == null) return;
     String namespace = session.namespace();
-    // An outdated map only costs a hop, so no call waits for a new one.
+    // A stale shard map only costs a forwarding hop, so a call waits for the refresh only if
+    // there is no map yet.
     if (routes.hasMap()) {
       Threads.start(() -> fetchMap(origin, namespace, Deadline.after(MAP_TIMEOUT)));
     } else {
@@ -126,7 +127,7 @@ final class Caller {
       Call call = Call.read("GET", "/v1/shard-map");
       routes.keep(once(origin, call, new Session(this, namespace, null), deadline));
     } catch (ThemisException error) {
-      // A stale shard map is safe, because any node can forward a request.
+      // Ignore the failure. A stale shard map is safe, because any node can forward a request.
     }
   }
 

@@ -44,7 +44,7 @@ final class ColumnTypes {
     }
   }
 
-  /** Writes a number if one holds the value exactly, and otherwise a string. */
+  /** Writes a decimal as a JSON number if that preserves its value, and otherwise as a string. */
   private static final class DecimalWriter extends JsonSerializer<BigDecimal> {
     @Override
     public void serialize(BigDecimal value, JsonGenerator out, SerializerProvider provider)

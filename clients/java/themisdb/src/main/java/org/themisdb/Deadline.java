@@ -15,7 +15,10 @@ record Deadline(Duration timeout, long endNanos, boolean isInterruptible) {
     return new Deadline(timeout, System.nanoTime() + timeout.toNanos(), true);
   }
 
-  /** Returns the same deadline, whose waits continue after an interrupt and then restore it. */
+  /**
+   * Returns a copy of this deadline whose waits ignore interrupts and restore the thread's
+   * interrupt flag afterwards.
+   */
   Deadline uninterruptible() {
     return new Deadline(timeout, endNanos, false);
   }

@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
  * read a row.
  */
 final class Pages {
-  // Detects modifying queries. A false positive only sends a read to the leader.
+  // Detects queries that modify data. A false positive is harmless: it sends a read to the leader.
   private static final Pattern modifying =
       Pattern.compile("\\b(insert|update|replace|remove|upsert)\\b", Pattern.CASE_INSENSITIVE);
 
@@ -96,7 +96,7 @@ final class Pages {
 
   private JsonNode fetch() {
     Call call = Call.read("POST", "/cursor/" + Paths.encode(id)).timeout(options.timeout);
-    // If a page was sent but not received, a retry would skip it.
+    // Fetching a page advances the cursor, so a retry after a lost response would skip a page.
     call.isRepeatable = false;
     return session.call(call);
   }

@@ -64,7 +64,10 @@ public final class QueryOptions {
     return with("asOf", pointInTime);
   }
 
-  /** Runs the query on the leader of this shard key value. It never filters rows. */
+  /**
+   * Runs the query on the leader of the shard that owns this shard key value. This only affects
+   * routing and never filters rows.
+   */
   public QueryOptions shardKey(String value) {
     return with("shardKey", value);
   }

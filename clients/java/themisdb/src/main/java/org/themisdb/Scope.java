@@ -369,7 +369,8 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
   }
 
   /**
-   * Runs a full-text search, and also counts all matches, for a page of results.
+   * Runs a full-text search and returns one page of hits, together with the total number of
+   * matches.
    *
    * @param query The full-text query, as in {@link #search(String)}.
    * @param options As in {@link #search(String, Map)}, and {@code facets} and {@code facetLimit}.

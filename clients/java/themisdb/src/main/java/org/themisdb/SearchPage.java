@@ -9,6 +9,6 @@ import java.util.Map;
  */
 public record SearchPage(
     List<SearchHit> results, long total, Map<String, List<FacetCount>> facets) {
-  /** The number of matches that have a value. */
+  /** One value of a facet, and the number of matches that have this value. */
   public record FacetCount(JsonNode value, long count) {}
 }

@@ -40,12 +40,13 @@ record Session(
   }
 
   /**
-   * Writes get an idempotency key, except inside a transaction, where only the commit needs one.
+   * Sends a write with an idempotency key. Inside a transaction the key is omitted, because only
+   * the commit needs one.
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
-    // The {@code @...} suffix makes the server store the idempotency record on that entity's
-    // shard.
+    // The "@..." suffix makes the server store the idempotency record on the shard of the
+    // entity being written.
     String suffix = call.placement == null ? "" : "@" + call.placement;
     String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
     return call(call.header("idempotency-key", key).repeatable());

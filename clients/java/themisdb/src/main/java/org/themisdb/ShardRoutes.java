@@ -101,7 +101,10 @@ final class ShardRoutes {
     return colocated.getOrDefault(namespace, otherwise);
   }
 
-  /** Returns a reference that is placed like a batch item, or null if any shard will do. */
+  /**
+   * Returns a reference that routes to the same shard as a batch item, or null if the item can go
+   * to any shard.
+   */
   String referenceOf(String namespace, JsonNode item) {
     if (!item.isObject()) return item.textValue();
     if (item.path("ref").isTextual()) return item.path("ref").textValue();

@@ -83,7 +83,10 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
-    /** With one shard, whether reads rotate over all nodes. On by default. */
+    /**
+     * Sets whether reads are distributed round-robin over all nodes if the database has one shard.
+     * Defaults to true.
+     */
     public Builder spreadReads(boolean isOn) {
       spreadsReads = isOn;
       return this;
@@ -158,7 +161,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
-    /** Custom headers are sent with every request. */
+    /** Adds a custom header, which is sent with every request. */
     public Builder header(String name, String value) {
       headers.put(name.toLowerCase(Locale.ROOT), value);
       return this;

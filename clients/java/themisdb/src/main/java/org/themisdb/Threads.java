@@ -17,7 +17,7 @@ final class Threads {
   }
 
   /**
-   * Releases something on the server, in the background if the calling thread is interrupted.
+   * Releases a server-side resource, in the background if the calling thread is interrupted.
    * Failures are ignored, because the server expires idle cursors and transactions anyway.
    */
   static void release(Runnable call) {
@@ -28,7 +28,9 @@ final class Threads {
     }
   }
 
-  /** Cancelling the result interrupts the thread, which ends the call. */
+  /**
+   * Runs work on another thread. Cancelling the future interrupts that thread, which ends the call.
+   */
   static <R> CompletableFuture<R> run(Supplier<R> work) {
     CompletableFuture<R> result = new CompletableFuture<>();
     Future<?> thread =
@@ -52,7 +54,8 @@ final class Threads {
       Object virtual = Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
       return (ExecutorService) virtual;
     } catch (ReflectiveOperationException error) {
-      // Before Java 21. Idle threads end after a minute and do not keep the program alive.
+      // Virtual threads need Java 21, so fall back to a pool. Its idle threads end after a
+      // minute and do not keep the program alive.
       return Executors.newCachedThreadPool(
           work -> {
             Thread thread = new Thread(work, "themisdb");

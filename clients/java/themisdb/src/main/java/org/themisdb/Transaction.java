@@ -35,7 +35,8 @@ public final class Transaction extends Scope implements AutoCloseable {
    *     {@code commit} again to find out.
    */
   public String commit() {
-    // The suffix stores the idempotency record on a shard that is already a participant.
+    // The suffix makes the server store the idempotency record on a shard that already takes
+    // part in the transaction.
     String placement = session.home() == null ? session.lastPlacement().get() : session.home();
     String suffix = placement == null ? "" : "@" + placement;
     if (commitKey == null) commitKey = "commit-" + id() + suffix;

@@ -72,7 +72,7 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
         Math.min(offset, text.length()));
   }
 
-  /** RFC 9562, section 5.5. */
+  /** Computes a name-based version 5 UUID (RFC 9562, section 5.5). */
   private static UUID uuidV5(UUID space, String name) {
     try {
       MessageDigest sha1 = MessageDigest.getInstance("SHA-1");

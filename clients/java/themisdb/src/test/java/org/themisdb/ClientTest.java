@@ -95,7 +95,7 @@ class ClientTest {
                 try (rows) {
                   client.transaction(tx -> tx.query("RETURN 1").list());
                 } catch (ThemisException error) {
-                  // The interrupt.
+                  // The interrupt is expected to end the call with this exception.
                 }
               });
       thread.start();

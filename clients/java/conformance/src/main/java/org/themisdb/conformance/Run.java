@@ -77,7 +77,9 @@ final class Run implements AutoCloseable {
     client.close();
   }
 
-  /** The result of a step, or its error as a value. */
+  /**
+   * Runs a step and returns its result. An error is returned as a value instead of being thrown.
+   */
   JsonNode attempt(JsonNode step) {
     try {
       Transaction transaction = open.get(step.path("in").asText());
@@ -313,7 +315,7 @@ final class Run implements AutoCloseable {
     return step.text("if_none_match") == null ? options : options.ifAbsent();
   }
 
-  /** One option of a route, if the step has it. */
+  /** Returns those of the named route options that the step defines. */
   private static Map<String, ?> options(Step step, String... names) {
     Map<String, Object> given = new HashMap<>();
     for (String name : names) {

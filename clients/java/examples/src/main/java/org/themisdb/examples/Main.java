@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import org.themisdb.ThemisClient;
 
 /**
- * Runs the examples, or those named, such as {@code "time series"}. They talk to the server at
- * THEMIS_URL, or to http://127.0.0.1:8080, each in a namespace of its own.
+ * Runs all examples, or only the named ones, such as {@code "time series"}. They connect to
+ * THEMIS_URL (default http://127.0.0.1:8080), and each uses its own namespace.
  */
 public final class Main {
   private static final Map<String, Consumer<ThemisClient>> examples = new LinkedHashMap<>();

@@ -4,9 +4,8 @@ import { type Abortable, type ThemisError } from '@themisdb/base';
  * A symmetric RPC connection between two processes: each side may call the operations that the other
  * serves.
  *
- * - **Operations** have a name and a kind (call, stream, duplex, message). The serving side declares
- * them when
- *   the channel opens. Calling an operation that the peer does not serve fails immediately with
+ * - **Operations** have a name and a kind (call, stream, duplex, message). The serving side declares them
+ *   when the channel opens. Calling an operation that the peer does not serve fails immediately with
  *   `NOT_IMPLEMENTED`.
  * - **Order**: messages and requests whose body fits into one frame arrive in the order they were sent.
  *   Larger ones may be overtaken, so that they do not block the rest. Responses arrive in any order. The
@@ -14,9 +13,9 @@ import { type Abortable, type ThemisError } from '@themisdb/base';
  * - **Ownership**: the caller must not change bytes after passing them in (small ones are copied, large
  *   ones are not). Received bytes belong to the receiver, but may be views of a larger buffer: copy small
  *   parts that are kept for long.
- * - **Deadlines** are sent as remaining time, so that clocks need not agree. When one passes, the caller
- * gets
- *   `REQUEST_TIMEOUT` and the handler's signal aborts. The deadline of a stream covers the whole stream.
+ * - **Deadlines** are sent as remaining time, so that clocks need not agree. When a deadline passes, the
+ *   caller gets `REQUEST_TIMEOUT` and the handler's signal aborts. The deadline of a stream covers the
+ *   whole stream.
  * - **Cancellation**: when the caller's signal aborts, the call rejects with the signal's reason and the
  *   handler's signal aborts with `REQUEST_CANCELLED`. Leaving a stream early also cancels it.
  * - **Errors**: a ThemisError thrown by a handler arrives with code, message, details and retryability.
@@ -63,8 +62,8 @@ export interface ShardChannel {
    */
   close(): Promise<void>;
   /**
-   * Calls `listener` once when the channel has closed, or soon if it already has. There is no error
-   * after an orderly `close` by either side, otherwise `PROTOCOL_ERROR` or `CONNECTION_FAILED`.
+   * Calls `listener` once when the channel has closed, or soon if it already has. The error is undefined
+   * after an orderly `close` by either side, and is otherwise `PROTOCOL_ERROR` or `CONNECTION_FAILED`.
    */
   onClose(listener: (error: ThemisError | undefined) => void): void;
   stats(): ChannelStats;
@@ -82,12 +81,15 @@ export interface DuplexResponse {
 }
 
 export interface PeerIdentity {
-  /** Below 2^53. */
+  /** The node's id, an integer below 2^53. */
   readonly nodeId: number;
   readonly clusterId: string;
-  /** The role it connects in: `node`, `store`, … */
+  /** The role in which the peer connects, such as `node` or `router`. */
   readonly role: string;
-  /** The capabilities that its certificate restricts it to. They are not part of the hello. */
+  /**
+   * The capabilities to which the peer's certificate restricts it. They come from the certificate, not
+   * from the hello.
+   */
   readonly capabilities?: readonly string[];
 }
 

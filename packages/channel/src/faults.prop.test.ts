@@ -118,7 +118,7 @@ class World {
     await this.serve();
   }
 
-  /** One call of any kind; counts how it ended. */
+  /** Makes one call of a random kind, and counts its outcome. */
   async use(peer: Peer, seed: number): Promise<void> {
     const { prng } = this;
     const controller = new AbortController();

@@ -6,7 +6,7 @@ export interface ChannelLimits {
   readonly frameBytesMax: number;
   /** Maximum size of one request, response, message or chunk. Default 64 MiB. */
   readonly messageBytesMax: number;
-  /** Bytes the peer may send of one stream before they are read. Default 256 KiB. */
+  /** The number of bytes that the peer may send on one stream ahead of the reader. Default 256 KiB. */
   readonly windowBytes: number;
   /** Concurrent calls in one direction. Default 1,024. */
   readonly callsMax: number;
@@ -15,8 +15,8 @@ export interface ChannelLimits {
   /**
    * New calls in both directions are refused while more bytes than this are waiting to be sent.
    * Calls from the peer are also refused while the requests being served add up to more than this.
-   * A peer that leaves more than twice this plus one message unread is disconnected. Default 64
-   * MiB.
+   * A peer is disconnected if its unread data exceeds twice this limit plus the size of one message.
+   * Default 64 MiB.
    */
   readonly bufferedBytesMax: number;
   /** Time within which the peer's hello must arrive. Default 5,000. */

@@ -22,7 +22,7 @@ export type ServedOperation =
   | { readonly kind: 'duplex'; readonly name: string; readonly handle: DuplexHandler }
   | { readonly kind: 'message'; readonly name: string; readonly handle: MessageHandler };
 
-// This many names of maximum length fit into a hello.
+// The limit ensures that all operation names fit into a hello, even at their maximum length.
 const operationsMax = 128;
 
 export function servedOperations(handlers: ChannelHandlers): readonly ServedOperation[] {

@@ -41,7 +41,10 @@ function frame(type: number, flags: number, callId: number, body: Uint8Array): U
 const helloFrame = (changes: Partial<Hello> = {}): Uint8Array =>
   frame(frameTypes.hello, 0, 0, encodeHello({ ...hello, ...changes }));
 
-/** A request of operation 0 (`echo`), 1 (`flow`), 2 (`upload`) or 3 (`note`), as ours lists them. */
+/**
+ * Builds a request for operation 0 (`echo`), 1 (`flow`), 2 (`upload`) or 3 (`note`), numbered as in our
+ * side's hello.
+ */
 function request(callId: number, operation: number, flags: number, body = emptyBytes): Uint8Array {
   return frame(frameTypes.request, flags, callId, Uint8Array.of(0, operation, 0, 0, 0, 0, ...body));
 }

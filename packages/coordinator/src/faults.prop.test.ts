@@ -36,7 +36,7 @@ const sentOnce: readonly (keyof Shard)[] = ['commit', 'prepare', 'decide'];
 /** These calls reserve a resource for their caller. */
 const neverLost: readonly (keyof Shard)[] = ['latest', 'open', 'read'];
 
-/** A node that runs transactions; its replicas are others'. */
+/** A node that only coordinates transactions, and reaches the replicas through a faulty network. */
 class FaultyNode {
   readonly #env: SimEnv;
   readonly #isFaulty: () => boolean;
@@ -73,7 +73,8 @@ class FaultyNode {
     const arrives = (): Promise<unknown> => (this.isDead ? new Promise(() => {}) : run());
     await timers.sleep(prng.float() * 2);
     while (this.#isFaulty() && !neverLost.includes(name) && prng.chance(0.02)) {
-      // The request or its answer is lost. It may still come, much later.
+      // Simulate the loss of the request or of its response. A lost request may still be delivered much
+      // later.
       if (prng.chance(0.7)) this.#later(run);
       await timers.sleep(50);
       if (sentOnce.includes(name)) throw themisError('UNKNOWN_OUTCOME', { message: 'simulated' });
@@ -93,7 +94,7 @@ class FaultyNode {
   }
 }
 
-/** Reads on from its last token, at any node. */
+/** Continues reading the change feed from the consumer's last resume token, on any node. */
 class Follower {
   readonly changes: Change[] = [];
   #after: ResumeToken | undefined;
@@ -153,11 +154,11 @@ async function compareFragments(transaction: Transaction): Promise<void> {
 interface Outcome {
   readonly committed: number;
   readonly unknown: number;
-  /** Made by moving ranges. */
+  /** The number of range move steps that were completed. */
   readonly steps: number;
 }
 
-/** Moves ranges between shards as long as it may; each step may fail at any point. */
+/** Keeps moving ranges between shards until it is told to stop. Each step may fail at any point. */
 async function moveRanges(
   env: SimEnv,
   storeNow: () => FaultyNode,
@@ -194,7 +195,8 @@ async function runFaults(env: SimEnv): Promise<Outcome> {
   const isFaulty = (): boolean => env.clock.monotonicMs() < endMs;
   const open = (node: number): Promise<FaultyNode> =>
     FaultyNode.open(env, groups, { node, isFaulty });
-  // The first node leads everything at first. It is opened last, and so changes the catalog.
+  // The first node initially leads all shards. Its coordinator is opened last, so that it is the one
+  // that makes schema changes.
   const coordinators = [await open(1), await open(0)].reverse();
   const workplace = await makeWorkplace(coordinators[0]!.store, true);
   endMs = env.clock.monotonicMs() + faultyMs;

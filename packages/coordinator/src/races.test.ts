@@ -14,7 +14,8 @@ import type { Coordinator } from './coordinator.ts';
 import { openOverGroups } from './testing/coordinators.ts';
 import { checkSettled } from './testing/settled.ts';
 
-// Orders of events that chance hardly ever finds: one call is held up on its way while something else happens.
+// Tests interleavings that random testing rarely finds. Each test delays one call while another
+// operation runs.
 
 const tokenOf = await loadTokenHash();
 const map = equalArcs(3);
@@ -23,7 +24,10 @@ interface Race {
   readonly env: SimEnv;
   readonly store: Coordinator;
   readonly books: CollectionInfo;
-  /** Holds up the next such call. Resolves, when it has come, to what lets it go on. */
+  /**
+   * Delays the next call with this name. Once that call is made, resolves with a function that releases
+   * it.
+   */
   readonly hold: (name: keyof Shard) => Promise<() => void>;
 }
 
@@ -91,7 +95,7 @@ test('a move takes along a collection that was made after it had read its range'
     })();
     const goOn = await held;
     const films = await store.createCollection('default', { name: 'films' });
-    // The first step of the move is narrow, so it takes a search to find a key within.
+    // The first step of the move covers only a narrow range, so search for a key that falls within it.
     let n = 0;
     while (tokenOf(idOf(films, `f${n}`)) >= 2n ** 53n) n++;
     await runTransaction(store, {}, (t) => t.insert(films, doc({ _key: `f${n}` })));
@@ -172,7 +176,8 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
       const goOnChanging = await held;
       let goOn: (() => void) | undefined;
       void hold('commitPrepared').then((given) => (goOn = given));
-      // Sooner or later a value is claimed on another shard than that of its entity.
+      // Insert until a unique value's claim lands on a different shard from its entity, which needs
+      // two-phase commit.
       for (let isbn = 0; ; isbn++) {
         await runTransaction(store, {}, (t) => t.insert(books, doc({ isbn })));
         if (goOn !== undefined) break;

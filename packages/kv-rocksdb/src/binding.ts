@@ -35,8 +35,8 @@ export async function openNative(
 export type ReadResult = Uint8Array | undefined | Error;
 
 /**
- * One native call for all keys. Each key fails on its own. This function bypasses the batch's `get`, which
- * would make a promise and a Buffer for every key.
+ * Reads all keys in one native call. An error affects only its own key. This function bypasses the batch's
+ * `get`, which would allocate a promise and a Buffer for every key.
  */
 export function readAll(
   session: NativeSession,
@@ -55,7 +55,7 @@ export function readAll(
   });
 }
 
-/** `rocksdb_get` of librocksdb. */
+/** The operation code of `rocksdb_get` in librocksdb. */
 const getOperation = 1;
 
 /** A native batch with more operations than this is not reused. */
@@ -154,7 +154,7 @@ export class Cursor {
   /** Reads the next `count` entries (at most the capacity). Returns fewer only at the end. */
   async read(count: number): Promise<KvEntry[]> {
     await this.#last;
-    // The native iterator would fail with "invalid argument".
+    // Reading from a closed native iterator would fail with an obscure "invalid argument" error.
     if (this.#closed !== undefined) throw new Error('Cursor session is closed');
     this.#iterator._limit = count;
     this.#last = settled((done) => this.#iterator._read(done));

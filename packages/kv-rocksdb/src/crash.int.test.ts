@@ -52,7 +52,8 @@ test('after kill -9 the engine recovers a prefix of whole batches', async () => 
   const reported = await untilWritten(2_000);
   await kill();
   const engine = await openRocksDB({ path });
-  // The kernel outlived the process: writes before the kill survive, synced or not.
+  // Only the process was killed, not the kernel, so all earlier writes survive even if they were not
+  // synced.
   expect(await lastOfPrefix(engine)).toBeGreaterThanOrEqual(reported);
   await engine.close();
 });

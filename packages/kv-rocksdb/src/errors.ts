@@ -33,7 +33,7 @@ interface Reason {
   readonly code?: string | undefined;
 }
 
-/** "Batch was not applied" carries the reason as its cause. */
+/** Extracts the underlying reason. The binding's "Batch was not applied" error carries it in `cause`. */
 function reasonOf(error: unknown): Reason {
   if (!(error instanceof Error)) return { message: String(error) };
   return error.cause === undefined ? error : reasonOf(error.cause);

@@ -69,7 +69,7 @@ function pause(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
 
-// Above every key written in practice; only size estimates and compaction use it.
+// A key that in practice sorts after all stored keys. It is used only for size estimates and compaction.
 const highKey = new Uint8Array(300).fill(0xff);
 
 /** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
@@ -187,7 +187,7 @@ class Engine implements KvEngine {
     if (!this.#snapshots.delete(snapshot) || --shared.holders > 0) return;
     if (shared === this.#newest) this.#newest = undefined;
     this.#reader.send(shared.session);
-    // Native reads in flight hold their own references.
+    // Closing is safe, because native reads in flight hold their own references to the snapshot.
     void shared.session.close();
   }
 

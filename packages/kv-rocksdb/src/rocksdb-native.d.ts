@@ -11,7 +11,7 @@ declare module 'rocksdb-native' {
     skipStatsUpdateOnOpen?: boolean;
     avoidFlushDuringShutdown?: boolean;
     tableBlockSize?: number;
-    /** On or off only: the size is fixed at 32 MiB. */
+    /** Enables the block cache. Its size is fixed at 32 MiB. */
     blockCache?: boolean;
     writeBufferSize?: number;
     maxWriteBufferNumber?: number;

@@ -84,7 +84,10 @@ export class Writer {
   }
 }
 
-/** RocksDB refuses the whole batch for one inverted range. */
+/**
+ * Filters out empty and inverted ranges. A single inverted range would make RocksDB reject the whole
+ * batch.
+ */
 function isEffective(operation: KvWrite): boolean {
   return operation.type !== 'deleteRange' || compareBytes(operation.gte, operation.lt) < 0;
 }

@@ -12,7 +12,7 @@ interface Chunk<V> {
   /** The generation that may modify this chunk in place. Any other must copy it first. */
   readonly owner: Generation;
   readonly entries: MapEntry<V>[];
-  /** Dropped when the entries change. */
+  /** A search structure over the entries. It is discarded when they change. */
   search?: KeySearch<MapEntry<V>> | undefined;
 }
 
@@ -29,9 +29,9 @@ interface Position {
 }
 
 /**
- * A sorted map of byte strings as a list of short sorted chunks, copy-on-write: `fork()` is O(1) and
- * leaves two maps that share all chunks until one of them writes, which then copies the list of
- * chunks once and each touched chunk once.
+ * A copy-on-write sorted map with byte string keys, stored as a list of short sorted chunks. `fork()` takes
+ * constant time, and the two resulting maps share all chunks. A map copies the list of chunks on its first
+ * write, and each chunk when it first modifies that chunk.
  *
  * Invariants: no chunk is empty; entries ascend strictly inside and across chunks.
  */
@@ -39,7 +39,7 @@ export class SortedMap<V> {
   #generation: Generation = {};
   #ownsList = true;
   #chunks: Chunk<V>[] = [];
-  /** Dropped when any chunk changes. */
+  /** A search structure over the chunks. It is discarded when any chunk changes. */
   #search: KeySearch<Chunk<V>> | undefined;
 
   fork(): SortedMap<V> {
@@ -65,7 +65,7 @@ export class SortedMap<V> {
     return this.#before(chunk, at)?.value;
   }
 
-  /** The value at the greatest key below `key`, or at the last one without `key`. */
+  /** Returns the value at the greatest key below `key`. If `key` is undefined, returns the last value. */
   below(key: Uint8Array | undefined): V | undefined {
     if (key === undefined) return this.#before(this.#chunks.length, 0)?.value;
     const { chunk, at } = this.#seek(key);

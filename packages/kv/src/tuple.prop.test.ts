@@ -40,7 +40,10 @@ function randomNumber(prng: Prng): Numeric {
   return Number.isFinite(value) ? fromDouble(value) : 7;
 }
 
-/** Near a power of two, where the distance between doubles changes, and where 64 bits end. */
+/**
+ * Generates an integer near a power of two, where the spacing of doubles changes or the 64-bit range
+ * ends.
+ */
 function randomInteger(prng: Prng): Numeric {
   const magnitude = 2n ** BigInt(prng.between(50, 65)) + BigInt(prng.between(-5, 5));
   return fromInteger(prng.chance(0.5) ? magnitude : -magnitude);

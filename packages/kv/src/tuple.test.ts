@@ -2,7 +2,7 @@ import { toHex } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { decodeTuple, encodeTuple, TupleWriter } from './tuple.ts';
 
-// Data format: a change of any of these bytes orphans every index on disk.
+// These bytes are the on-disk format. Changing any of them makes existing indexes unreadable.
 test.each([
   [[null], '10'],
   [[false, true], '2021'],

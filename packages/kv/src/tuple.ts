@@ -11,25 +11,27 @@ import {
 import { themisError } from '@themisdb/protocol';
 
 /**
- * The order-preserving encoding of AQL values in keys: for lists of equal length the bytewise order of
- * the encodings is the order of the lists under `compareValues`, and equal encodings mean equal
- * values. This is data format: a change needs a new format version.
+ * The order-preserving encoding of AQL values in keys. For lists of equal length, the bytewise order of
+ * the encodings is the order of the lists under `compareValues`, and equal encodings mean equal values.
+ * The encoding is part of the on-disk format, so changing it requires a new format version.
  *
- * Every value starts with a tag, and no encoding is a prefix of another one's. So tuples concatenate,
- * may be followed by anything, and what starts with the first n fields is exactly the range from that
- * prefix to `prefixEnd(prefix)`, which always exists because no tag is 0xff.
+ * Every value starts with a tag, and no encoding is a prefix of another. Tuples can therefore be
+ * concatenated, or followed by arbitrary bytes. The keys that start with a given list of fields are exactly
+ * those from its encoding up to `prefixEnd(prefix)`. That bound always exists, because no tag is 0xff.
  *
- * - number: the IEEE double, big-endian; sign bit flipped for positive, all bits for negative ones.
- *   From 2^53 to 2^64, where integers lie between doubles, the double has the lowest 11 bits of the
- *   number cleared, and they follow in two bytes (flipped for negative ones, too). Sign apart.
+ * - number: the IEEE double, big-endian, with the sign bit flipped for positive numbers and all bits
+ *   flipped for negative ones. For magnitudes from 2^53 to 2^64, a double cannot represent every integer.
+ *   In that range, the lowest 11 bits of the magnitude are cleared in the double, and follow it in two
+ *   extra bytes, which are also flipped for negative numbers.
  * - string: each UTF-8 byte plus one, then 00. UTF-8 has no byte above f4, so nothing needs escaping.
  * - array: its elements without trailing nulls (an absent element counts as null), then 00.
- * - object: per attribute that is not null, by ascending name: the complement of the name's string
- *   encoding, then the value; in the end 00. Where two objects first differ in a name, the one with
- *   the smaller name is greater, because the other one has null there. That is why names are complemented.
+ * - object: for each non-null attribute, in ascending order of name, the bitwise complement of the name's
+ *   string encoding followed by the value; then 00. Names are complemented to reverse their order: if two
+ *   objects first differ in a name, the object with the smaller name is greater, because the other object
+ *   has null for that attribute.
  *
- * Not kept: −0 (becomes 0), trailing nulls of arrays, null attributes, the order of attributes. None
- * of them tells values apart in AQL.
+ * The encoding does not preserve the sign of zero, trailing nulls in arrays, null attributes, or the order
+ * of attributes. AQL ignores all of these when it compares values.
  */
 const tag = {
   end: 0x00,
@@ -316,7 +318,10 @@ export class TupleReader {
   readonly #hasLowBits: boolean;
   position: number;
 
-  /** `hasLowBits`: false for keys that were written when all numbers were doubles. */
+  /**
+   * Pass false for `hasLowBits` to read old keys, which were written before 64-bit integers were
+   * supported.
+   */
   constructor(bytes: Uint8Array, at = 0, hasLowBits = true) {
     this.#bytes = bytes;
     this.#hasLowBits = hasLowBits;
@@ -416,7 +421,7 @@ export class TupleReader {
     return object;
   }
 
-  /** `mask` is 0xff for strings as they are, 0x00 for complemented ones (names). */
+  /** Reads a string. `mask` is 0xff for an ordinary string, and 0x00 for a complemented attribute name. */
   #string(mask: 0xff | 0x00): string {
     const from = this.position;
     const end = this.#find(mask === 0xff ? tag.end : 0xff);

@@ -186,7 +186,7 @@ describe('the limit on what is applied', () => {
       member.node.propose(blob(1024));
       member.work();
     }
-    // Two of them reach the limit; the third waits.
+    // Two entries reach the size limit, so the third has to wait.
     expect(member.applications.map(({ entries }) => indexesOf(entries))).toEqual([[2], [3]]);
     member.finishApplying();
     member.work();
@@ -246,7 +246,8 @@ describe('a snapshot', () => {
     );
     member.work();
     member.finishWrite();
-    // The old order is done after the snapshot: its response must not take anything back.
+    // The earlier apply request completes after the snapshot. Its response must not move the applied
+    // index back.
     const [old] = member.applications.splice(0);
     for (const response of old!.responses) expect(member.node.step(response)).toBe('ok');
     expect(member.node.basicStatus().applied).toBe(5);

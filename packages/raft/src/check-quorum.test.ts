@@ -235,10 +235,10 @@ describe('with pre-votes as well', () => {
     const network = new Network(3, BOTH);
     network.elect(1);
     network.isolate(1);
-    // Node 2 still holds to the leader and does not respond to node 3.
+    // Node 2 still trusts the leader, and does not respond to node 3.
     network.campaign(3);
     expect(network.roles.slice(1)).toEqual(['follower', 'pre-candidate']);
-    // Node 3 has given it up, and responds to node 2.
+    // Node 3 no longer trusts the leader, and responds to node 2.
     network.campaign(2);
     expect(network.roles.slice(1)).toEqual(['leader', 'follower']);
   });

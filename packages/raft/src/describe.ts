@@ -28,7 +28,7 @@ import {
  * that outputs can be compared exactly. Node ids are hexadecimal in messages, and decimal elsewhere.
  */
 
-/** How the bytes of a normal entry are shown; without one they are quoted. */
+/** Formats the data of a normal entry. By default, the data is shown as a quoted string. */
 export type EntryFormatter = (data: Uint8Array) => string;
 
 export function describeReady(ready: Ready, format: EntryFormatter = quoteBytes): string {
@@ -149,7 +149,7 @@ const CHANGE_LETTERS: Readonly<Record<ConfChangeType, string>> = {
   [ConfChangeType.UpdateNode]: 'u',
 };
 
-/** `v1 l2 r3 u4`: voter, learner, remove, update. */
+/** Formats changes as in `v1 l2 r3 u4`, where the letters stand for voter, learner, remove and update. */
 export function describeChanges(changes: readonly ConfChangeSingle[]): string {
   return changes.map(({ type, nodeId }) => `${CHANGE_LETTERS[type]}${nodeId}`).join(' ');
 }

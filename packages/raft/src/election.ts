@@ -45,8 +45,8 @@ export function becomeLeader(raft: RaftState): void {
   assert(own !== undefined, 'raft: a leader is a member');
   own.becomeReplicate();
   own.recentActive = true;
-  // An earlier leader's configuration change may still be unapplied. Assume the last entry instead of
-  // searching for it.
+  // An earlier leader's configuration change may still be unapplied. Instead of searching the log for it,
+  // conservatively assume that it is the last entry.
   raft.pendingConfIndex = raft.log.lastIndex;
   // Committing an entry of the new term commits the earlier ones (paper sections 5.4.2 and 8).
   const isAppended = appendProposal(raft, [NOTHING]);
@@ -90,7 +90,10 @@ export function handleHup(raft: RaftState): void {
   startCampaign(raft, raft.settings.preVote ? 'pre-vote' : 'vote');
 }
 
-/** Campaigns unless that is pointless or unsafe. */
+/**
+ * Starts an election, unless this node already leads, cannot become the leader, or has an unapplied
+ * configuration change.
+ */
 export function startCampaign(raft: RaftState, kind: Campaign): void {
   if (raft.isLeader) {
     raft.logger?.log('debug', `${raft.name} ignoring MsgHup because already leader`);

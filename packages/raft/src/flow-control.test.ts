@@ -209,7 +209,7 @@ describe('the limit on bytes in flight', () => {
     takeMessages(leader);
     const large = new Set([10, 11, 12, 13, 14, 15]);
     for (let at = 0; at < 22; at++) propose(leader, large.has(at) ? 5000 : 1000);
-    // Still probing: the empty entry alone has been sent.
+    // The leader is still probing, so it has sent only the empty entry.
     expect(takeMessages(leader)).toEqual([]);
     const rounds: number[][] = [];
     for (let index = 1; index < leader.log.lastIndex;) {
@@ -218,7 +218,7 @@ describe('the limit on bytes in flight', () => {
       rounds.push(sizes(messages));
       index = messages.at(-1)?.entries.at(-1)?.index ?? index;
     }
-    // Two small entries a message, three messages; then one large entry a message, two messages.
+    // Three messages carry two small entries each, and then two messages carry one large entry each.
     expect(rounds).toEqual([[2, 2, 2], [2, 2, 1], [1, 1], [1, 1], [1, 2, 2], [2]]);
   });
 

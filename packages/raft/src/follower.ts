@@ -60,8 +60,9 @@ export function handleAppend(raft: RaftState, message: Message): void {
 }
 
 /**
- * The hint is our last entry, at or before the rejected index, whose term is not above the leader's
- * term there: entries of higher terms cannot be in its log (end of section 5.3 of the Raft paper).
+ * Rejects an append, with a hint of where the logs may match. The hint is our last entry, at or before the
+ * rejected index, whose term does not exceed the leader's term at that index. Our entries with higher
+ * terms cannot be in the leader's log (Raft paper, end of section 5.3).
  */
 function rejectAppend(raft: RaftState, { from: to, index, logTerm }: Message): void {
   const { log } = raft;
@@ -90,7 +91,7 @@ export function handleHeartbeat(raft: RaftState, { from: to, commit, context }: 
   raft.send(response);
 }
 
-/** Takes a snapshot if it is ahead of what we have (Raft paper section 7). */
+/** Accepts a snapshot from the leader if it is ahead of our log (Raft paper section 7). */
 export function handleSnapshot(raft: RaftState, { from: to, snapshot }: Message): void {
   const { index, term } = snapshot?.metadata ?? { index: 0, term: 0 };
   const isRestored = snapshot !== undefined && restoreSnapshot(raft, snapshot);
@@ -145,8 +146,8 @@ function handleReadIndexResp(raft: RaftState, { from, index, entries }: Message)
 }
 
 /**
- * Ignored with lease-based reads, because the old leader would keep serving reads while another is
- * elected.
+ * Forgets the current leader. The request is ignored with lease-based reads, because the old leader would
+ * keep serving reads while a new one is elected.
  */
 function forgetLeader(raft: RaftState): void {
   if (raft.settings.readOnlyOption === 'lease-based') {

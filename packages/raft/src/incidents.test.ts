@@ -103,7 +103,7 @@ describe('same read context retried', () => {
     const committed = network.at(2).commit;
     network.read(1, 'B');
     network.heal();
-    // The repeated request first, then the responses to its first attempt.
+    // Deliver the retried request first, and then the responses to its first attempt.
     network.send(...late);
     for (const { reads } of network.members.values()) {
       for (const { context, index } of reads) {
@@ -139,7 +139,7 @@ describe('pre-vote with lower-term nodes', () => {
     expect(network.terms).toEqual([2, 2, 0]);
     network.heal();
     network.isolate(2);
-    // The one that is behind asks first, then the other: one of them must win.
+    // The lagging node campaigns first, and then the other node. One of them must win.
     network.campaign(3);
     network.campaign(1);
     expect([network.at(1).role, network.at(3).role]).toContain('leader');
@@ -215,7 +215,7 @@ describe('joint state lost on restart', () => {
       expect(config.voters.outgoing.ids).toEqual(EXPECTED.votersOutgoing);
       expect(config.learnersNext).toEqual(EXPECTED.learnersNext);
     }
-    // The new half alone cannot elect, nor the old one.
+    // Neither half of the joint configuration can elect a leader on its own.
     for (const id of [2, 3]) network.isolate(id);
     network.campaign(1);
     expect(network.at(1).role).toBe('candidate');
@@ -277,7 +277,7 @@ describe('stuck joint after step-down', () => {
   test('a new leader leaves the joint state in place of the old one', () => {
     const network = new Network(3);
     network.elect(1);
-    // Only the leader ever sees the entry that leaves.
+    // The entry that leaves the joint configuration never reaches the followers.
     network.filter = ({ type, index }) => type !== MessageType.App || index < 2;
     network.at(1).node.proposeConfChange({
       transition: ConfChangeTransition.JointImplicit,
@@ -475,7 +475,7 @@ describe('follower stuck in probe', () => {
     takeMessages(leader);
     step(leader, MessageType.Unreachable, { from: 2 });
     expect(progressOf(leader, 2).state).toBe('probe');
-    // It has everything, so the probe is empty and its response names what we knew.
+    // The follower has all entries, so the probe is empty and its response repeats the known match index.
     step(leader, MessageType.HeartbeatResp, { from: 2, term: 1 });
     expect(takeOne(leader)).toMatchObject({ type: MessageType.App, entries: [] });
     acknowledge(leader, 2, 1);

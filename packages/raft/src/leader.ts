@@ -93,7 +93,7 @@ function handleSnapshotStatus(
   progress.appendsPaused = true;
 }
 
-/** The host could not send to a member: appends that were pipelined are probably lost. */
+/** Handles the host's report that a member is unreachable. Any pipelined appends are probably lost. */
 function handleUnreachable(raft: RaftState, { from }: Message, progress: Progress): void {
   if (progress.state === 'replicate') progress.becomeProbe();
   raft.logger?.log(
@@ -145,7 +145,8 @@ function handleAcceptance(raft: RaftState, { from, index }: Message, progress: P
     releasePendingReads(raft);
     broadcastAppend(raft);
   } else if (from !== raft.id && progress.canBumpCommit(raft.log.committed)) {
-    // It may have missed the commit index; let it apply without waiting for a heartbeat.
+    // The follower may have missed the latest commit index. Send it now, so that the follower can apply
+    // entries without waiting for a heartbeat.
     sendAppend(raft, from, { evenIfEmpty: true });
   }
   if (from === raft.id) return;

@@ -343,7 +343,7 @@ describe('positions of applying, in a log after entry 3 with entry 4 stable and 
     log.append(entries(5, 1, 1));
     log.commitTo(5);
     log.acceptApplying(index, bytes, allowUnstable);
-    // One more committed entry shows whether anything would be handed out.
+    // Commit one more entry, to find out whether applying is paused.
     log.unstable.stableTo({ index: 6, term: 1 });
     storage.append(entries(5, 1, 1));
     log.commitTo(6);

@@ -17,8 +17,8 @@ export interface LogSlice {
 }
 
 /**
- * The whole log as one: stable entries in the host's storage, the unstable tail in memory, and how
- * far it has been committed and applied.
+ * The complete Raft log, which combines the stable entries in the host's storage with the unstable tail in
+ * memory. It also tracks how far the log has been committed and applied.
  *
  * Invariant: applied <= applying <= committed <= lastIndex. `applying` is the last index handed to
  * the application, `applied` the last it has acknowledged.
@@ -86,13 +86,16 @@ export class RaftLog {
     return this.term(index) === term;
   }
 
-  /** Entries from `index` to the end, cut to `bytesMax` but at least one. */
+  /** Returns the entries from `index` to the end, limited to `bytesMax` but including at least one. */
   entriesFrom(index: number, bytesMax: number): readonly Entry[] | Compacted {
     const last = this.lastIndex;
     return index > last ? [] : this.slice(index, last + 1, bytesMax);
   }
 
-  /** Entries of [lo, hi), hi <= lastIndex + 1, cut to `bytesMax` but at least one. */
+  /**
+   * Returns the entries in [lo, hi), limited to `bytesMax` but including at least one. `hi` must not
+   * exceed `lastIndex + 1`.
+   */
   slice(lo: number, hi: number, bytesMax: number): readonly Entry[] | Compacted {
     assert(lo <= hi && hi <= this.lastIndex + 1, () => `log: [${lo}, ${hi}) is out of bounds`);
     if (lo < this.firstIndex) return 'compacted';
@@ -224,7 +227,10 @@ export class RaftLog {
 
   // Applying.
 
-  /** `allowUnstable`: an entry may be applied before our own copy of it is stable. */
+  /**
+   * Whether there are committed entries to apply. With `allowUnstable`, an entry may be applied before
+   * the local copy of it is durable.
+   */
   hasNextCommitted(allowUnstable: boolean): boolean {
     if (this.#applyingPaused || this.unstable.snapshot !== undefined) return false;
     return this.applying < this.#appliableIndex(allowUnstable);
@@ -244,7 +250,10 @@ export class RaftLog {
     return entries;
   }
 
-  /** Entries up to `index`, `bytes` in size, have been handed to the application. */
+  /**
+   * Records that the entries up to `index`, with a total size of `bytes`, were handed to the
+   * application.
+   */
   acceptApplying(index: number, bytes: number, allowUnstable: boolean): void {
     assert(index <= this.committed, () => `log: applying ${index} past commit ${this.committed}`);
     this.applying = index;
@@ -255,7 +264,7 @@ export class RaftLog {
       this.#applyingBytes >= this.applyingBytesMax || index < this.#appliableIndex(allowUnstable);
   }
 
-  /** The application has applied entries up to `index`, `bytes` in size. */
+  /** Records that the application has applied the entries up to `index`, with a total size of `bytes`. */
   appliedTo(index: number, bytes: number): void {
     assert(
       this.applied <= index && index <= this.committed,

@@ -36,7 +36,7 @@ function evaluate(raft: RaftState, change: ConfChangeV2): ChangeResult {
   return changer.simple(change.changes);
 }
 
-/** Takes over a stored membership, at start or from a snapshot. */
+/** Loads a stored membership, at startup or from a snapshot. */
 export function loadMembership(raft: RaftState, confState: ConfState): void {
   raft.tracker = new ProgressTracker(raft.settings);
   const refusal = restoreMembership(raft.tracker, confState, raft.log.lastIndex);
@@ -100,7 +100,10 @@ export function restoreSnapshot(raft: RaftState, snapshot: Snapshot): boolean {
   return true;
 }
 
-/** An outgoing voter may need the snapshot as well: its vote still counts. */
+/**
+ * Whether a node is a member. Outgoing voters are included, because their votes still count and they may
+ * need a snapshot too.
+ */
 function isMember(id: number, { voters, learners, votersOutgoing }: ConfState): boolean {
   return voters.includes(id) || learners.includes(id) || votersOutgoing.includes(id);
 }

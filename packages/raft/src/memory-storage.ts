@@ -26,8 +26,8 @@ export const EMPTY_SNAPSHOT: Snapshot = {
 };
 
 /**
- * A log in memory: for tests, and as the index in memory over a log on disk. The host writes through
- * the methods beyond `Storage`, the core only reads.
+ * An in-memory log, for use in tests or as a cache over a log on disk. The core only reads it through
+ * `Storage`. The host writes to it with the additional methods.
  */
 export class MemoryStorage implements Storage {
   #hardState = EMPTY_HARD_STATE;
@@ -71,7 +71,10 @@ export class MemoryStorage implements Storage {
     this.#hardState = hardState;
   }
 
-  /** Entries from the first new index on are replaced; what is compacted already is skipped. */
+  /**
+   * Appends entries, replacing existing ones from the first new index on. Entries that were already
+   * compacted are skipped.
+   */
   append(entries: readonly Entry[]): void {
     const first = this.firstIndex();
     const fresh = entries.filter(({ index }) => index >= first);
@@ -83,7 +86,7 @@ export class MemoryStorage implements Storage {
     for (const entry of fresh) this.#entries.push(entry);
   }
 
-  /** Replaces everything by a snapshot; one that is not newer than ours is refused. */
+  /** Replaces the whole log with a snapshot, unless the snapshot is no newer than the current one. */
   applySnapshot(snapshot: Snapshot): 'ok' | 'out-of-date' {
     const { index, term } = snapshot.metadata;
     const ours = this.#snapshot.metadata.index;
@@ -95,7 +98,10 @@ export class MemoryStorage implements Storage {
     return 'ok';
   }
 
-  /** Makes the snapshot at `index` the latest. The log stays; `compact` shortens it. */
+  /**
+   * Records a snapshot at `index` as the latest one. This does not shorten the log; use `compact` for
+   * that.
+   */
   createSnapshot(
     index: number,
     confState: ConfState | undefined,

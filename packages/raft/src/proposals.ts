@@ -29,8 +29,8 @@ export function handleProposal(raft: RaftState, { entries }: Message): RaftOutco
 }
 
 /**
- * Appends to the leader's own log; false where the limit on uncommitted bytes forbids it. We
- * acknowledge the entries to ourselves once they are stable (thesis section 10.2.1).
+ * Appends entries to the leader's own log. Returns false if that would exceed the limit on uncommitted
+ * bytes. The leader acknowledges the entries to itself once they are stable (thesis section 10.2.1).
  */
 export function appendProposal(raft: RaftState, entries: readonly Entry[]): boolean {
   if (!reserveUncommitted(raft, entries)) {
@@ -64,7 +64,10 @@ function reserveUncommitted(raft: RaftState, entries: readonly Entry[]): boolean
   return true;
 }
 
-/** Applied entries may stem from an earlier leader's term and not be counted here. */
+/**
+ * Subtracts applied entries from the uncommitted size. The result is clamped at zero, because entries
+ * from an earlier leader's term were never counted.
+ */
 export function releaseUncommitted(raft: RaftState, bytes: number): void {
   raft.uncommittedBytes = Math.max(0, raft.uncommittedBytes - bytes);
 }

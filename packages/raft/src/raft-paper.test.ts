@@ -158,7 +158,7 @@ describe('section 5.2: leader election', () => {
   );
 
   test.each<[string, number, string, string]>([
-    // Votes of servers 2, 3, ...: y yes, n no, - silent.
+    // The votes of servers 2, 3, ...: `y` grants, `n` rejects, and `-` does not respond.
     ['alone', 1, '', 'leader'],
     ['one of two', 3, 'y-', 'leader'],
     ['the other of two', 3, '-y', 'leader'],
@@ -490,7 +490,7 @@ describe('section 5.4.1: election restriction', () => {
     [[2], 1, 1, false],
     [[2], 9, 1, false],
     [[1, 2], 5, 1, false],
-    // Nothing at all.
+    // The log is empty.
     [[], 0, 0, true],
     [[1], 0, 0, false],
   ])('a voter with terms %j grants a candidate ending at %i, term %i: %s', (...row) => {
@@ -699,7 +699,7 @@ describe('thesis section 4.3: joint consensus', () => {
       voters: [1, 4, 5],
       votersOutgoing: [1, 2, 3],
     });
-    // The new majority alone, then the old one alone.
+    // Try a majority of only the new configuration, and then of only the old one.
     for (const [others, text, applied] of [
       [[2, 3], 'x', []],
       [[4, 5], 'y', ['x']],
@@ -787,6 +787,6 @@ test('thesis section 10.2.1: appends leave before the leader’s own write is do
   acknowledge(leader, 2, 2);
   acknowledge(leader, 3, 2);
   expect(progressOf(leader, 1).match).toBe(1);
-  // Two of three have it, though the leader itself has not.
+  // Two of the three servers have stored the entry, although the leader itself has not.
   expect(leader.log.committed).toBe(2);
 });

@@ -22,21 +22,17 @@ import {
  * The Raft consensus algorithm (Ongaro and Ousterhout, 2014) as a pure state machine. `step` dispatches
  * messages and `tick` advances time. The rules themselves are in the imported files.
  *
- * 1. Election (`election.ts`): a follower that times out requests votes, and wins its term with a
- * quorum. Nodes vote
- *    only for candidates whose log is at least as up to date as their own.
+ * 1. Election (`election.ts`): a follower that times out requests votes, and wins its term with a quorum.
+ *    Nodes vote only for candidates whose log is at least as up to date as their own.
  * 2. Replication (`replication.ts`, `follower.ts`): the leader appends a proposal and sends it to the
- * followers, which
- *    accept it if the preceding entry matches.
+ *    followers, which accept it if the preceding entry matches.
  * 3. Commit (`leader.ts`): the commit point is when a quorum has durably stored an entry of the leader's
- * own term.
+ *    own term.
  * 4. Apply (`storage.ts`): committed entries are handed to the host in order.
  *
  * Votes and acknowledgements are sent only after they are durable, so a crash at any step is equivalent
- * to message loss.
- * An entry that has not reached the commit point may be overwritten by a later leader. A committed entry
- * never is.
- * `RaftState` lists the numbered invariants, and `invariants.ts` asserts them.
+ * to message loss. A later leader may overwrite an entry that has not reached the commit point, but never
+ * a committed entry. `RaftState` lists the numbered invariants, and `invariants.ts` asserts them.
  */
 export class Raft extends RaftState {
   constructor(config: RaftConfig) {
@@ -113,7 +109,8 @@ export class Raft extends RaftState {
       if (this.settings.checkQuorum) {
         this.step(makeMessage(MessageType.CheckQuorum, { from: this.id }));
       }
-      // A transfer that took this long has failed; serve again (thesis section 3.10).
+      // Abandon a leadership transfer that has taken this long, and accept proposals again (thesis
+      // section 3.10).
       if (this.isLeader) this.leadTransferee = NONE;
     }
     if (!this.isLeader || this.heartbeatElapsed < this.settings.heartbeatTicks) return;

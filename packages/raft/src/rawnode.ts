@@ -129,9 +129,9 @@ export class RawNode {
   }
 
   /**
-   * To be called for every committed membership entry, when it is applied. To cancel the change, the
-   * application passes it with node id 0, on every replica alike. Returns the membership to store in
-   * snapshots.
+   * Applies a membership change. The host must call this whenever it applies a committed membership entry.
+   * To cancel the change, pass it with node id 0; all replicas must make the same decision. Returns the
+   * membership to store in snapshots.
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.#raft, asConfChangeV2(change));
@@ -231,7 +231,10 @@ export class RawNode {
     this.#raft.randomizedElectionTicks = ticks;
   }
 
-  /** Without asynchronous writes an entry may be applied in the Ready that stores it. */
+  /**
+   * Whether an entry may be applied in the same Ready that stores it. This is allowed only with
+   * synchronous writes.
+   */
   get #appliesUnstable(): boolean {
     return !this.#raft.settings.asyncStorageWrites;
   }

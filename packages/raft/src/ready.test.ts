@@ -65,7 +65,7 @@ describe('the sequence of Readys', () => {
       messages: [],
       mustSync: true,
     });
-    // 2. The empty entry too.
+    // 2. The leader's empty entry must also be stable before it counts.
     const second = turn(member);
     expect(second).toMatchObject({
       softState: { lead: 1, raftState: StateType.Leader },

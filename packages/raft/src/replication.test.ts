@@ -128,7 +128,8 @@ describe('a group', () => {
 });
 
 describe('commit rules', () => {
-  // Indexes acknowledged by node 1, 2, ...; terms of the leader's log; the term it commits in.
+  // Columns: the indexes acknowledged by nodes 1, 2, ...; the terms in the leader's log; the leader's term;
+  // the expected commit index.
   test.each<[number[], number[], number, number]>([
     [[1], [1], 1, 1],
     [[1], [1], 2, 0],
@@ -277,7 +278,8 @@ describe('a follower’s response to an append', () => {
 });
 
 describe('a rejected append skips terms on both sides', () => {
-  // Logs of leader and follower; the hint; what the leader sends after next.
+  // Columns: the leader's log; the follower's log; the rejection hint; the entry that precedes the
+  // leader's next append.
   test.each<[string, number[], number[], [number, number], [number, number]]>([
     [
       'the follower has a long tail of an old term',
@@ -353,7 +355,8 @@ describe('a rejected append skips terms on both sides', () => {
 });
 
 describe('a leader that hears of a follower', () => {
-  // Follower 2 is probed after entry 2 of three; columns: response, then match, next, messages.
+  // The leader has three entries, and probes follower 2 after entry 2. The columns give the follower's
+  // response, and the resulting match index, next index and messages.
   test.each<[string, number, boolean, number, number, number, number]>([
     ['a stale rejection: nothing', 3, true, 0, 3, 0, 0],
     ['a rejection: probes one further back', 2, true, 0, 2, 1, 0],

@@ -22,8 +22,8 @@ export function broadcastNewEntries(raft: RaftState): void {
 }
 
 /**
- * Sends the next entries to a follower, or a snapshot where they have been compacted away. False where
- * nothing was sent: the follower is paused, or there is nothing to send.
+ * Sends the next entries to a follower, or a snapshot if they have been compacted. Returns false if
+ * nothing was sent, because the follower is paused or there is nothing to send.
  */
 export function sendAppend(raft: RaftState, to: number, { evenIfEmpty }: AppendOptions): boolean {
   const progress = mustProgress(raft, to);
@@ -47,13 +47,13 @@ export function sendAppend(raft: RaftState, to: number, { evenIfEmpty }: AppendO
 }
 
 export interface AppendOptions {
-  /** Send an append without entries too. */
+  /** Whether to send an append even if it has no entries. */
   readonly evenIfEmpty: boolean;
 }
 
 /**
- * Returns no entries if the window is full. An empty append is still sent, because its rejection
- * restarts replication if all in-flight appends were lost.
+ * Returns the next entries to send, or none if the in-flight window is full. An empty append is still sent
+ * in that case, because its rejection restarts replication if all in-flight appends were lost.
  */
 function nextEntries(raft: RaftState, progress: Progress): readonly Entry[] | 'compacted' {
   if (progress.state === 'replicate' && progress.inflights.full) return [];

@@ -27,7 +27,7 @@ export function entriesSize(entries: readonly Entry[]): number {
   return bytes;
 }
 
-/** The application's bytes alone; flow control counts these. */
+/** Returns the total size of the entries' payloads, without framing. Flow control uses this measure. */
 export function payloadsSize(entries: readonly Entry[]): number {
   let bytes = 0;
   for (const { data } of entries) bytes += data?.length ?? 0;

@@ -42,10 +42,10 @@ export class RaftState {
   vote: number = NONE;
   state: StateType = StateType.Follower;
   lead: number = NONE;
-  /** The follower leadership is being handed to (thesis section 3.10). */
+  /** The follower to which leadership is being transferred (thesis section 3.10). */
   leadTransferee: number = NONE;
 
-  /** To be sent at once. */
+  /** Messages that may be sent immediately. */
   messages: Message[] = [];
   /** Messages to send, or to step locally if addressed to this node, once all current entries are stable. */
   messagesAfterAppend: Message[] = [];
@@ -109,7 +109,7 @@ export class RaftState {
       assert(message.term !== 0, () => `raft: message type ${type} needs a term`);
     } else {
       assert(message.term === 0, () => `raft: message type ${type} must not set its term`);
-      // A request may wait for a leader of any term.
+      // Proposals and read requests carry no term, because the leader of any term may handle them.
       const isRequest = type === MessageType.Prop || type === MessageType.ReadIndex;
       message.term = isRequest ? 0 : this.term;
     }

@@ -16,7 +16,10 @@ import {
 
 // Handlers for the host's storage responses: appended, snapshot installed, applied.
 
-/** Entries and snapshot handed out before this message, in this term, are on stable storage. */
+/**
+ * Handles the host's confirmation that the entries and snapshot handed to it earlier in this term are
+ * now durable.
+ */
 export function handleStorageAppendResp(raft: RaftState, message: Message): void {
   const { index, logTerm, snapshot } = message;
   if (index !== 0) raft.log.unstable.stableTo({ index, term: logTerm });
@@ -36,7 +39,10 @@ export function appliedSnapshot(raft: RaftState, snapshot: Snapshot): void {
   appliedTo(raft, index, 0);
 }
 
-/** The application has applied entries up to `index`, `bytes` of them since the last report. */
+/**
+ * Records that the application has applied the entries up to `index`. `bytes` is the size of those
+ * applied since the last report.
+ */
 export function appliedTo(raft: RaftState, index: number, bytes: number): void {
   const applied = Math.max(index, raft.log.applied);
   raft.log.appliedTo(applied, bytes);

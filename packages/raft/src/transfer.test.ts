@@ -79,7 +79,7 @@ describe('a transfer', () => {
     network.propose(1, 'x');
     network.at(1).compact();
     network.heal();
-    // It has been heard of, but its response to the snapshot is held back.
+    // Let the leader see node 3 as active, but hold back that node's response to the snapshot.
     network.ignore(MessageType.AppResp);
     network.tick(1, 2);
     network.heal();
@@ -237,7 +237,7 @@ describe('while a transfer is in progress', () => {
     expect(member.confState.learnersNext).toEqual([3]);
     member.node.proposeConfChange({ changes: [] });
     member.node.transferLeader(3);
-    // Still a voter of the outgoing half.
+    // The node is still a voter in the outgoing half.
     expect(member.leadTransferee).toBe(3);
     network.settle();
     expect(member.confState.learners).toEqual([3]);

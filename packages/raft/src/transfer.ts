@@ -5,8 +5,8 @@ import type { Progress } from './tracker/progress.ts';
 import { type Message, MessageType, NONE } from './contract/types.ts';
 
 /**
- * Hands leadership over (thesis section 3.10): no more proposals are taken, the target is brought up
- * to date and then told to campaign at once. After an election timeout the attempt is given up.
+ * Transfers leadership (thesis section 3.10). The leader stops accepting proposals, brings the target up
+ * to date, and then tells it to campaign immediately. The attempt is abandoned after an election timeout.
  */
 export function handleTransferLeader(
   raft: RaftState,

@@ -12,8 +12,8 @@ export interface EntryId {
  * installed.
  *
  * `entries[i]` is the entry at index `offset + i`. Entries below `offsetInProgress` have been handed
- * to the host for writing. `offset` may lie below the end of what is stored: then the entries here
- * replace what is stored from `offset` on.
+ * to the host for writing. If `offset` lies before the end of the stored log, the entries here replace the
+ * stored entries from `offset` on.
  *
  * Invariant: offset <= offsetInProgress <= offset + entries.length.
  */
@@ -36,7 +36,7 @@ export class Unstable {
     return this.#entries.length;
   }
 
-  /** First index after the snapshot, which a snapshot alone determines. */
+  /** The first index after the pending snapshot, or undefined if there is no such snapshot. */
   get firstIndex(): number | undefined {
     return this.snapshot && this.snapshot.metadata.index + 1;
   }
@@ -76,7 +76,7 @@ export class Unstable {
     return this.snapshotInProgress ? undefined : this.snapshot;
   }
 
-  /** Everything here has been handed to the host. */
+  /** Records that all unstable entries and the snapshot have been handed to the host for writing. */
   acceptInProgress(): void {
     this.offsetInProgress = this.offset + this.#entries.length;
     if (this.snapshot !== undefined) this.snapshotInProgress = true;
@@ -104,7 +104,10 @@ export class Unstable {
     }
   }
 
-  /** The host has installed the snapshot at `index`; a newer one may have come meanwhile. */
+  /**
+   * Records that the host has installed the snapshot at `index`. Has no effect if a newer snapshot has
+   * arrived since.
+   */
   stableSnapshotTo(index: number): void {
     if (this.snapshot?.metadata.index !== index) return;
     this.snapshot = undefined;

@@ -45,8 +45,9 @@ export class Applier {
   }
 
   /**
-   * Every node reads the catalog, the users and the directory from its replica of shard 1, also while that shard
-   * has no leader. Crash recovery of that replica therefore needs a persisted commit index.
+   * Schedules saving the commit index. Every node reads the catalog, the users and the directory from its
+   * replica of shard 1, even while that shard has no leader. After a crash, that replica must therefore be
+   * able to recover its state without learning the commit index from a leader.
    */
   #saveCommitIndexSoon(): void {
     const context = this.#context;

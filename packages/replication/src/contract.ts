@@ -10,7 +10,10 @@ export interface RaftTransport {
   /** Delivers incoming traffic to `receiver` from now on. Earlier traffic is dropped. */
   listen(receiver: RaftReceiver): void;
   send(to: number, batch: RaftBatch): void;
-  /** Should not overtake earlier batches, or groups are woken needlessly. */
+  /**
+   * Sends a node heartbeat. It should not overtake earlier batches, because that would wake quiesced
+   * groups needlessly.
+   */
   sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void;
   /**
    * Streams the chunks of a snapshot from node `from`, resuming after the key `request.after`. The
@@ -25,7 +28,7 @@ export interface RaftTransport {
 
 /** Takes the incoming Raft traffic of a node. `from` is the authenticated sender. */
 export interface RaftReceiver {
-  /** Never throws. */
+  /** Handles a batch of messages. Never throws. */
   receive(from: number, batch: RaftBatch): void;
   receiveHeartbeat(from: number, heartbeat: NodeHeartbeat): void;
   /**
@@ -59,17 +62,26 @@ export interface RaftBatch {
 
 /** Stands in for the Raft heartbeats of all quiesced groups that two nodes share. */
 export interface NodeHeartbeat {
-  /** A positive number that is new with every start of the sender. */
+  /** A positive number that identifies the sender's process, and changes at every restart. */
   readonly process: number;
   /** The sender's monotonic clock. */
   readonly sentMs: number;
-  /** From the last heartbeat that the sender received from the recipient; zeros before the first. */
+  /**
+   * Echoes the last heartbeat that the sender received from the recipient. The fields are zero if there
+   * was none.
+   */
   readonly echo: { readonly process: number; readonly sentMs: number };
   /** The hash of the quiesced groups that the sender leads and in which the recipient follows. */
   readonly hash: number;
-  /** Whether the recipient must wake the groups that it leads for the sender, whose hash differed. */
+  /**
+   * Whether the sender has detected a hash mismatch, so that the recipient must wake the groups that it
+   * leads and the sender follows.
+   */
   readonly asksToWake: boolean;
-  /** False if the sender only responds to the recipient's heartbeats. */
+  /**
+   * Whether the sender knows of a group that both nodes belong to. If not, it is only responding to the
+   * recipient's heartbeats.
+   */
   readonly sharesGroup: boolean;
 }
 
@@ -144,9 +156,9 @@ export interface Replica {
  * - `strong`: linearizable. Sees every write acknowledged anywhere before the call (thesis section 6.4).
  * - `bounded`: sees every write acknowledged more than `maxLagMs` ago.
  * - `atLeast`: sees the commit with this timestamp (`X-Themis-Commit-Token`), and all before it.
- * - `committed`: sees everything this replica knows to be committed. On a leader, such a read is strong
- * if a
- *   leadership check (ReadIndex) follows it. The wait is needed because followers may apply a commit first.
+ * - `committed`: sees everything this replica knows to be committed. On a leader, such a read is strong if
+ *   a leadership check (ReadIndex) follows it. The leader has to wait because a follower may have applied
+ *   and exposed a commit before it did.
  * - `eventual`: sees this replica's current state, however stale.
  */
 export type ReadMode =

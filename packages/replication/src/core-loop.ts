@@ -42,9 +42,8 @@ export interface CoreLoopDeps {
  * The Raft Ready loop. After every call into the core, it drains the core's output and dispatches it:
  *
  * - Entries and hard state go to the WAL, with one append for all queued work and one sync for all
- * replicas of the
- *   node. Vote requests, votes and acknowledgements are sent after the sync. A leader's appends are sent
- * immediately.
+ *   replicas of the node. Vote requests, votes and acknowledgements are sent after the sync. A leader's
+ *   appends are sent immediately.
  * - Committed entries go to the store in order, concurrently with the next WAL write.
  * - Messages go to the transport, in one batch per peer and call.
  */

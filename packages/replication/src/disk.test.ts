@@ -79,7 +79,8 @@ test('a candidate requests votes only after its own vote is durable', () =>
     disk.setCapacity(disk.usedBytes());
     for (let n = 0; n < 300; n++) await put(leader, `more${n}`, n);
     group.cut(leader.nodeId);
-    // After a restart they know no leader, and would elect the full node immediately.
+    // Restart the other nodes. They then know no leader, and would immediately vote for the node whose
+    // disk is full.
     for (const id of others) {
       await group.stop(id);
       await group.open(id, [1, 2, 3, 4, 5]);
@@ -90,7 +91,8 @@ test('a candidate requests votes only after its own vote is durable', () =>
     };
     group.hangUp(leader.nodeId);
     const next = await group.leader(others);
-    // After a restart it could win the same term again, with other entries.
+    // The full node must not request votes, because it cannot store its own. After a restart it could
+    // win the same term again, with different entries.
     expect([...asked]).not.toContain(full);
     expect(await get(next, 'more299')).toBe(299);
     disk.setCapacity(Number.POSITIVE_INFINITY);

@@ -14,8 +14,8 @@ export class Handover {
   }
 
   /**
-   * Resolves when this replica is no longer the leader. @throws MEMBER_CHANGE_REFUSED if no replica
-   * takes over in time.
+   * Resolves when this replica is no longer the leader.
+   * @throws MEMBER_CHANGE_REFUSED if no replica takes over in time.
    */
   async transfer(toNode: number | undefined): Promise<void> {
     const { env, timing, state, group, nodeId, mustRun } = this.#context;
@@ -53,8 +53,8 @@ export class Handover {
   }
 
   /**
-   * The target may take over at any later time in this term, so lease reads are disabled for the rest of
-   * the term.
+   * Offers leadership to a replica. The target may take over at any later time in this term, so lease reads
+   * are disabled for the rest of the term.
    */
   #offer(target: number): void {
     const { state, step } = this.#context;

@@ -147,8 +147,8 @@ export function snapshotFile(shard: number, id: string): string {
 }
 
 /**
- * Reads the entries of a complete snapshot file. @throws DATA_CORRUPT if the file is truncated or
- * damaged.
+ * Reads the entries of a complete snapshot file.
+ * @throws DATA_CORRUPT if the file is truncated or damaged.
  */
 export async function* readSnapshotFile(
   disk: Disk,

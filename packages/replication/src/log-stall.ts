@@ -2,13 +2,16 @@ import type { Log } from '@themisdb/base';
 import type { Wal } from '@themisdb/wal';
 import { ticksOf, type Timing } from './timing.ts';
 
-/** A slow disk must not cause elections, so the log gets longer than a silent peer does. */
+/**
+ * The number of election timeouts after which the log counts as stalled. It is more than a silent peer
+ * is allowed, so that a merely slow disk does not cause elections.
+ */
 const stalledAfterElections = 2;
 
 /**
- * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. Such a node
- * cannot commit, so it stops its node heartbeats and its leaders fall silent, and other nodes take over.
- * A full disk is not a stall, because its writes fail at once.
+ * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. A node with
+ * a stalled log cannot commit, so it stops sending both node heartbeats and its leaders' messages, which
+ * makes other nodes take over. A full disk does not count as a stall, because its writes fail immediately.
  */
 export class LogStall {
   readonly #wal: Pick<Wal, 'stats'>;

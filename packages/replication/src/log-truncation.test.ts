@@ -22,7 +22,10 @@ async function withGroup(
   });
 }
 
-/** The oldest indexes on disk and in memory. The entry before the latter is kept for its term. */
+/**
+ * Returns the oldest log index on disk and in memory. The disk keeps one earlier entry, whose term is
+ * needed.
+ */
 function firstOf(group: SimGroup, id: number): { readonly log: number; readonly memory: number } {
   return {
     log: group.member(id).wal!.bounds(1)!.first,

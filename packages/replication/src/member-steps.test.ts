@@ -25,18 +25,21 @@ import type { SimGroup } from './testing/sim-group.ts';
 const refused = { code: 'MEMBER_CHANGE_REFUSED' };
 const nameOf = new Map(Object.entries(ConfChangeType).map(([name, type]) => [type, name]));
 
-/** `AddNode 4, RemoveNode 3`; empty for the end of a joint membership. */
+/**
+ * Describes a change, such as `AddNode 4, RemoveNode 3`. The text is empty for leaving a joint
+ * configuration.
+ */
 function describe({ changes }: ConfChangeV2): string {
   return changes.map(({ type, nodeId }) => `${nameOf.get(type)} ${nodeId}`).join(', ');
 }
 
-/** A leader on node 1 of the voters 1, 2 and 3, whose changes are in force at once. */
+/** A fake leader on node 1 with the voters 1, 2 and 3, whose membership changes take effect immediately. */
 class FakeLeader {
   readonly env = makeSimEnv(1);
   readonly proposed: string[] = [];
   readonly commit = 500;
   readonly progress = new Map<number, Pick<ProgressView, 'state' | 'match'>>();
-  /** How long a joint membership stays. */
+  /** How long a joint configuration lasts. */
   jointMs = 0;
   readonly #group = new Group({
     clock: this.env.clock,

@@ -113,7 +113,7 @@ test.each([81, 82, 83])(
       await removed.discard({ replicaId, nextReplica });
       expect(removed.status()).toMatchObject({ isMember: false, appliedIndex: 0, members: [] });
       expect(await keysIn(group.member(node).engine)).toBeLessThan(5);
-      // It stays inactive after a restart, although its settings list the initial members.
+      // The removed replica stays inactive after a restart, although its settings list the initial members.
       group.crash(node);
       const opened = await group.open(node, [1, 2, 3]);
       await group.sleep(10_000);
@@ -170,12 +170,12 @@ test('a majority that lost its disks cannot overwrite the surviving replica', ()
     for (const id of others) group.wipe(id);
     group.crash(leader.nodeId);
     for (const id of others) await group.open(id, [1, 2, 3]);
-    // They know only each other's new incarnations, so they cannot detect the loss.
+    // The two wiped nodes know only each other's new incarnations, so they cannot detect the data loss.
     await group.open(leader.nodeId, [1, 2, 3]);
     await group.sleep(5000);
     const old = group.replica(leader.nodeId);
     expect(old.status().role).not.toBe('leader');
-    // The acknowledged entries remain in its log, from which they can be recovered.
+    // The acknowledged entries remain in the old leader's log, from which they can be recovered.
     expect(old.status().lastIndex).toBe(lastIndex);
   }));
 

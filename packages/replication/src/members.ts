@@ -71,7 +71,7 @@ export class Members {
   async #replace(node: number, by: number, endMs: number): Promise<void> {
     const { group, nodeId } = this.#context;
     const successor = group.replicaOn(by);
-    // An earlier attempt has promoted the successor of a sole voter.
+    // Resume an interrupted replacement of a sole voter, whose successor has already been promoted.
     if (successor !== undefined && this.#voters.has(successor) && this.#voters.size === 2)
       return this.#remove(node, endMs);
     const removed = this.#mustBeRemovable(node, by);
@@ -94,7 +94,8 @@ export class Members {
 
   async #placeReplica(node: number, endMs: number): Promise<number> {
     await this.#untilApplied(endMs);
-    // Use at least the node id: a node that wrongly started as an initial voter has that as its replica id.
+    // Use at least the node id. If the node was mistakenly started as an initial voter, its replica
+    // already has that id.
     const id = Math.max(this.#context.group.membership.nextReplica, node);
     const placements = encodePlacements(new Map([[id, node]]));
     this.#propose([{ type: ConfChangeType.AddLearnerNode, nodeId: id }], placements);

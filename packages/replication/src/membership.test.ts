@@ -43,7 +43,7 @@ test('in records of format 1 replicas have the numbers of their nodes', () => {
     [2, 2],
     [3, 3],
   ]);
-  // Any node number may have been in use.
+  // In the old format, any node id may have been used as a replica id.
   expect(membership.nextReplica).toBe(1_000_000_001);
   const state = decodeState(
     bytesOf('0103070201010108010902090103010203000000000d736e617073686f74732f312d7805'),

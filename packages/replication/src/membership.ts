@@ -25,7 +25,8 @@ const nodeNumberMax = 1_000_000_000;
 const formats = { nodesAreReplicas: 1, current: 2 } as const;
 
 /**
- * The initial members use their node ids as replica ids, because all of them know those.
+ * Returns the membership of a new group. The initial members use their node ids as replica ids, so that
+ * they all agree on the ids without communicating.
  * @param learners The members that do not vote.
  */
 export function firstMembership(
@@ -67,8 +68,8 @@ export function changedMembership(
 }
 
 /**
- * `[2][configuration][count][replica, node]...[next replica]`, integers as varints. Format 1: the
- * configuration alone.
+ * Encodes a membership as `[2][configuration][count][replica, node]...[next replica]`, with integers as
+ * varints. Format 1 contained only the configuration.
  */
 export function encodeMembership({ confState, nodes, nextReplica }: Membership): Uint8Array {
   const out = new ByteWriter(64);

@@ -41,7 +41,7 @@ export class Sleepers {
       this.#hash = (this.#hash + hashModulus - sleeper.hash) % hashModulus;
   }
 
-  /** Each replica removes itself as it wakes. */
+  /** Wakes all replicas in the set. Each one removes itself from the set as it wakes. */
   wake(): void {
     for (const sleeper of this.#all) sleeper.wake();
   }
@@ -58,14 +58,22 @@ export class PeerNode {
   heardMs: number = Number.NEGATIVE_INFINITY;
   /** The tick at which the peer last resumed after a pause, other than a restart. */
   resumedTick: number = Number.NEGATIVE_INFINITY;
-  /** How many heartbeats have matched `followed`, and the tick of the last. */
+  /**
+   * The number of the peer's heartbeats whose hash matched `followed`. `matchedTick` is the tick of the
+   * latest one.
+   */
   matches = 0;
   matchedTick: number = Number.NEGATIVE_INFINITY;
-  /** The peer sent the last matching heartbeat after this time on the local monotonic clock. */
+  /**
+   * A lower bound, on the local monotonic clock, for the time at which the peer sent the last matching
+   * heartbeat.
+   */
   matchedAfterMs: number = Number.NEGATIVE_INFINITY;
   /** Consecutive heartbeats that did not match. */
   mismatches = 0;
-  /** Whether the next heartbeat must ask the peer to wake the groups that it leads here. */
+  /**
+   * Whether the next heartbeat must ask the peer to wake the groups that it leads and this node follows.
+   */
   mustAskToWake = false;
 }
 
@@ -75,7 +83,7 @@ export interface NodeHeartbeatsDeps {
   readonly transport: Pick<RaftTransport, 'sendHeartbeat'>;
   /** Lists the other nodes of all groups. Called only after `membersChanged`. */
   readonly listPeers: () => ReadonlySet<number>;
-  /** Called when a node is heard for the first time, after a silence, or from a new process. */
+  /** Called when a heartbeat arrives from a node that is new, was silent, or has restarted. */
   readonly onReturn: (node: number) => void;
 }
 
@@ -141,7 +149,8 @@ export class NodeHeartbeats {
     if (this.#now % this.#ticks.heartbeat !== 0) return;
     const sharing = (this.#sharing ??= this.#deps.listPeers());
     for (const node of sharing) this.#send(node, true);
-    // A node that is being added to a group does not know the members yet.
+    // Also respond to peers that claim to share a group, because this node may be joining a group whose
+    // members it does not know yet.
     for (const [node, peer] of this.#peers)
       if (!sharing.has(node) && peer.last?.sharesGroup === true && !this.isSilent(peer))
         this.#send(node, false);
@@ -168,7 +177,7 @@ export class NodeHeartbeats {
       peer.matchedTick = this.#now;
       peer.matchedAfterMs = echo.process === this.#process ? echo.sentMs : Number.NEGATIVE_INFINITY;
     } else if (++peer.mismatches === 2) {
-      // A single mismatch may be due to a message in flight.
+      // Act only on the second mismatch, because a single one may be caused by a message in flight.
       peer.mismatches = 0;
       peer.mustAskToWake = true;
       peer.followed.wake();

@@ -139,8 +139,8 @@ export class NodeReplicas {
   }
 
   /**
-   * Warns once per shard. Otherwise nodes configured with different shard counts would silently lack
-   * replicas.
+   * Logs a warning, once per shard, when a peer addresses a shard that is unknown here. Without it, nodes
+   * configured with different shard counts would silently lack replicas.
    */
   #noteUnknown(node: number, shard: number): void {
     if (this.#known.has(shard)) return;
@@ -193,7 +193,8 @@ export class NodeReplicas {
     const { heartbeats, ticking } = this.#ticker;
     if (this.#transport !== noTransport) this.#logStall.tick();
     for (const replica of ticking) replica.tick(nowMs);
-    // A replica that wakes now is given this tick among those that it missed.
+    // Tick the heartbeats after the replicas, so that a replica woken here counts this tick as missed
+    // and does not get it twice.
     heartbeats.tick();
     if (!this.#logStall.isStalled) heartbeats.sendWhenDue();
     this.#scheduleTick();

@@ -65,8 +65,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Streams a pinned snapshot, or the current state if `id` is absent. @throws SNAPSHOT_GONE if it was
-   * released.
+   * Streams a pinned snapshot, or the current state if `id` is absent.
+   * @throws SNAPSHOT_GONE if it was released.
    */
   async *serve(
     { id, after }: Omit<SnapshotRequest, 'shard'>,

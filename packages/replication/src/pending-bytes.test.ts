@@ -82,7 +82,7 @@ test.each([1, 3])('commits wait while too much is not applied, in a group of %i'
     await group.sleep(900);
     const { lastIndex: taken, appliedIndex } = leader.status();
     expect(appliedIndex).toBe(lastIndex);
-    // Each is some 200 bytes long.
+    // Each entry is about 200 bytes long.
     expect(taken - lastIndex).toBeGreaterThan(10);
     expect(taken - lastIndex).toBeLessThan(50);
     await Promise.all(writers);

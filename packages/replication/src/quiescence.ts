@@ -18,9 +18,15 @@ export interface QuiescenceDeps {
 interface Sleep extends Sleeper {
   readonly term: number;
   readonly index: number;
-  /** By replica id: on a leader the followers that it quiesced, on a follower the leader. */
+  /**
+   * The peers' nodes, by replica id. On a leader, these are the followers that it quiesced. On a
+   * follower, the only peer is the leader.
+   */
   readonly peers: ReadonlyMap<number, PeerNode>;
-  /** Set on a follower, with the number of its heartbeats that had matched before. */
+  /**
+   * Set only on a follower: the leader's node, and its count of matching heartbeats when the replica
+   * quiesced.
+   */
   readonly leader?: { readonly node: PeerNode; readonly matches: number };
 }
 
@@ -31,17 +37,19 @@ const idleHeartbeats = 2;
  * Quiescence: an idle Raft group stops ticking, and node heartbeats stand in for its Raft heartbeats, so
  * the cost of an idle node does not depend on its number of shards. The Raft core only sees fewer ticks.
  *
- * 1. A leader whose log is committed, applied and matched by all reachable followers (a quorum) sends them
- *    a last heartbeat. It marks this batch, and every later one until it wakes, as `isQuiesced`.
+ * 1. When a leader's log is committed, applied, and matched by all reachable followers, and these form a
+ *    quorum with the leader, it sends them a final heartbeat. It marks that batch as `isQuiesced`, and
+ *    likewise every later batch until it wakes.
  * 2. A follower quiesces when such a heartbeat commits its whole log.
- * 3. Each node heartbeat carries the hash of the quiesced groups that its sender leads for the recipient.
- *    If the recipient's hash differs twice in a row, both wake all these groups. That repairs lost and
- *    reordered messages, and reveals a leader that stopped while its node lives.
+ * 3. Each node heartbeat carries a hash of the quiesced groups that the sender leads and the recipient
+ *    follows. If the recipient's own hash differs twice in a row, both nodes wake all these groups. This
+ *    repairs the effects of lost and reordered messages, and detects a leader that has stopped while its
+ *    node is still running.
  *
  * A replica wakes on a proposal or any other call into the core, and on any message except those of a
- * ReadIndex round; a round wakes it only if it stays unanswered for an interval. It also wakes when the
- * connection to the node of its leader or of a follower breaks, when that node has been silent for an
- * election timeout, and when it returns or restarts. Nothing is persisted: a replica starts awake.
+ * ReadIndex round. A ReadIndex round wakes it only if no response arrives within a heartbeat interval. The
+ * replica also wakes when the node of its leader, or of one of its followers, disconnects, is silent for an
+ * election timeout, comes back, or restarts. Nothing is persisted, so a replica always starts awake.
  *
  * Invariants:
  * 1. The term and the log of a quiesced replica do not change.
@@ -74,9 +82,10 @@ export class Quiescence {
   }
 
   /**
-   * A time before which every acknowledged write is applied here, or -Infinity. A matching node heartbeat
-   * shows that the leader was still at this term and index after the time that it echoes. If the two
-   * replicas are a quorum, no other leader can have existed then.
+   * A time such that every write acknowledged before it is applied on this follower, or -Infinity if none is
+   * known. A matching node heartbeat proves that the leader was still at this term and index after the time
+   * that the heartbeat echoes. If the leader and this follower together form a quorum, no other leader can
+   * have existed at that time.
    */
   get freshMs(): number {
     const { machine, log } = this.#context;
@@ -92,8 +101,8 @@ export class Quiescence {
   }
 
   /**
-   * Quiesces the group if it has been idle for long enough. Call it before the core's tick, whose ordinary
-   * heartbeat could otherwise overtake the last one.
+   * Quiesces the group if it has been idle for long enough. Call this before ticking the core, because the
+   * core's regular heartbeat could otherwise overtake the final one.
    */
   tick(): void {
     if (this.isQuiesced || ++this.#idleTicks <= idleHeartbeats * this.#ticks.heartbeat) return;
@@ -110,31 +119,37 @@ export class Quiescence {
       ]);
   }
 
-  /** Call it before the core gets a batch, which may wake the replica. */
+  /** Wakes the replica if the batch requires it. Call this before passing the batch to the core. */
   beforeBatch(batch: RaftBatch): void {
     if (!this.#isQuiet(batch)) this.#wake(batch.from);
   }
 
-  /** Call it after the core got a batch, which may quiesce a follower. */
+  /** Quiesces a follower if the batch allows it. Call this after passing the batch to the core. */
   afterBatch(batch: RaftBatch): void {
     if (!batch.isQuiesced) return;
     this.#contactTick = this.#deps.heartbeats.now;
     if (this.#sleep === undefined) this.#follow(batch);
   }
 
-  /** Wakes the replica for a call into the core, whose messages will wake the others. */
+  /**
+   * Wakes the replica before a call into the core. The messages that result from the call will wake its
+   * peers.
+   */
   wakeForWork(): void {
     this.#wake(undefined);
   }
 
-  /** Wakes the replica, and the others by an empty batch. */
+  /** Wakes the replica, and wakes its peers by sending them an empty batch. */
   wake(): void {
     const peers = this.#sleep?.peers.keys() ?? [];
     this.#wake(undefined);
     if (!this.#context.isStopped) for (const id of peers) this.#deps.send(id, []);
   }
 
-  /** Whether the batch leaves a quiesced replica as it is, and does not count as work for a leader. */
+  /**
+   * Whether a batch is routine traffic, which neither wakes a quiesced replica nor counts as work for a
+   * leader.
+   */
   #isQuiet({ from, messages, isQuiesced }: RaftBatch): boolean {
     const { state } = this.#context;
     if (messages.length === 0 || this.#sleep?.peers.has(from) === false) return false;
@@ -161,7 +176,7 @@ export class Quiescence {
     for (const id of group.others) {
       const node = heartbeats.peer(group.nodeOf(id)!);
       const isReachable = !heartbeats.isSilent(node);
-      // The node and its replica must agree: both answer, or neither does.
+      // Do not quiesce if a node responds but its replica does not, or vice versa.
       if (isReachable !== group.isActive(id)) return undefined;
       if (!isReachable) continue;
       const member = progress.get(id);
@@ -199,7 +214,7 @@ export class Quiescence {
     probe('a replica quiesced');
   }
 
-  /** `sender` is the replica whose batch caused this, if any. */
+  /** Wakes the replica. `sender` is the replica whose batch caused the wake-up, if any. */
   #wake(sender: number | undefined): void {
     this.#idleTicks = 0;
     const sleep = this.#sleep;
@@ -215,11 +230,14 @@ export class Quiescence {
     if (sleep.leader === undefined) return this.#catchUpLeader(sleep);
     if (sender !== undefined && sleep.peers.has(sender)) return;
     this.#catchUpFollower(sleep.leader.node);
-    // The leader may not have received what woke this follower.
+    // Wake the leader too, because it may not have received the message that woke this follower.
     if (sender !== undefined) for (const id of sleep.peers.keys()) this.#deps.send(id, []);
   }
 
-  /** A leader that lost its quorum to silence has already waited an election timeout. */
+  /**
+   * If a quiesced leader has lost its quorum because followers went silent, advances its clock by the
+   * election timeout that has already passed.
+   */
   #catchUpLeader({ peers }: Sleep): void {
     const { heartbeats, step } = this.#deps;
     const heard = [this.#context.log.state.replicaId];
@@ -228,7 +246,7 @@ export class Quiescence {
     step((core) => tickTimes(core, this.#ticks.election));
   }
 
-  /** Invariant 2. */
+  /** Gives a waking follower the ticks that it missed while it was quiesced (invariant 2). */
   #catchUpFollower(leader: PeerNode): void {
     const { election } = this.#ticks;
     const missed = this.#deps.heartbeats.now - Math.max(this.#contactTick, leader.matchedTick);
@@ -240,8 +258,9 @@ export class Quiescence {
   }
 
   /**
-   * The followers of a dead node notice it together, and have equal logs. They campaign in turn, because
-   * random timeouts would split the vote in some of hundreds of groups. The order varies with the shard.
+   * Returns the number of ticks by which this follower delays its campaign. All followers of a failed node
+   * notice the failure at the same time, and their logs are equal. With hundreds of groups, random timeouts
+   * would split the vote in some, so the followers campaign in a fixed order that varies with the shard.
    */
   #campaignDelay(): number {
     const { group, state, shard, log } = this.#context;

@@ -60,7 +60,7 @@ test('strong reads of one turn share one round', () =>
   withGroup(74, async (group, leader) => {
     const before = group.messagesFrom(leader.nodeId);
     await Promise.all(Array.from({ length: 100 }, () => leader.awaitReadable(strong, soon)));
-    // One heartbeat to each of two peers, and those of a tick that may come between.
+    // Expect one heartbeat to each of the two peers, plus two more if a regular tick falls in between.
     expect(group.messagesFrom(leader.nodeId) - before).toBeLessThanOrEqual(4);
     expect(group.messagesFrom(leader.nodeId) - before).toBeGreaterThanOrEqual(2);
   }));

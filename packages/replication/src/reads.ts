@@ -19,7 +19,10 @@ interface Round {
 
 export interface ReadsDeps {
   readonly quiescence: Pick<Quiescence, 'freshMs'>;
-  /** Starts a round without waking the replica, which then watches `oldestRoundMs`. */
+  /**
+   * Starts a ReadIndex round without waking the replica. A quiesced replica uses `oldestRoundMs` to
+   * notice a round that gets no response.
+   */
   readonly readIndex: (context: Uint8Array) => void;
 }
 
@@ -31,7 +34,7 @@ const roundsMax = 4;
  *
  * 1. Reads that arrive together are batched into a round, identified by a unique context.
  * 2. The leader notes its commit index (the read index) and confirms its leadership with a quorum of
- * heartbeats.
+ *    heartbeat responses.
  * 3. The reads proceed once this replica has applied the read index.
  *
  * A round without a response within an election timeout is retried under a new context. Nothing is

@@ -29,7 +29,7 @@ async function openLog(
   });
 }
 
-/** A log whose state records find no space where `isFull` says so. */
+/** Opens a log whose state records fail with DISK_FULL whenever `isFull` returns true. */
 async function withFullDisk(
   isFull: (index: number) => boolean,
   body: (log: ReplicaLog, env: SimEnv) => Promise<void>,

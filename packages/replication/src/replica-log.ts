@@ -115,7 +115,8 @@ export class ReplicaLog implements Storage {
     const { term, vote } = this.#state;
     // The commit index is not persisted. Applied entries are known to be committed.
     const known = Math.max(this.#options.applied().index, this.cache.before.index);
-    // So are the entries up to `changedAt`, which were applied before the restart.
+    // The entries up to `changedAt` are also known to be committed, because they were applied before
+    // the restart.
     const commit = Math.max(known, Math.min(this.#state.changedAt, this.cache.lastIndex));
     return { hardState: { term, vote, commit }, confState: this.#options.confState() };
   }
@@ -292,7 +293,10 @@ function entryOf(record: WalRecord): Entry {
   return { index, term, type: undefined, data: entryDataOf(record) };
 }
 
-/** If the first retained record is already applied, it only supplies the term that precedes the second. */
+/**
+ * Builds the entry cache from the WAL. If the first retained entry is already applied, only its term is
+ * kept, for matching the entry that follows.
+ */
 function cacheOf(entries: readonly Entry[], applied: AppliedPosition): EntryCache {
   const first = entries[0];
   const last = entries.at(-1);

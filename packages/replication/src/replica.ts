@@ -276,7 +276,9 @@ export class RaftReplica implements Replica {
     return this.#context.group.membership.nodes.values();
   }
 
-  /** Wakes a leader whose follower on `node` may have missed something. */
+  /**
+   * Wakes a quiesced leader when `node` comes back, because its follower there may have missed messages.
+   */
   peerReturned(node: number): void {
     if (this.isElected && this.#context.group.replicaOn(node) !== undefined)
       this.#quiescence.wake();
@@ -388,7 +390,10 @@ export class RaftReplica implements Replica {
     this.#loop.resume();
   }
 
-  /** A learner never campaigns, so the core alone would believe in its last leader forever. */
+  /**
+   * Makes a learner forget a leader that has gone silent. Learners never campaign, so the core would
+   * otherwise keep reporting that leader forever.
+   */
   #forgetSilentLeader(core: RawNode): void {
     const { group, state, log } = this.#context;
     if (state.leader === 0 || !group.membership.confState.learners.includes(log.state.replicaId))

@@ -41,8 +41,8 @@ export class Roles {
 
   /**
    * Lets the store accept writes once every entry before this term is applied (invariant 3 in
-   * `replica.ts`) and the node knows cluster time. A sole member does not wait for that, because it needs no
-   * peer otherwise. Call it after each apply and tick.
+   * `replica.ts`) and the node knows cluster time. A sole member does not wait for cluster time, because
+   * that would make it depend on other nodes. Call this after each apply and each tick.
    */
   enableWrites(): void {
     const { state, machine, env, group, fail } = this.#context;

@@ -55,7 +55,7 @@ test.each([131, 132, 133, 134])(
       group.hangUp(nodeId);
       const startMs = group.scheduler.nowMs;
       await group.until(() => others.some((id) => group.replica(id).status().role === 'leader'));
-      // 200 ms of heartbeat times 0.25 to 1.25, and the votes.
+      // The election takes 0.25 to 1.25 heartbeat intervals of 200 ms, plus the time for the votes.
       expect(group.scheduler.nowMs - startMs).toBeLessThan(400);
     }),
 );

@@ -30,7 +30,8 @@ export class SnapshotFetch {
    */
   take(from: number, message: Message, snapshot: Snapshot): void {
     const { env, shard, transport } = this.#context;
-    // The leader is notified when the installation finishes, and may then find this snapshot unnecessary.
+    // Ignore announcements during an installation. The leader is notified when it finishes, and may
+    // then find another snapshot unnecessary.
     if (this.#isInstalling) return;
     const id = utf8Decode(snapshot.data!);
     const previous = this.#incoming;

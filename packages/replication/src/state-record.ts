@@ -22,8 +22,9 @@ export interface ReplicaState {
   /** A snapshot installation in progress, which must be finished first at startup. */
   readonly installing: PendingInstall | undefined;
   /**
-   * A committed index: at least that of the last applied membership change. A power failure can roll the engine
-   * back before it, and without this index the replica would act on an obsolete membership.
+   * A committed index, at or above that of the last applied membership change. A power failure can roll the
+   * engine back to before that change. Without this index, the replica would then act on an obsolete
+   * membership.
    */
   readonly changedAt: number;
   /** The replicas this one has heard from, by id. */

@@ -4,22 +4,25 @@ import { tokensPerValue, valueBoundary, type TokenRange } from './shard-map.ts';
 import { tokenOfText } from './token.ts';
 
 /**
- * The part of a collection's definition that places its entities.
+ * The part of a collection's definition that determines where its entities lie on the token ring.
  *
- * With a shard key, both `collection/_key` and a URN must locate an entity without a lookup. So the value
- * is the **prefix** of the `_key`, and H, the upper 32 bits of xxh64(prefix), begins both the uuid and the
- * ring token. One value is therefore one range of 2^32 ring tokens, in every collection.
+ * With a shard key, it must be possible to locate an entity from either `collection/_key` or its URN,
+ * without a lookup. The shard key value is therefore the **prefix** of the `_key`, and both the uuid and the
+ * ring token begin with H, the upper 32 bits of xxh64(prefix). Each shard key value thus corresponds to one
+ * range of 2^32 ring tokens, which is the same in every collection.
  *
- * In a co-located namespace, H is that of the namespace's name, and keys and uuids are as anywhere else.
+ * In a co-located namespace, H is computed from the namespace's name instead, and affects only the ring
+ * token. Keys and uuids have their ordinary form.
  *
- * The rule comes from the definition and never from the version of a uuid, because users may bring
- * version 8 UUIDs of their own. `loadTokenHash` must have resolved before anything here is hashed.
+ * The placement rule is always taken from the definition and never inferred from the version of a uuid,
+ * because users may supply their own version 8 UUIDs. `loadTokenHash` must have resolved before calling any
+ * function in this file that computes a hash.
  */
 export interface EntityPlacement {
   readonly uuidNamespace: Uint8Array;
-  /** The name of the attribute. */
+  /** The name of the shard key attribute, if the collection has one. */
   readonly shardKey?: string | undefined;
-  /** The name of the namespace, if it is co-located. That excludes a shard key. */
+  /** The name of the namespace, if it is co-located. A co-located collection cannot have a shard key. */
   readonly colocatedIn?: string | undefined;
 }
 

@@ -8,7 +8,10 @@ export const tokensEnd: bigint = 2n ** 64n;
 /** The number of ring tokens that belong to one value of a shard key. */
 export const tokensPerValue: bigint = 2n ** 32n;
 
-/** Rounds a ring token down to a boundary that divides no value of a shard key. */
+/**
+ * Rounds a ring token down to a boundary at which a range can be split without separating entities with
+ * the same shard key value.
+ */
 export function valueBoundary(token: bigint): bigint {
   return token - (token % tokensPerValue);
 }
@@ -82,7 +85,10 @@ export function shardName(shard: number): string {
   return `shard-${String(shard).padStart(3, '0')}`;
 }
 
-/** A map of `count` shards, 1 to `count`, each with one range; their sizes differ by one shard key value at most. */
+/**
+ * Returns a map that divides the ring evenly among shards 1 to `count`. Each shard gets one range, and
+ * the sizes differ by at most `tokensPerValue`.
+ */
 export function equalArcs(count: number): ShardMap {
   assert(Number.isSafeInteger(count) && count >= 1, () => `${count} is not a number of shards`);
   const startOf = (n: number): bigint => valueBoundary((BigInt(n) * tokensEnd) / BigInt(count));

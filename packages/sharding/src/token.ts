@@ -12,7 +12,10 @@ let loaded: Promise<TokenHash> | undefined;
 let hashText: TokenHash | undefined;
 let hashBytes: ((text: Uint8Array) => bigint) | undefined;
 
-/** Compiles the hash once per process (WebAssembly, no code from strings). */
+/**
+ * Loads the hash function, whose WebAssembly module is compiled once per process. No JavaScript is
+ * generated from strings.
+ */
 export function loadTokenHash(): Promise<TokenHash> {
   loaded ??= xxhash().then(({ h64, h64Raw }) => {
     hashBytes = (text) => h64Raw(text);

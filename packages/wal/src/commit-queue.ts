@@ -49,7 +49,10 @@ interface QueuedRelocation {
 export interface QueueEvents {
   /** Called when all waiting appends are durable or have failed. */
   readonly idle: () => void;
-  /** Called when a batch failed: `lost` will not be written, `waiting` still will. */
+  /**
+   * Called when a batch has failed. The frames in `lost` will never be written, while those in `waiting`
+   * remain queued.
+   */
   readonly lost: (lost: readonly FrameFields[], waiting: readonly FrameFields[]) => void;
   /** Called after each batch, since it may have freed a segment. */
   readonly committed: () => void;
@@ -182,8 +185,8 @@ export class CommitQueue {
   }
 
   /**
-   * Selects the appends that fit with the moved records into the active segment, or else into a new
-   * one.
+   * Selects the appends that fit into the active segment together with the relocated records. If not even
+   * the first one fits, the batch goes into a new segment.
    */
   #take(movedBytes: number): { readonly batch: Waiting[]; readonly rolls: boolean } {
     const { end, allocated } = this.#segments.active;
@@ -262,7 +265,7 @@ export class CommitQueue {
       for (const { reject } of [...relocated, ...this.#relocations.splice(0)]) reject(this.failure);
       this.#lose(all, [], this.failure);
     } else if (relocated.length > 0) {
-      // Perhaps only the moved records did not fit, so the appends are tried again without them.
+      // The appends may fit without the relocated records, so retry them on their own.
       for (const { reject } of relocated) reject(error);
       this.#waiting = all;
     } else {
@@ -271,8 +274,8 @@ export class CommitQueue {
   }
 
   /**
-   * When the disk is full every waiting append fails, since a later one of the same group would leave a
-   * gap. Truncations stay in the queue: they fit into the reserved space, and free more.
+   * Fails all waiting appends when the disk is full, because writing a later append of the same group would
+   * leave a gap. Truncations stay queued, because they fit into the reserved space and will free more space.
    */
   #refuse(batch: readonly Waiting[], all: readonly Waiting[], error: unknown): void {
     const hasAppends = batch.some(({ isAppend }) => isAppend);

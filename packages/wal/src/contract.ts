@@ -3,33 +3,23 @@
  * group per shard).
  *
  * - **Order**: `replay` returns records in the order of the `append` calls. Within a group, `index`
- * increases by one
- *   per record. An `append` at an existing index discards the group's records from that index on, as
- * when a new Raft
- *   leader overwrites an uncommitted tail. An empty group may start at any index: after a snapshot,
- * truncate the whole
- *   group and then append.
+ *   increases by one per record. An `append` at an existing index discards the group's records from that
+ *   index on, as when a new Raft leader overwrites an uncommitted tail. An empty group may start at any
+ *   index: after a snapshot, truncate the whole group and then append.
  * - **Durability**: `append` resolves when its records are on disk. All appends made in one event loop
- * iteration or
- *   during a sync share one `fdatasync` (group commit). After a crash, any prefix of the unacknowledged
- * records may exist.
+ *   iteration or during a sync share one `fdatasync` (group commit). After a crash, any prefix of the
+ *   unacknowledged records may exist.
  * - **Torn tail**: an incomplete or damaged batch at the end of the last segment is assumed to be
- * unacknowledged. It is
- *   truncated on open, logged, and counted in `tornBytes`. Earlier damage fails with `LOG_CORRUPT`,
- * naming the file and
- *   offset. Damage in the last batch before a crash is indistinguishable from a torn write, so `close`
- * appends a marker
- *   that makes it detectable after a clean shutdown.
- * - **Errors**: after `DISK_FULL` the log ends at its last good record and remains usable. All queued
- * appends fail with
- *   it so that no group gets a gap, and so do a group's later appends until it resumes at the first
- * failed index. A
- *   failed sync is fatal and never retried: in-flight and later calls reject with `STORE_FAILED`. A
- * payload above 64 MiB
- *   or an append above 256 MiB fails with `LIMIT_EXCEEDED`.
- * - **Ownership**: the caller must not modify payloads until `append` settles. Payloads from `replay`
- * are views into
- *   one buffer per batch, and must be copied if they are kept.
+ *   unacknowledged. It is truncated on open, logged, and counted in `tornBytes`. Earlier damage fails with
+ *   `LOG_CORRUPT`, naming the file and offset. Damage in the last batch before a crash is indistinguishable
+ *   from a torn write, so `close` appends a marker that makes it detectable after a clean shutdown.
+ * - **Errors**: after `DISK_FULL`, the log ends at its last good record and remains usable. To prevent
+ *   gaps, all queued appends fail with the same error, and so do a group's later appends until the group
+ *   resumes at its first failed index. A failed sync is fatal and never retried: in-flight and later calls
+ *   reject with `STORE_FAILED`. A payload above 64 MiB or an append above 256 MiB fails with
+ *   `LIMIT_EXCEEDED`.
+ * - **Ownership**: the caller must not modify payloads until `append` settles. Payloads from `replay` are
+ *   views into one buffer per batch, and must be copied if they are kept.
  */
 export interface Wal {
   append(records: readonly WalRecord[]): Promise<void>;
@@ -66,13 +56,13 @@ export interface Wal {
 }
 
 export interface WalRecord {
-  /** u32. */
+  /** The group that the record belongs to, an unsigned 32-bit integer. */
   readonly group: number;
   /** Starts at 1; below 2^53. */
   readonly index: number;
   /** Raft term; below 2^53. A single node stays in term 1. */
   readonly term: number;
-  /** u8 whose meaning the owner defines (entry, hard state, …). */
+  /** A byte whose meaning the caller defines, for example to tell log entries from hard state. */
   readonly kind: number;
   readonly payload: Uint8Array;
 }
@@ -83,9 +73,9 @@ export interface WalStats {
   readonly bytes: number;
   /** The part of `bytes` that is still needed. */
   readonly liveBytes: number;
-  /** Acknowledged since open. */
+  /** The number of appends acknowledged since the log was opened. */
   readonly appends: number;
-  /** Acknowledged since open. */
+  /** The number of records acknowledged since the log was opened. */
   readonly records: number;
   readonly syncs: number;
   /** Bytes written to disk since open, including headers and moved records. */

@@ -165,7 +165,7 @@ describe('a full disk', () => {
       env.disk.fail({ operation: 'write', code: 'DISK_FULL' });
       const late: Promise<void>[] = [];
       const broken = wal.append([record(1, 2), record(2, 1)]).catch((error: unknown) => {
-        // In the same turn, before any other caller sees the failure.
+        // Append in the same event loop turn, before any other caller sees the failure.
         late.push(wal.append([record(1, 3)]), wal.append([record(2, 2)]));
         throw error;
       });
@@ -212,7 +212,7 @@ describe('a failed sync', () => {
       await expect(collect(wal, 1)).rejects.toMatchObject(failed);
       const syncs = env.trace.tail().filter((line) => line.includes(' datasync ')).length;
       await wal.close();
-      // Never retried, not even by closing.
+      // The failed sync is never retried, not even when the log is closed.
       expect(env.trace.tail().filter((line) => line.includes(' datasync ')).length).toBe(syncs);
     }),
   );

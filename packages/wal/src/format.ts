@@ -11,7 +11,7 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
  * |---|---|---|
  * | 0 | 8 | magic `THEMWAL` and a zero byte |
  * | 8 | 4 | format version |
- * | 12 | 4 | crc32c of bytes 16-47, started with the format version |
+ * | 12 | 4 | crc32c of bytes 16-47, seeded with the format version |
  * | 16 | 4 | segment number |
  * | 20 | 4 | salt, random per segment |
  * | 24 | 8 | zero |
@@ -21,7 +21,7 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
  *
  * | offset | bytes | field |
  * |---|---|---|
- * | 0 | 4 | crc32c of bytes 4-39, started with salt xor file offset |
+ * | 0 | 4 | crc32c of bytes 4-39, seeded with salt xor file offset |
  * | 4 | 4 | payload bytes |
  * | 8 | 4 | crc32c of the payload |
  * | 12 | 4 | file offset of the first frame of the batch this frame was written with |
@@ -96,7 +96,7 @@ export interface FrameLocation {
   readonly batchStart: number;
 }
 
-/** Writes a frame at `at`; the bytes up to `at + frameBytes` are all set. */
+/** Writes a frame at offset `at`, overwriting all `frameBytes` bytes, including the padding. */
 export function encodeFrame(
   out: Uint8Array,
   view: DataView,

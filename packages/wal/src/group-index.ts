@@ -10,7 +10,7 @@ export interface RecordLocation {
 interface Chunk {
   readonly segments: Uint32Array;
   readonly offsets: Uint32Array;
-  /** Zero where there is no record. */
+  /** The length of each record's frame, or zero if there is no record at that position. */
   readonly bytes: Uint32Array;
 }
 

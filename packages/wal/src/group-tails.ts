@@ -23,8 +23,8 @@ export class GroupTails {
   }
 
   /**
-   * Adds the records to the waiting ones. Returns false if one of them follows a record whose append
-   * failed. A gap, or an index below the group's first, is an error of the caller.
+   * Registers the records as queued. Returns false if one of them follows a record whose append failed. The
+   * caller must not leave a gap, or use an index below the group's first.
    */
   tryAppend(records: readonly WalRecord[]): boolean {
     const groups = new Set<number>();
@@ -55,7 +55,7 @@ export class GroupTails {
     }
   }
 
-  /** No appends are waiting, so the index alone describes the groups. */
+  /** Call this when no appends are queued. The log index then describes all groups on its own. */
   settled(): void {
     this.#tails = new Map();
   }
@@ -73,7 +73,7 @@ export class GroupTails {
     tail.next = index + 1;
   }
 
-  /** Undefined when the group holds nothing. */
+  /** Returns the index range of a group, or undefined if the group is empty. */
   #tail(group: number): Tail | undefined {
     let tail = this.#tails.get(group);
     if (tail === undefined) {

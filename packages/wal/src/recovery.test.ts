@@ -19,11 +19,11 @@ const corrupt = (number: number, offset: number): object => ({
   details: { file: path(number), offset },
 });
 
-// Frames of records of 20 bytes are 64 bytes long, the last 4 being padding.
+// The frame of a 20-byte record is 64 bytes long, including 4 bytes of padding.
 const paddingBytes = 4;
 const nth = (n: number): number => headerBlockBytes + n * 64;
 
-/** Three batches of two records each, then the process dies. */
+/** Writes three batches of two records each, and then kills the process. */
 async function threeBatches(env: SimEnv): Promise<void> {
   const wal = await open(env);
   for (const first of [1, 3, 5]) await wal.append(records(1, first, first + 1));
@@ -134,7 +134,7 @@ describe('the end of the log', () => {
   );
 });
 
-/** Several segments, closed. Records of 2,000 bytes: five to a segment. */
+/** Writes several segments, each with five records of 2,000 bytes, and closes the log. */
 async function severalSegments(env: SimEnv): Promise<void> {
   const wal = await open(env);
   for (const one of records(1, 1, 20, 2_000)) await wal.append([one]);

@@ -75,7 +75,7 @@ async function openSegments(disk: Disk, place: LogLocation, segments: Segment[])
   }
 }
 
-/** Undefined when the file has neither a header nor frames. */
+/** Opens a segment file. Returns undefined if the file has neither a header nor frames. */
 async function openSegment(
   disk: Disk,
   path: string,
@@ -162,9 +162,10 @@ async function readIn(env: Env, segments: readonly Segment[]): Promise<Recovered
 }
 
 /**
- * Makes the last batch durable, because it counts as acknowledged from now on but its writer may have
- * died before the sync or seen it fail. After a failed sync the kernel considers the pages clean and a
- * later sync skips them, so they are rewritten. Earlier batches were synced before this one began.
+ * Makes the last batch durable. From now on the batch counts as acknowledged, but the previous process may
+ * have died before syncing it, or the sync may have failed. After a failed sync, the kernel considers the
+ * pages clean and a later sync would skip them, so they are rewritten first. Earlier batches need no such
+ * treatment, because they were synced before this one began.
  */
 async function makeDurable(last: Segment | undefined, batchStart: number): Promise<void> {
   if (last === undefined) return;

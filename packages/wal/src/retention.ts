@@ -10,9 +10,10 @@ import type { Segments } from './segments.ts';
 const relocatedBytesMax: number = 1024 * 1024;
 
 /**
- * Removes old segments without live records. If less than half of the closed segments is live but the
- * oldest still has live records, they are relocated to the end. The log thus stays below twice its live
- * size plus the active and the spare segment. Each relocated byte is matched by at least one freed byte.
+ * Removes old segments that have no live records. If less than half of the data in the closed segments is
+ * live, the live records of the oldest segment are relocated to the end of the log, so that the segment can
+ * be removed too. The log thus stays below twice its live size, plus the active and the spare segment. For
+ * each byte that is relocated, at least one byte is freed.
  */
 export class Retention {
   readonly #segments: Segments;

@@ -63,7 +63,7 @@ export async function scanFrames(
 }
 
 export interface Remainder {
-  /** The last byte that is not zero lies before this offset; `from` when all are zero. */
+  /** An offset after the last non-zero byte, or `from` if all remaining bytes are zero. */
   readonly end: number;
   /**
    * Whether there is a frame from a batch that began after `from`, which proves that the data before it
@@ -76,7 +76,8 @@ export interface Remainder {
 export async function inspectRemainder(segment: Segment, from: number): Promise<Remainder> {
   let end = from;
   for (let start = from; ; start += windowBytes) {
-    // Windows overlap by one header, so that none is missed between two.
+    // Consecutive read windows overlap by the size of a frame header, so that a header on a boundary is
+    // not missed.
     const bytes = await segment.file.read(start, windowBytes + frameHeaderBytes);
     const used = usedLength(bytes);
     if (used > 0) {

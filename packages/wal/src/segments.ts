@@ -93,7 +93,8 @@ export class Segments {
     const { end, allocated } = this.active;
     if (this.#spare !== undefined || 2 * end < allocated) return;
     this.#spare = this.#create(this.#nextNumber(), 0).catch((error: unknown) => {
-      // The error is only reported to an append if there is still no space when it needs some.
+      // Only log the error. An append fails only if it needs the new segment and there is still no
+      // space then.
       this.#env.log.write('warn', 'the next log segment could not be prepared', { error });
       return undefined;
     });

@@ -44,7 +44,7 @@ export class ChunkQueue implements AsyncIterable<Uint8Array> {
     return { next: () => this.#read(), return: () => this.leave() };
   }
 
-  /** Whether nothing is left to read and nothing more will come. */
+  /** Whether the stream has ended and all of its chunks have been read. */
   get isOver(): boolean {
     return this.#isOver;
   }

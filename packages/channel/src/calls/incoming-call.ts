@@ -48,7 +48,7 @@ export class IncomingCall implements CallContext, Expiring {
     return this.#host.peer;
   }
 
-  /** Created on first access, because most handlers never use it. */
+  /** The call's abort signal. It is created on first access, because most handlers never use it. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();

@@ -19,8 +19,8 @@ export interface PeerOptions extends ChannelOptions {
   /** Default 2,000. */
   readonly connectTimeoutMs?: number;
   /**
-   * After the n-th failure in a row the next attempt waits a random time below `backoffMinMs` × 2ⁿ, at
-   * most `backoffMaxMs`. Defaults 50 and 2,000.
+   * After n consecutive failures, the next attempt is delayed by a random time below `backoffMinMs` × 2ⁿ,
+   * capped at `backoffMaxMs`. The defaults are 50 and 2,000.
    */
   readonly backoffMinMs?: number;
   readonly backoffMaxMs?: number;
@@ -234,7 +234,10 @@ export class ConnectingPeer implements Peer {
     this.#change('down', error);
   }
 
-  /** Nodes that are started together find each other within seconds, which needs no warning. */
+  /**
+   * Whether the peer may still be starting. Nodes that start together need a few seconds to connect,
+   * which does not merit a warning.
+   */
   #mayBeStarting({ code }: ThemisError, nowMs: number): boolean {
     return !this.#wasUp && code === 'CONNECTION_FAILED' && nowMs - this.#startedMs < startupGraceMs;
   }

@@ -31,7 +31,10 @@ export interface ByteLinkOptions {
   readonly refused: (error: ThemisError) => void;
 }
 
-/** Carries frames over a byte stream, including hello, long messages in parts, keep-alive and goodbye. */
+/**
+ * Carries frames over a byte stream. Also handles the hello and goodbye frames, keep-alives, and the
+ * fragmentation of long messages.
+ */
 export class ByteLink implements FrameLink {
   readonly #connection: NetworkConnection;
   readonly #options: ByteLinkOptions;

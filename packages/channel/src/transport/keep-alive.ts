@@ -3,8 +3,8 @@ import type { TimerHandle, Timers } from '@themisdb/base';
 const intervalsPerDeath = 4;
 
 /**
- * Detects a dead peer by counting intervals without data, not by comparing times: when the event
- * loop was blocked for long, that counts as one silent interval, and the peer is not blamed for it.
+ * Detects a dead peer by counting intervals without data, instead of comparing times. A long stall of the
+ * local event loop then counts as only one silent interval, so it does not make the peer look dead.
  */
 export class KeepAlive {
   readonly #timers: Timers;

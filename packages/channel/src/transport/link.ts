@@ -15,11 +15,14 @@ export interface FrameLink {
     value: number,
     body: Uint8Array,
   ): void;
-  /** The next frame is sent at once, and not at the end of the turn. */
+  /** Requests that the next frame be sent immediately, instead of at the end of the event loop turn. */
   hurry?(): void;
   /** Bytes waiting to be sent. */
   readonly bufferedBytes: number;
-  /** Says goodbye with the reason, then closes; `closed` follows on a later turn. */
+  /**
+   * Sends a goodbye frame with the reason, and closes the link. `FrameSink.closed` is called in a later
+   * event loop turn.
+   */
   close(reason: GoodbyeReason, text: string): void;
 }
 

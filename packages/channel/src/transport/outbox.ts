@@ -5,8 +5,8 @@ const slabBytes = 65_536;
 const copyBytesMax = 8_192;
 
 /**
- * Batches what is sent in one event-loop turn into a few large writes. Small pieces are copied into
- * a slab, no part of which is ever reused, because the network layer may still hold it.
+ * Batches the data sent in one event loop turn into a few large writes. Small pieces are copied into a
+ * slab. Slab memory is never reused, because the network layer may still hold a reference to it.
  */
 export class Outbox {
   #slab = new Uint8Array(slabBytes);

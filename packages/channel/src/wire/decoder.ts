@@ -63,7 +63,8 @@ export class FrameDecoder {
   }
 
   #keep(bytes: Uint8Array, at: number): void {
-    // With its first length byte set, `#finishPartial` takes the rest of an incomplete frame.
+    // Store only the first length byte here, and let `#finishPartial` buffer the rest of the incomplete
+    // frame.
     this.#lengthBuffer[0] = bytes[at]!;
     this.#lengthFilled = 1;
     if (at + 1 < bytes.length) this.#finishPartial(bytes.subarray(at + 1));

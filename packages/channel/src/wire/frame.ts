@@ -43,7 +43,7 @@ export const lengthBytes = 4;
 /** The longest fixed part at the start of a body: operation and deadline. */
 export const fixedBytesMax = 6;
 
-/** Bytes between the head and the free part of the body. */
+/** Returns the size of the fixed fields at the start of the body, for a frame type. */
 export function fixedBytesOf(type: number): number {
   switch (type) {
     case frameTypes.message:

@@ -7,7 +7,10 @@ import { FrameFault } from './faults.ts';
 /** Versions this build speaks. */
 export const protocolVersions = { min: 1, max: 1 } as const;
 
-/** The maximum length of a hello. The configured limits do not apply yet. */
+/**
+ * The maximum length of a hello. It is fixed, because the configured limits apply only after the
+ * handshake.
+ */
 export const helloBytesMax = 65_536;
 
 /** "ThemisDB" */

@@ -102,8 +102,8 @@ export class Jobs {
   }
 
   /**
-   * Reverses the last job, canceling it first if it is running. @throws MOVE_REFUSED if there has never
-   * been a job.
+   * Reverses the last job, canceling it first if it is running.
+   * @throws MOVE_REFUSED if there has never been a job.
    */
   undo(order?: Job['order']): Promise<void> {
     return this.#start((state) => {

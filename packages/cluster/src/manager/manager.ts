@@ -99,8 +99,8 @@ export class Manager {
   }
 
   /**
-   * Returns the ranges that would move. A split may target a shard that must be added first. @throws
-   * MOVE_REFUSED
+   * Returns the ranges that would move. A split may target a shard that must be added first.
+   * @throws MOVE_REFUSED
    */
   async plan(wanted: Resharding): Promise<readonly RangeMove[]> {
     const { ranges, nodes } = this.#context;

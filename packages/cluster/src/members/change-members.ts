@@ -32,8 +32,8 @@ interface ChangeRequest {
 }
 
 /**
- * Changes the membership of a shard through its leader, local or remote. @throws REQUEST_TIMEOUT,
- * MEMBER_CHANGE_REFUSED
+ * Changes the membership of a shard through its leader, local or remote.
+ * @throws REQUEST_TIMEOUT, MEMBER_CHANGE_REFUSED
  */
 export async function changeAtLeader(
   { clock, nodes, shards, guard }: ChangeMembersDeps,
@@ -60,8 +60,8 @@ export async function changeAtLeader(
 }
 
 /**
- * Handles the manager's request to change the membership of a shard that this node leads. @throws
- * NOT_LEADER, MEMBER_CHANGE_REFUSED
+ * Handles the manager's request to change the membership of a shard that this node leads.
+ * @throws NOT_LEADER, MEMBER_CHANGE_REFUSED
  */
 export async function takeMemberChange(
   { shards, guard }: Pick<ChangeMembersDeps, 'shards' | 'guard'>,

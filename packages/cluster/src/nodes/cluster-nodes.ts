@@ -148,7 +148,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Listens for other nodes and starts connecting to them. @throws CONFIG_INVALID if the port is in use.
+   * Listens for other nodes and starts connecting to them.
+   * @throws CONFIG_INVALID if the port is in use.
    */
   static async open(options: ClusterNodesOptions): Promise<ClusterNodes> {
     const nodes = new ClusterNodes(options);

@@ -7,7 +7,10 @@ import { afterMove, nextMove, type Move, type Placement } from './next-move.ts';
 
 const range = (count: number): number[] => Array.from({ length: count }, (_, n) => n + 1);
 
-/** Five nodes hold 60 shards; `added` more have just joined, and `leaving` is drained. */
+/**
+ * Builds a placement in which five nodes hold 60 shards, `added` more nodes have just joined, and
+ * `leaving` is being drained.
+ */
 function placementOf(added: number, leaving?: number): Placement {
   const initialVoters = range(5);
   return {

@@ -62,7 +62,10 @@ async function outcomeOf(work: Promise<TestResponse>): Promise<unknown> {
   );
 }
 
-/** Node 2 leads, and responds with these errors in order; undefined is success. */
+/**
+ * Makes node 2 the leader, which responds with the given errors in order. Undefined stands for a
+ * successful response.
+ */
 async function write(
   words: readonly (Error | undefined)[],
   facts: Partial<ClusterRequest<TestResponse>> = {},

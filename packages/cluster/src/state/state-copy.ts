@@ -19,8 +19,8 @@ export class StateCopy {
   }
 
   /**
-   * Loads the copy from the data folder. @throws FORMAT_UNKNOWN if the file is damaged or has a newer
-   * format.
+   * Loads the copy from the data folder.
+   * @throws FORMAT_UNKNOWN if the file is damaged or has a newer format.
    */
   static async open(disk: Disk): Promise<StateCopy> {
     const text = await readTextFile(disk, file);

@@ -87,7 +87,10 @@ test.each(cases)(
     for (const order of orders)
       for (const restarted of [1, 2, 3])
         await withServers([1, 2, 3], async (servers) => {
-          /** Checks for three seconds that nothing is ahead, and returns the largest error seen. */
+          /**
+           * Checks for three seconds that no node's cluster time or retention time is ahead of the true
+           * time. Returns the largest lag seen.
+           */
           const watch = async (): Promise<number> => {
             let worstMs = 0;
             for (let n = 0; n < 12; n++, await servers.sleep(250))

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { estimateTime } from './cluster-time.ts';
 
 const month = 30 * 86_400_000;
-/** The errors of correct clocks, and of wrong ones. */
+/** The offsets from the true time that correct clocks and wrong clocks may have. */
 const correct = [-200, 0, 200];
 const errors = [...correct, -month, month];
 const isCorrect = (errorMs: number): boolean => Math.abs(errorMs) <= 200;
@@ -14,7 +14,10 @@ function* multisets(count: number, from = 0): Generator<number[]> {
     for (const rest of multisets(count - 1, n)) yield [errors[n]!, ...rest];
 }
 
-/** Every combination of own clock, one to six samples, earlier cluster time and network delay. */
+/**
+ * Generates every combination of local clock, one to six peer samples, previous cluster time and network
+ * delay.
+ */
 function* rounds(): Generator<{
   clocks: number[];
   currentMs: number | undefined;

@@ -36,7 +36,7 @@ test('changes of all shards come in one order, those of a transaction together',
           Array.from({ length: size }, (_, i) => doc({ _key: `${n}-${i}`, n })),
         ),
       );
-    // At the same time, on one shard and on several.
+    // Run single-shard and multi-shard transactions concurrently.
     await Promise.all(Array.from({ length: 40 }, (_, n) => insert(n, n % 3 === 0 ? 7 : 1)));
     const all = await followAll(store, { limit: 1000 });
     expect(all.length).toBe(14 * 7 + 26);

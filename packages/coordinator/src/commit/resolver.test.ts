@@ -24,7 +24,10 @@ async function valuesOf(store: Store, collection: CollectionInfo): Promise<unkno
   return records.map((record) => record?.document()['v']);
 }
 
-/** The node dies when it has made so many of the calls of a commit; the last one may still arrive. */
+/**
+ * Returns a transport whose node crashes once it has made `calls` calls of a commit. With `lastArrives`,
+ * the call in flight is still delivered.
+ */
 function dyingAfter(calls: number, lastArrives: boolean): { carry: Carry; made: () => number } {
   let made = 0;
   const never = new Promise<never>(() => {});
@@ -64,7 +67,7 @@ test.each([true, false])(
           expect([...prepared.all, ...prepared.decisions]).toEqual([]);
         }
       }
-      // Up to some call nothing is done, and from there on everything.
+      // The transaction aborts if the crash comes before a certain call, and commits for every later crash.
       expect(outcomes).toEqual([...outcomes].sort());
       expect(outcomes).toContain(true);
       expect(outcomes).toContain(false);

@@ -25,7 +25,7 @@ async function readSeries(
   return points;
 }
 
-/** Writes a few hundred points, and at times removes one, in one transaction. */
+/** Writes a few hundred points in one transaction, and sometimes removes one. */
 async function writeSome(
   store: Store,
   cpu: CollectionInfo,

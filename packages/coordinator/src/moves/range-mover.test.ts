@@ -140,7 +140,7 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
       ),
     );
     await store.recordOwners();
-    // The source does not hear of the decision, and has to ask for it.
+    // The source shard is not told of the decision, and has to ask for it.
     vi.spyOn(participantOf(stores.get(1)!), 'commitPrepared').mockRejectedValueOnce(
       new Error('lost'),
     );

@@ -12,7 +12,7 @@ async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<vo
   else await t.put(c, doc({ _key: key, n: prng.below(1000) }));
 }
 
-/** An eighth of all tokens goes from one shard to the next. */
+/** Moves an eighth of the ring from one shard to the next. */
 async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
   const from = 1 + prng.below(3);
   const start = (tokensEnd / 8n) * BigInt(prng.below(8));
@@ -34,7 +34,7 @@ test.each([1, 2, 3, 4, 5])(
         for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
       };
       await writeMuch();
-      // The index is loaded while others write.
+      // The index is loaded under concurrent writes.
       await Promise.all([store.createIndex(c, { type: 'near', fields: ['n'] }), writeMuch()]);
       const open: Transaction[] = [];
       for (let step = 0; step < 15; step++) {

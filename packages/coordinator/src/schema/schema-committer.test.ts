@@ -9,11 +9,11 @@ import { openOverGroups } from '../testing/coordinators.ts';
 interface TwoNodes {
   readonly groups: readonly ShardGroup[];
   readonly stores: readonly [Coordinator, Coordinator];
-  /** Carries the calls of the first node. */
+  /** The transport for the calls of the first node. */
   carry: ReplicaTransport;
 }
 
-/** Two shards on two nodes, of which the first `owners` have tokens. The first node leads. */
+/** Opens two shards on two nodes. The first `owners` shards own tokens, and the first node leads. */
 async function withTwoNodes(owners: number, body: (nodes: TwoNodes) => Promise<void>) {
   const env = makeSimEnv(3);
   await env.run(async () => {
@@ -66,7 +66,7 @@ test.each([0, 1])(
       const reader = store.begin();
       expect(await allOf(reader.scanIndex(seats, byRow, { equal: [7] }))).toEqual([]);
       await reader.insert(seats, doc({ _key: staying, row: 7 }));
-      // The other replica remembers what is written only as long as something is open there.
+      // Hold a transaction open on the other replica, which tracks recent writes only while one is open.
       const held = groups[0]!.replicas[1]!.store.begin();
 
       const range = { start: tokensEnd / 2n, end: tokensEnd };

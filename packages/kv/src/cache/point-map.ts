@@ -21,8 +21,8 @@ const droppedMax = 32;
 
 /**
  * A two-way set-associative cache of single keys. Lookups, inserts and evictions are nearly free, which
- * suits random reads of data larger than the cache. A key evicts another only on its second miss in that
- * set.
+ * suits random reads of a data set that is larger than the cache. A key may evict another only when it
+ * misses for the second time in its set.
  */
 export class PointMap {
   readonly #bytesMax: number;
@@ -79,7 +79,8 @@ export class PointMap {
     let slot = this.#slotOf(key, hash);
     if (slot < 0) this.#evict((slot = this.#victim(hash & this.#mask)));
     else this.#clearSlot(slot);
-    // Copy both: keys share their buffers, and native buffers are costly to retain.
+    // Copy the key and the value. Either may be a view into a larger buffer, which would be costly to
+    // retain.
     this.#points[slot] = { key: key.slice(), value: value?.slice(), validFrom, bytes };
     this.#hashes[slot] = hash;
     this.#bytes += bytes;

@@ -90,8 +90,8 @@ export class Prewarmer {
   }
 
   /**
-   * Reads a region with one scan per step, because the cache rejects the results of a scan that many
-   * writes have overtaken.
+   * Reads a region with a new scan for each step, because the cache rejects the results of a scan if too
+   * many writes have happened since it began.
    */
   async #read({ gte, lt }: KvRange, region: Region): Promise<void> {
     const { engine, freeBytes, pause } = this.#options;

@@ -37,8 +37,8 @@ export interface ReadCacheOptions {
  *
  * Writes are numbered in call order. These rules keep the cache coherent:
  * 1. A write invalidates every run that it touches when it is called, before the engine sees it.
- * 2. A read result is admitted only if no write has touched it since the last write that had resolved
- * when the read began. Each run is therefore valid from its `validFrom` until now.
+ * 2. The result of a read is admitted only if its keys were not touched by any write that was unresolved
+ * when the read began, or that came later. Each run is therefore valid from its `validFrom` until now.
  * 3. A snapshot may use a run if it includes write `validFrom`, or if no write in between touched the run.
  * 4. A multiGet or scan that combines runs with engine reads uses a snapshot taken in the same event
  * loop turn as its first cache lookup, so it never sees a partial batch.
@@ -74,7 +74,10 @@ const pointsShare = 0.4;
 /** A cached run needs this many entries to justify interrupting a native scan. */
 const resumeEntriesMin = 32;
 const resumeRunsTried = 4;
-/** Longer scans fill the cache well enough without prewarming. */
+/**
+ * Only scans up to this length count as misses for prewarming. Longer scans fill the cache well enough
+ * on their own.
+ */
 const lookUpEntriesMax = 256;
 const pauseEntries = 4096;
 

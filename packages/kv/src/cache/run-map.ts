@@ -50,7 +50,7 @@ export class RunMap {
     return run;
   }
 
-  /** Some runs in [gte, lt) by key, those nearest to `gte` (or to `lt` when `reverse`). */
+  /** Returns the runs in [gte, lt) that are nearest to `gte`, or nearest to `lt` if `reverse` is set. */
   near(
     gte: Uint8Array | undefined,
     lt: Uint8Array | undefined,

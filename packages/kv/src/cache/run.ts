@@ -31,7 +31,7 @@ export class Run {
     entries: readonly KvEntry[],
     validFrom: number,
   ) {
-    // Copies, because keys share their buffers.
+    // Copy the bounds, because a key may be a view into a larger shared buffer.
     this.from = from.slice();
     this.to = to?.slice();
     this.count = entries.length;

@@ -22,7 +22,10 @@ export class WriteLog {
     }
   }
 
-  /** Records only the last puts if they do not all fit, since the others would be overwritten at once. */
+  /**
+   * Records packed puts. If they do not all fit into the log, only the last ones are recorded, because
+   * they would immediately displace the others.
+   */
   #addPuts(number: number, puts: KvPuts): void {
     const count = putCount(puts);
     const first = Math.max(0, count - length);

@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 
-/** The URL itself is never shown, because it may hold a password. */
+/** Builds the error for a malformed URL. The message omits the URL, because it may contain a password. */
 export function badUrl(fault: string): Error {
   return themisError('CONFIG_INVALID', { message: `the URL of the metadata store ${fault}` });
 }

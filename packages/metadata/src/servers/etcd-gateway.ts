@@ -52,7 +52,7 @@ export class EtcdGateway {
       // This header makes a member without a leader fail immediately.
       headers: { 'grpc-metadata-hasleader': 'true', ...(token && { authorization: token }) },
     });
-    // An error after the head of the response also fails the reading of its body.
+    // Ignore late errors here. An error after the response headers also surfaces when the body is read.
     request.on('error', () => undefined).end(JSON.stringify(body));
     const [response] = (await once(request, 'response')) as [http.IncomingMessage];
     return parseResponse(response.statusCode, await text(response)) as T;
@@ -64,7 +64,8 @@ function parseResponse(status: number | undefined, body: string): object {
     header?: object;
     message?: string;
   };
-  // Without this check, the `{}` of some other server would look like an absent key.
+  // Require etcd's response header. Otherwise, an empty `{}` from a server that is not etcd would look
+  // like an absent key.
   if (status === 200 && response.header !== undefined) return response;
   const message =
     response.message ?? `unexpected response ${status} ${JSON.stringify(body.slice(0, 120))}`;

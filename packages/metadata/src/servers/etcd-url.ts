@@ -15,8 +15,8 @@ const endpointForm = /^(\[[\da-f:.]+\]|[\w.-]+)(?::(\d+))?$/i;
 const defaultPort = '2379';
 
 /**
- * Parses by hand, because `URL` does not accept a list of hosts. @throws CONFIG_INVALID if the URL is
- * malformed.
+ * Parses by hand, because `URL` does not accept a list of hosts.
+ * @throws CONFIG_INVALID if the URL is malformed.
  */
 export function parseEtcdUrl(url: string): EtcdAddress {
   const [, secure, name, password = '', hosts, query = ''] = form.exec(url) ?? [];

@@ -96,7 +96,7 @@ export class PostgresMetadata implements MetadataStore {
 
 function endpointOf(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  // An @ after the host means that part of the password was parsed as the host.
+  // An @ after the host indicates an unescaped password, part of which was parsed as the host.
   if (
     !url?.hostname ||
     url.hostname.includes(',') ||

@@ -24,7 +24,7 @@ export interface MetadataServer {
 
 type Controls = Pick<MetadataServer, 'url' | 'stop' | 'restart' | 'wipe'>;
 
-/** A single member need not wait a second before it elects itself. */
+/** Shortens etcd's election timeout, so that a single member does not wait a second to elect itself. */
 const quickElection = { 'heartbeat-interval': '20', 'election-timeout': '100' };
 
 /** Starts etcd. If it is not installed, prints a notice and returns undefined. */
@@ -50,7 +50,8 @@ export function startTestEtcd(): Promise<MetadataServer | undefined> {
 /** Starts PostgreSQL. If it is not installed, prints a notice and returns undefined. */
 export function startTestPostgres(): Promise<MetadataServer | undefined> {
   return startServer(async (folder) => {
-    // Only the process crashes here, and recovery would otherwise sync a thousand files.
+    // Disable fsync, which is safe because these tests kill only the process. Recovery would otherwise
+    // sync a thousand files.
     const postgres = await PostgresProcess.create(folder, ['fsync=off']);
     if (postgres === undefined) return undefined;
     const stop = (): Promise<void> => postgres.end('SIGQUIT');

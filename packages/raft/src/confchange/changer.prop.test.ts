@@ -15,7 +15,7 @@ function adopt(tracker: ProgressTracker, result: ChangeResult): void {
   tracker.reconfigure(result.membership.config, result.membership.progress);
 }
 
-/** Any steps that leave node 1 a voter, so that the last voter is never removed. */
+/** Generates random steps that leave node 1 a voter, so that the last voter is never removed. */
 function someSteps(prng: Prng, count: number): ConfChangeSingle[] {
   return Array.from({ length: count }, () => ({
     type: prng.pick(Object.values(ConfChangeType)),

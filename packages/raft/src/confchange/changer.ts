@@ -30,8 +30,8 @@ export class Changer {
   }
 
   /**
-   * Changes at most one voter, which keeps every old and new majority overlapping (thesis section
-   * 4.1); any number of learners.
+   * Applies a change without joint consensus. It may affect any number of learners but at most one voter,
+   * which ensures that every old majority overlaps every new one (thesis section 4.1).
    */
   simple(changes: readonly ConfChangeSingle[]): ChangeResult {
     const { voters } = this.#tracker.config;
@@ -49,7 +49,7 @@ export class Changer {
   enterJoint(autoLeave: boolean, changes: readonly ConfChangeSingle[]): ChangeResult {
     const { voters } = this.#tracker.config;
     if (voters.isJoint) return refused('config is already joint');
-    // A group that never had a member is set up by simple changes.
+    // A group without members must be initialized with simple changes.
     if (voters.incoming.size === 0) return refused("can't make a zero-voter config joint");
     const draft = this.#draft();
     draft.outgoing = draft.incoming;

@@ -12,9 +12,9 @@ import { isConfChangeV2 } from './kind.ts';
 import { WireReader, WireWriter } from './wire.ts';
 
 /**
- * Configuration changes as bytes of a log entry, in the protobuf form of the library
- * (https://protobuf.dev/programming-guides/encoding/). Fields left out of the value are left out of
- * the bytes; a change with nothing in it has no bytes at all.
+ * Encodes a configuration change as the data of a log entry, in etcd's protobuf format
+ * (https://protobuf.dev/programming-guides/encoding/). Absent fields are omitted, so an empty change is
+ * encoded as zero bytes.
  */
 export function encodeConfChange(change: AnyConfChange): { type: EntryType; data: Uint8Array } {
   return isConfChangeV2(change)

@@ -4,7 +4,7 @@ import { MajorityConfig } from '../quorum/majority.ts';
 import type { TrackerConfig } from '../tracker/config.ts';
 import type { Progress } from '../tracker/progress.ts';
 
-/** A membership being rewritten; the original is never touched. */
+/** A mutable copy of a membership, to which changes are applied without affecting the original. */
 export class Draft {
   incoming: MajorityConfig;
   outgoing: MajorityConfig;
@@ -42,7 +42,7 @@ export class Draft {
     else this.#learners.add(id);
   }
 
-  /** The progress of an outgoing voter stays: its acknowledgements still count. */
+  /** Removes a member. An outgoing voter keeps its progress, because its acknowledgements still count. */
   remove(id: number): void {
     this.incoming = this.incoming.without(id);
     this.#learners.delete(id);

@@ -16,8 +16,8 @@ export function asConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 
 }
 
 /**
- * What applying a change does to the configuration: `simple` changes one voter, `enter` goes through
- * a joint configuration (left again by the leader where `autoLeave` holds), `leave` ends it.
+ * The effect of a change on the configuration. `simple` changes at most one voter. `enter` starts a joint
+ * configuration, which the leader leaves automatically if `autoLeave` is set. `leave` ends it.
  */
 export type ConfChangeKind =
   | { readonly kind: 'simple' }
@@ -25,8 +25,8 @@ export type ConfChangeKind =
   | { readonly kind: 'leave' };
 
 /**
- * Classifies a change. Several steps always use a joint configuration, because whether they need one
- * depends on the configuration they are applied to.
+ * Classifies a change. A change with several steps always uses a joint configuration, because whether it
+ * needs one would depend on the configuration to which it is applied.
  */
 export function confChangeKind(change: ConfChangeV2): ConfChangeKind {
   const transition = change.transition ?? ConfChangeTransition.Auto;

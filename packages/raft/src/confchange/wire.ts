@@ -1,8 +1,8 @@
 import { assert } from '@themisdb/base';
 
 /**
- * As much of the protobuf wire format as configuration changes need: varints below 2^53 and byte
- * strings. Fields of other kinds are refused, unknown field numbers are skipped.
+ * The subset of the protobuf wire format that configuration changes need: varints below 2^53, and byte
+ * strings. Other wire types are rejected, and unknown field numbers are skipped.
  */
 
 const VARINT = 0;

@@ -1,8 +1,7 @@
 /**
  * The data types of the Raft core. All values are plain, immutable data: a receiver may keep a message,
  * entry or `Ready` indefinitely but must never modify it, because the log, the messages and the
- * application share the same objects. "The library" in this package means etcd's Raft library, whose
- * behaviour the core reproduces.
+ * application share the same objects. The core reproduces the behaviour of etcd's Raft library.
  *
  * Terms, log indexes and node ids are integers below 2^53 (`NUMBER_MAX`), which `RawNode` asserts on
  * input. At a million entries per second, 2^53 lasts 285 years.
@@ -213,9 +212,8 @@ export interface Ready {
  * The result of a step. None of these is an error:
  *
  * - `ok`: accepted, which does not guarantee that a proposal will commit.
- * - `proposal-dropped`: there is no leader, a transfer is in progress, a limit was reached, or
- * forwarding is
- *   disabled. The proposer may retry.
+ * - `proposal-dropped`: there is no leader, a transfer is in progress, a limit was reached, or forwarding
+ *   is disabled. The proposer may retry.
  * - `local-message`: a node-local message type arrived from outside and was ignored.
  * - `peer-not-found`: a response from a non-member was ignored.
  */
@@ -241,7 +239,7 @@ export interface Storage {
    */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
   /**
-   * Entries of [lo, hi), cut so that their encoded size stays within `bytesMax`, but at least one.
+   * Returns the entries in [lo, hi), limited to an encoded size of `bytesMax` but including at least one.
    * `hi` is at most `lastIndex() + 1`.
    */
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | Compacted | Unavailable;
@@ -274,14 +272,20 @@ export interface RaftLogger {
  * disables a limit.
  */
 export interface RaftConfig {
-  /** Non-zero, never reused: a node that lost its disk is a new node with a new id. */
+  /**
+   * The node's id, which must be non-zero and must never be reused. A node that has lost its disk needs
+   * a new id.
+   */
   readonly id: number;
   /** Ticks without a leader before an election; the real timeout is random in [n, 2n - 1]. */
   readonly electionTicks: number;
   /** Ticks between heartbeats; below `electionTicks`. */
   readonly heartbeatTicks: number;
   readonly storage: Storage;
-  /** Uniform integer in [0, bound). Sole source of randomness: the election timeout. */
+  /**
+   * Returns a uniformly random integer in [0, bound). It is the core's only source of randomness, and is
+   * used for election timeouts.
+   */
   readonly random: (bound: number) => number;
   /** Last index the application has applied; set on restart only. */
   readonly applied?: number | undefined;
@@ -289,10 +293,14 @@ export interface RaftConfig {
   /** The maximum size of the entries in one append message. 0 means one entry per message. */
   readonly messageBytesMax: number;
   /**
-   * Bytes of committed entries handed out and not yet applied. Absent or 0: `messageBytesMax`.
+   * The maximum size of the committed entries that have been handed to the host but not yet applied. If
+   * absent or 0, `messageBytesMax` is used.
    */
   readonly applyingBytesMax?: number | undefined;
-  /** Payload bytes in the leader's uncommitted tail; past it proposals are dropped. 0: no limit. */
+  /**
+   * The maximum payload size of the leader's uncommitted entries. Further proposals are dropped. 0 means
+   * no limit.
+   */
   readonly uncommittedBytesMax?: number | undefined;
   /** Append messages in flight to one follower. */
   readonly inflightMessagesMax: number;

@@ -39,7 +39,10 @@ export class JointConfig {
     return this.isJoint ? Math.min(incoming, this.outgoing.committedIndex(acked)) : incoming;
   }
 
-  /** Lost as soon as one half has lost, won once both have won. */
+  /**
+   * Returns the result of an election, which is lost as soon as it is lost in either half, and won only
+   * when it is won in both.
+   */
   voteResult(votes: ReadonlyMap<number, boolean>): VoteResult {
     const incoming = this.incoming.voteResult(votes);
     const outgoing = this.outgoing.voteResult(votes);

@@ -35,7 +35,7 @@ export class MajorityConfig {
     return this.has(id) ? new MajorityConfig(this.ids.filter((other) => other !== id)) : this;
   }
 
-  /** Members of exactly one of the two sets. */
+  /** Counts the voters that are in exactly one of the two sets. */
   differenceCount(other: MajorityConfig): number {
     const shared = this.ids.filter((id) => other.has(id)).length;
     return this.size + other.size - 2 * shared;
@@ -54,8 +54,8 @@ export class MajorityConfig {
   }
 
   /**
-   * Outcome of the votes cast so far: `pending` while the missing votes could still win it. The empty
-   * set has won, which makes it neutral in a joint configuration.
+   * Returns the outcome of the votes cast so far, which is `pending` while the missing votes could still
+   * produce a majority. An empty set always wins, which makes it neutral in a joint configuration.
    */
   voteResult(votes: ReadonlyMap<number, boolean>): VoteResult {
     if (this.ids.length === 0) return 'won';
@@ -81,7 +81,7 @@ function quorumOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-/** Insertion keeps small arrays sorted faster than a sort with a comparator. */
+/** Inserts a value into a sorted array. For small arrays, this is faster than sorting with a comparator. */
 function insertAscending(sorted: number[], value: number): void {
   let at = sorted.length;
   while (at > 0 && sorted[at - 1]! > value) {

@@ -41,11 +41,11 @@ class HostStorage extends MemoryStorage {
 }
 
 /**
- * A node with a host around it: storage in memory, and an application that remembers what it applied.
- * It drives the node as the contract of `Ready` demands.
+ * A Raft node with a minimal host: in-memory storage, and an application that records the entries it has
+ * applied. The host drives the node according to the contract of `Ready`.
  *
- * With `asyncStorageWrites` the disk and the application can be stopped (`holdsWrites`,
- * `holdsApplying`), so that a test decides when a write or an application is done.
+ * With `asyncStorageWrites`, the disk and the application can be paused (`holdsWrites`, `holdsApplying`),
+ * so that a test controls when each write or apply request completes.
  */
 export class Member {
   readonly id: number;

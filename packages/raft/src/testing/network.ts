@@ -45,7 +45,7 @@ export class Network {
     return member;
   }
 
-  // Wires.
+  // Connectivity.
 
   cut(one: number, other: number): void {
     this.cutOneWay(one, other);
@@ -134,7 +134,7 @@ export class Network {
 
   // Views.
 
-  /** In order of joining. */
+  /** The members' roles, in the order in which the members joined. */
   get roles(): Role[] {
     return [...this.members.values()].map(({ role }) => role);
   }

@@ -32,7 +32,7 @@ export function confStateOf(config: TrackerConfig): ConfState {
   };
 }
 
-/** The same membership, whatever the order of its lists. */
+/** Whether two memberships are equal, ignoring the order of their lists. */
 export function isSameConfState(a: ConfState, b: ConfState): boolean {
   return (
     isSameSet(a.voters, b.voters) &&

@@ -66,7 +66,7 @@ test('the window equals a plain list under random use, seed 7', () => {
       window.add(last, bytes);
       list.push({ index: last, bytes });
     } else if (list.length > 0) {
-      // A few at a time, so that the window is full again and again.
+      // Free only a few messages at a time, so that the window fills up repeatedly.
       const upTo = prng.between(list[0]!.index - 1, list[0]!.index + 8);
       window.freeUpTo(upTo);
       list = list.filter(({ index }) => index > upTo);
@@ -83,7 +83,8 @@ test('the window equals a plain list under random use, seed 7', () => {
   expect(Math.min(fullByCount, fullByBytes)).toBeGreaterThan(100);
 });
 
-// Message i has 100 + i bytes; they are added until the window is full, some freed, and again.
+// Message i has 100 + i bytes. Messages are added until the window is full, then some are freed, and
+// the cycle repeats.
 test.each<[string, number, number, number, number, number]>([
   ['one message', 1, Number.POSITIVE_INFINITY, 1, 0, 2],
   ['one message over the bytes', 1, 10, 1, 0, 2],

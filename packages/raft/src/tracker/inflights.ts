@@ -1,12 +1,12 @@
 import { assert } from '@themisdb/base';
 
 /**
- * The append messages sent to one follower and not yet acknowledged, oldest first: a window limited
- * by count and by bytes. A message is known by its last index; acknowledging an index frees every
- * message up to it.
+ * A sliding window of the append messages that were sent to one follower and are not yet acknowledged,
+ * oldest first. The window is limited by both count and size. Each message is identified by its last
+ * index, and acknowledging an index frees all messages up to that index.
  *
- * Invariant: indexes ascend, `#bytes` is the sum over the window (a leaked byte would in the end
- * stop replication for good).
+ * Invariant: the indexes ascend, and `#bytes` is the total size of the window. Leaked bytes would
+ * accumulate and eventually stop replication permanently.
  */
 export class Inflights {
   readonly #countMax: number;
@@ -32,8 +32,8 @@ export class Inflights {
   }
 
   /**
-   * No room for one more message. The byte limit is soft: the message that reaches it is still
-   * accepted, or an entry larger than the limit could never be sent.
+   * Whether the window has no room for another message. The byte limit is soft: the message that crosses it
+   * is still accepted, because an entry larger than the limit could otherwise never be sent.
    */
   get full(): boolean {
     return this.#count === this.#countMax || this.#bytes >= this.#bytesMax;

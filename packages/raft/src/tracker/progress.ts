@@ -40,7 +40,7 @@ export class Progress {
   state: ProgressState = 'probe';
   /** Index of the snapshot being sent; 0 outside `snapshot`. */
   pendingSnapshot = 0;
-  /** Heard from since the last quorum check. */
+  /** Whether the follower has responded since the last quorum check. */
   recentActive: boolean;
   /**
    * Blocks appends until the follower responds to an append or a heartbeat. Set by an append while
@@ -91,7 +91,8 @@ export class Progress {
       this.next += count;
       this.inflights.add(this.next - 1, bytes);
     }
-    // An empty append to a full window counts too: it is the probe of this heartbeat interval.
+    // Pause even after an empty append, because with a full window it serves as the one probe per
+    // heartbeat interval.
     this.appendsPaused = this.inflights.full;
   }
 
@@ -114,8 +115,8 @@ export class Progress {
   }
 
   /**
-   * Takes a rejection of the append that followed entry `rejected`; `hint` is the last index at which
-   * the logs may agree. False for a late rejection, which changes nothing.
+   * Handles the rejection of the append that followed entry `rejected`. `hint` is the last index at which
+   * the logs may match. Returns false, and changes nothing, if the rejection is stale.
    */
   maybeDecreaseTo(rejected: number, hint: number): boolean {
     if (this.state === 'replicate') {
@@ -130,7 +131,7 @@ export class Progress {
     return true;
   }
 
-  /** Nothing may be sent to the follower for now (heartbeats excepted). */
+  /** Whether nothing except heartbeats may currently be sent to the follower. */
   get isPaused(): boolean {
     return this.state === 'snapshot' || this.appendsPaused;
   }
@@ -196,7 +197,7 @@ export function describeProgress(progress: ProgressView): string {
   return parts.filter((part) => part !== '').join(' ');
 }
 
-/** One progress a line, in order of id. */
+/** Formats the progress of each member on its own line, in order of id. */
 export function describeProgresses(progresses: ReadonlyMap<number, ProgressView>): string {
   return [...progresses]
     .sort(([a], [b]) => a - b)

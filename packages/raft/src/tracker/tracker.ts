@@ -18,8 +18,8 @@ export interface VoteTally {
 /**
  * The active membership, the progress of each member, and the votes of the current election.
  *
- * Invariant: exactly the members (voters of both halves, learners) have a progress; it keeps the
- * order of ascending ids, so that messages leave in a fixed order.
+ * Invariant: every member (the voters of both halves, and the learners) has a progress, and no other node
+ * has one. The map is ordered by id, so that messages are sent in a deterministic order.
  */
 export class ProgressTracker {
   readonly #limits: InflightLimits;

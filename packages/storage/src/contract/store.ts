@@ -93,15 +93,15 @@ export interface Store {
   dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void>;
 
   /**
-   * Creates a named graph, or returns the existing one if it is equal. @throws INVALID_GRAPH,
-   * GRAPH_EXISTS
+   * Creates a named graph, or returns the existing one if it is equal.
+   * @throws INVALID_GRAPH, GRAPH_EXISTS
    */
   createGraph(namespace: string, spec: GraphSpec, options?: GraphOptions): Promise<GraphInfo>;
   /** Drops a named graph, but not its collections. @throws GRAPH_NOT_FOUND */
   dropGraph(namespace: string, name: string): Promise<void>;
   /**
-   * Creates a named analyzer, or returns the existing one if it is equal. @throws INVALID_NAME,
-   * ANALYZER_EXISTS
+   * Creates a named analyzer, or returns the existing one if it is equal.
+   * @throws INVALID_NAME, ANALYZER_EXISTS
    */
   createAnalyzer(namespace: string, name: string, definition: ValueObject): Promise<AnalyzerInfo>;
   /** Drops a named analyzer. Indexes that use it keep their own copy. @throws ANALYZER_NOT_FOUND */
@@ -146,7 +146,8 @@ export interface ChangeFeed {
   changesEnd(transaction?: Transaction): Promise<ResumeToken>;
   /**
    * Whether this node has caught up with a resume token, which may come from a node that is further
-   * ahead. @throws INVALID_FIELD
+   * ahead.
+   * @throws INVALID_FIELD
    */
   hasReached(token: ResumeToken): boolean;
 }

@@ -265,8 +265,8 @@ export interface Transaction {
   collectionVersion(collection: CollectionInfo): Promise<string | undefined>;
 
   /**
-   * Inserts a document, generating `_key` if it is absent. @throws KEY_EXISTS, UNIQUE_VIOLATION,
-   * INVALID_KEY
+   * Inserts a document, generating `_key` if it is absent.
+   * @throws KEY_EXISTS, UNIQUE_VIOLATION, INVALID_KEY
    */
   insert(
     collection: CollectionInfo,

@@ -22,7 +22,7 @@ test('calls made during a flush share the next one', async () => {
   engine.ends[0]!();
   await first;
   await Promise.resolve();
-  // Their writes may have arrived after the first flush began.
+  // The later callers must still wait, because their writes may have arrived after the first flush began.
   expect(ended).toEqual([]);
   engine.ends[1]!();
   await Promise.all(others);

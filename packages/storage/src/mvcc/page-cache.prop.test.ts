@@ -70,7 +70,7 @@ test.each([1, 2, 3, 4, 5, 6])(
             const t = store.begin({ readOnly: true });
             await env.timers.sleep(prng.chance(0.5) ? prng.float() * 10 : 0);
             if (prng.chance(0.3)) {
-              // Stops somewhere in the middle and leaves some pages.
+              // Stop the scan partway, so that only some pages are cached.
               for await (const rows of t.scan(c)) if (rows.length > 0 && prng.chance(0.4)) break;
             }
             await scanEqualsGets(t, c, keys);
@@ -88,7 +88,7 @@ test.each([1, 2, 3, 4, 5, 6])(
         await Promise.all(writers);
         c = store.catalog().byId(c.id)!;
       },
-      // Small enough to evict now and then.
+      // The cache is small enough to evict pages occasionally.
       { pageCacheBytes: prngBytes(seed) },
     ),
 );

@@ -54,7 +54,8 @@ test('where the end of a part is lost with its leader, all who asked for it hear
         () => heard.push('failed'),
       );
     await elected;
-    // A snapshot replaces all that the old leader has prepared, which is not the end of any of it.
+    // Installing a snapshot replaces the old leader's prepared transactions, but must not report them
+    // as ended.
     await group.replicas[0]!.machine.install(group.replicas[1]!.machine.hold().entries());
     expect(heard).toEqual(['failed', 'failed']);
   });

@@ -29,8 +29,8 @@ export class ReadTimestampLimit {
   }
 
   /**
-   * Raises the limit if necessary, so that reads at `readTimestamp` may be served. @throws NOT_LEADER,
-   * UNKNOWN_OUTCOME
+   * Raises the limit if necessary, so that reads at `readTimestamp` may be served.
+   * @throws NOT_LEADER, UNKNOWN_OUTCOME
    */
   async reach(readTimestamp: Timestamp): Promise<void> {
     const { views } = this.#context;

@@ -11,7 +11,8 @@ test('the error of a taken value names the value and the key of the entity that 
     await write(store, (t) => t.insert(people, person('ada', 'a@x')));
 
     await write(store, async (t) => {
-      // Held by a committed entity, then by one that this transaction has just written.
+      // The value is held first by a committed entity, and then by one that this transaction has just
+      // written.
       await expect(t.insert(people, person('bob', 'a@x'))).rejects.toMatchObject({
         code: 'UNIQUE_VIOLATION',
         message:

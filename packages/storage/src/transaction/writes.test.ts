@@ -345,7 +345,10 @@ test('a loop that writes what it scans ends, and sees only what was there', () =
   }));
 
 describe('rules', () => {
-  /** Parents and children by `parent`: removal cascades; names must be strings; stamps are filled in. */
+  /**
+   * Rules for a tree linked by `parent`. Removals cascade to children, the name 13 is rejected, and each
+   * document records the operation that wrote it.
+   */
   const rules: RulesFactory = (collection, catalog): CollectionRules | undefined =>
     collection.name !== 'tree'
       ? undefined

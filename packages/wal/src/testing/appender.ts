@@ -42,5 +42,5 @@ async function appender(group: number): Promise<void> {
 }
 
 for (let group = 1; group <= 16; group++) void appender(group);
-// The timers of the Env keep no process alive.
+// The timers of `Env` do not keep a process alive, so start a native timer that does.
 setInterval(() => {}, 60_000);

@@ -23,7 +23,7 @@ export async function collect(wal: Wal, group: number, from?: number): Promise<W
   return out;
 }
 
-/** Small segments, so that a test sees several. */
+/** Opens a log with small segments, so that a test spans several of them. */
 export function open(env: SimEnv, options: Partial<WalOptions> = {}): Promise<Wal> {
   return openWal(env, {
     directory: folder,

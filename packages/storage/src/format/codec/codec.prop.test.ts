@@ -13,7 +13,7 @@ function encode(value: Value): Uint8Array {
   return writer.slice();
 }
 
-/** Equal in type, sign of zero and order of attributes. */
+/** Compares two values strictly, including their types, the sign of zero and the order of attributes. */
 function same(a: Value, b: Value): boolean {
   if (Array.isArray(a) && Array.isArray(b))
     return a.length === b.length && a.every((each: Value, i) => same(each, b[i] as Value));

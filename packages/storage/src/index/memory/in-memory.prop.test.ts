@@ -102,7 +102,7 @@ test('an index that is mostly dead is rebuilt, while older transactions read the
     early.rollback();
     for (let to = 1; to < 4; to++) await rewrite(to);
     expect(store.indexStatistics(index).inMemory).toMatchObject({ state: 'ready', entities: 100 });
-    // 42 versions of each entity would take far more.
+    // Without rebuilds, the 42 versions of each entity would take far more memory.
     expect(store.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 17);
     await store.close();
     await wal.close();

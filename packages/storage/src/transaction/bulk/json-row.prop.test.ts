@@ -103,7 +103,7 @@ test('takes usual documents, whatever their order, and leaves the others', () =>
 
 function parse(bytes: Uint8Array): NdjsonLine | undefined {
   const reader = new NdjsonReader({ lineBytesMax: 10_000_000 });
-  // A line break is white space to JSON but the end of a line here.
+  // A line break is white space in JSON, but here it would end the input line.
   return [
     ...reader.push(bytes.map((byte) => (byte === 0x0a ? 0x20 : byte))),
     ...reader.finish(),
@@ -175,7 +175,7 @@ function textOf(prng: Prng, value: Value): string {
   return `${space()}{${attributes.join(`${space()},`)}${space()}}${space()}`;
 }
 
-/** Some characters as escapes, where that is allowed. */
+/** Replaces some characters with JSON escape sequences, where that is allowed. */
 function stringOf(prng: Prng, text: string): string {
   if (text.length > 300 || prng.chance(0.8)) return JSON.stringify(text);
   const units = Array.from({ length: text.length }, (_, i) => text.charCodeAt(i));

@@ -283,7 +283,8 @@ pub enum ErrorCode {
     /// The keys of the namespace were destroyed, so its encrypted attributes can no longer be
     /// decrypted.
     EncryptionKeyDestroyed,
-    /// The data folder was written by a newer version.
+    /// The data folder has a format that this version cannot read. The message explains how to
+    /// proceed.
     FormatUnknown,
     /// Another process has the data folder open.
     DataLocked,

@@ -755,7 +755,8 @@ export const errorCatalog = {
   FORMAT_UNKNOWN: {
     kind: 'unsupported',
     status: 500,
-    meaning: 'The data folder was written by a newer version.',
+    meaning:
+      'The data folder has a format that this version cannot read. The message explains how to proceed.',
   },
   DATA_LOCKED: {
     kind: 'unavailable',

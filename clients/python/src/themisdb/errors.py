@@ -807,7 +807,8 @@ class EncryptionKeyDestroyed(NotFoundError):
 
 
 class FormatUnknown(UnsupportedError):
-    """The data folder was written by a newer version."""
+    """The data folder has a format that this version cannot read. The message explains how to
+    proceed."""
 
     code = "FORMAT_UNKNOWN"
 

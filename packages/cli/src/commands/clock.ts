@@ -20,9 +20,10 @@ export const setupClock: Setup = (command, terminal, fail) => {
     .addHelpText(
       'after',
       `
-After downtime or a forward jump of the clock, retention is held back for 1/24 of the jump. "confirm" ends the hold:
-what has expired by the cluster time that "status" shows is then deleted for good. Exits with 1 if a node does not
-respond, or still holds retention after "confirm".`,
+After downtime or a forward jump of the clock, the deletion of expired data is put on hold for 1/24 of the
+length of the jump. "confirm" ends the hold: all data that has expired by the cluster time shown by "status"
+is then deleted permanently. The exit code is 1 if a node does not respond, or if its hold has not ended
+after "confirm".`,
     )
     .action(async (action: string | undefined, flags: { readonly url?: string }) => {
       if (action !== undefined && action !== 'status' && action !== 'confirm')

@@ -22,7 +22,8 @@ export const setupEncryption: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
-"rotate" waits until all documents are encrypted with the new key. If you interrupt it, the server continues.
+"rotate" waits until all documents are encrypted with the new key. If you interrupt the command, the
+rotation continues in the background.
 "destroy" asks you to confirm the namespace's name, or reads the name from standard input.
 
 Examples:

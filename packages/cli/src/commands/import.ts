@@ -51,7 +51,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
     )
     .option(
       '--shard-key <name>',
-      'with --create: column or attribute whose value places a record on a shard',
+      'with --create: column or attribute whose value determines the shard of each record',
     )
     .option('--key <name>', 'column or attribute that becomes the _key')
     .addOption(

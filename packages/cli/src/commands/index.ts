@@ -87,12 +87,13 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   clock: {
     signs: true,
     usage: 'clock [action]',
-    description: 'Show the clocks of all nodes, or confirm the time after a jump: status, confirm.',
+    description:
+      'Show the clocks of all nodes (status), or confirm the time after a clock jump (confirm).',
     load: async () => (await import('./clock.ts')).setupClock,
   },
   audit: {
     usage: 'audit <action> [folder]',
-    description: 'Read the audit log or check it for tampering: show, verify.',
+    description: 'Print the audit log (show), or check it for tampering (verify).',
     load: async () => (await import('./audit.ts')).setupAudit,
   },
   encryption: {
@@ -144,7 +145,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   'verify-shards': {
     usage: 'verify-shards',
-    description: 'Check every replica on every node: checksums, indexes, counts.',
+    description: 'Verify the checksums, indexes and counts of every replica on every node.',
     load: async () => (await import('./verify-shards.ts')).setupVerifyShards,
   },
   console: {

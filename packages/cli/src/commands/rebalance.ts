@@ -40,8 +40,9 @@ export const setupRebalance: Setup = (command, terminal) => {
       'after',
       `
 Without an action, token ranges are moved until all shards own about the same share. "split" moves half of the
---from shard to the --to shard or to a new shard; "merge" moves all of it. "pause", "resume", "throttle" and "cancel"
-apply to the running job. "undo" reverses the last move. Ctrl-C only stops the waiting.
+--from shard to the --to shard or to a new shard; "merge" moves all of it. "pause", "resume", "throttle" and
+"cancel" apply to the running job, and "undo" reverses the last job. If you press Ctrl-C while the command
+is waiting, the job continues in the background.
 
 Examples:
   $ npx themisdb rebalance --dry-run

@@ -25,8 +25,8 @@ export const setupStart: Setup = (command, terminal) => {
   command.addHelpText(
     'after',
     `
-Every setting is also an environment variable: --port is THEMIS_PORT. Flags override variables, and variables
-override the configuration file. SIGHUP reloads cluster.peers from the file.`,
+Every setting also has an environment variable, such as THEMIS_PORT for --port. Flags override variables, and
+variables override the configuration file. SIGHUP reloads cluster.peers from the file.`,
   );
   command.action(async () => {
     const { config: file, ...given } = command.opts<Record<string, string>>();

@@ -24,7 +24,7 @@ export const permissions: Readonly<Record<Permission, string>> = {
   'entity:read': 'Read entities of a collection.',
   'entity:write': 'Create, change and remove entities of a collection.',
   'encrypted:read':
-    'See encrypted attributes as plaintext, find them by index, and change entities that have some.',
+    'See encrypted attributes as plaintext, find them by index, and change entities that contain them.',
   'query:run': 'Run AQL. Its reads and writes also need `entity:read` and `entity:write`.',
   'query:manage': 'List and stop running queries.',
   'collection:read': 'See collections, indexes and schemas.',

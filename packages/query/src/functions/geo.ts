@@ -212,7 +212,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   ),
   relation(
     'ST_DWITHIN(a, b, metres) → bool',
-    'Whether the nearest points of two shapes are no further apart than that, on a sphere.',
+    'Whether the nearest points of two shapes are at most the given number of metres apart, measured on a sphere.',
     (a, b, [metres], context) => {
       if (typeof metres !== 'number')
         throw new NotAShape('the distance must be a number of metres');

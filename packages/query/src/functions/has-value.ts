@@ -61,6 +61,6 @@ function* hasValue(
 
 export const hasValueFunction: AqlFunction = defineSteps(
   'HAS_VALUE(value, operator, operand, path?) → bool',
-  'Compares as the filter of a search does: true if the value, or an element of it, satisfies "==", "!=", "IN", "<", "<=", ">" or ">=". Only values of the same type are ordered. The path, an array of names, descends into objects and arrays of objects.',
+  'Compares values in the same way as the `filter` of the search routes. True if the value, or any of its elements, satisfies the operator: "==", "!=", "IN", "<", "<=", ">" or ">=". Range operators match only values of the same type as the operand. The optional path is an array of attribute names that selects a nested value, also inside arrays of objects.',
   hasValue,
 );

@@ -376,7 +376,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: shardsMax,
     summary:
-      'Number of shards of a new database, the same on all of its first nodes; 0 means one. A cluster ignores it afterwards and grows with `themisdb add-shard`, and a joining node learns the number. On a server without `cluster.node`, raising it adds empty shards.',
+      'Number of shards of a new database; 0 means one. It must be the same on all initial nodes. An existing cluster ignores this setting: add shards with `themisdb add-shard`. A joining node learns the number from the cluster. On a server without `cluster.node`, raising the value adds empty shards.',
   },
   'cluster.replicas': {
     type: 'integer',
@@ -421,7 +421,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: hourMs,
     summary:
-      'Range moves are throttled while the 99th percentile request latency is above this value and twice its earlier level. With 0, only the rate limit applies.',
+      'Range moves are throttled while the 99th percentile request latency is both above this value and more than twice as high as before the move. With 0, only the rate limit applies.',
   },
   'cluster.hotRequestsPerSecond': {
     type: 'integer',
@@ -442,7 +442,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: defaultTiming.tickMs,
     min: 1,
     max: 10_000,
-    summary: 'Resolution of the other cluster timings.',
+    summary:
+      'Interval of the Raft timer tick, which is the resolution of the heartbeat and election timeouts.',
   },
   'cluster.heartbeatMs': {
     type: 'duration',
@@ -473,7 +474,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 60_000,
     summary:
-      'How far the clock of a machine may differ from cluster time before the node reports it. The node keeps serving, by cluster time. Timestamps from clients may lead cluster time by this much plus 3 s.',
+      'Maximum difference between the clock of a machine and cluster time. Beyond it, the node reports the offset but keeps serving requests, using cluster time. Timestamps from clients may be ahead of cluster time by this value plus 3 s.',
   },
   'cluster.leaderWaitMs': {
     type: 'duration',

@@ -241,11 +241,11 @@ const collectionShape = {
   encryption: encryption.optional(),
   shardKey: z.string().optional().meta({
     description:
-      'The attribute whose value places an entity. Entities with equal values share a shard, across collections, and each `_key` begins with the value: `acme:order-9`. This setting cannot be changed later.',
+      'The attribute whose value determines the shard of an entity. Entities with equal values share a shard, across collections, and each `_key` begins with the value: `acme:order-9`. This setting cannot be changed later.',
   }),
   disjoint: z.boolean().optional().meta({
     description:
-      'For edges with a shard key: the key in `_to` must begin with the edge’s value, as that in `_from` must. Traversals in every direction then stay on one shard.',
+      'For edges with a shard key: requires the key in `_to`, like the key in `_from`, to begin with the edge’s shard key value. Traversals in every direction then stay on one shard.',
   }),
 };
 export const collectionSpec: z.ZodType<CollectionSpecBody> = typed(
@@ -267,5 +267,5 @@ export const shardKeyValue: z.ZodType<string | number> = z
   .union([z.string().min(1).max(2000), z.int()])
   .meta({
     description:
-      'The value of a shard key. The request runs on the leader of its shard, and its idempotency record is stored there. It never filters rows.',
+      'A shard key value. The request runs on the leader of the shard that owns this value, and its idempotency record is stored on that shard. This option only routes the request; it does not filter rows.',
   });

@@ -14,10 +14,12 @@ const nodeClock = z
       description: 'How far the clock of its machine is ahead of cluster time.',
     }),
     retention_time: z.string().optional().meta({
-      description: 'The time by which data expires. Present while retention is held back.',
+      description:
+        'The time that is used instead of cluster time to decide which data has expired. Present only while retention is on hold.',
     }),
     hold_remaining_ms: z.int().optional().meta({
-      description: 'The running time until the hold ends by itself.',
+      description:
+        'How much longer the node must run until the hold on retention ends automatically.',
     }),
   })
   .meta({ id: 'NodeClock' });
@@ -55,7 +57,7 @@ export const clockRoutes: readonly Route[] = [
     audit: 'CLOCK_CONFIRMED',
     summary: 'Confirm that cluster time is correct, which ends the hold on retention.',
     description:
-      'History, changes, points and idempotency records that have expired by cluster time are then deleted for good. A node that does not respond keeps its hold, and is listed with an `error`.',
+      'History, changes, points and idempotency records that have expired by cluster time are then deleted permanently. A node that does not respond keeps its hold, and is listed with an `error`.',
     handle: ({ services }) => clocksOf(services, true),
   }),
 ];

@@ -160,7 +160,10 @@ export const clusterRoutes: readonly Route[] = [
     body: { schema: change },
     capabilities: ({ type }) => capabilitiesFor[type],
     responses: {
-      200: { description: 'In force.', schema: z.object({ members: z.array(member) }) },
+      200: {
+        description: 'The change has taken effect.',
+        schema: z.object({ members: z.array(member) }),
+      },
     },
     errors: [
       'MEMBER_CHANGE_REFUSED',

@@ -42,7 +42,7 @@ export const jobRoutes: readonly Route[] = [
       json(200, { jobs: [...(await jobsOf(services)).values()].reverse() }),
   }),
   jobRoute('/api/admin/jobs/{id}', 'Show the progress of a job.', jobSchema, (job) => job),
-  jobRoute('/api/v1/reshard/jobs/{id}', 'Show a job in short.', reshardJob, reshardJobOf),
+  jobRoute('/api/v1/reshard/jobs/{id}', 'Show a summary of a job.', reshardJob, reshardJobOf),
 ];
 
 function jobRoute(

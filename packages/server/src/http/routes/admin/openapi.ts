@@ -39,8 +39,10 @@ const headerTexts: Readonly<Record<string, string>> = {
   'X-Request-Timeout': 'Milliseconds the client is willing to wait.',
   'Idempotency-Key':
     'Makes the request safe to retry: a repeat with the same key has no further effect and returns the original response.',
-  'If-Match': 'Entity tags (`"_rev"`), one of which must be the current version, or `*`.',
-  'If-None-Match': 'Entity tags that must not be the current version, or `*`.',
+  'If-Match':
+    'ETags (`"_rev"`), one of which must match the current version. `*` requires only that the entity exists.',
+  'If-None-Match':
+    'ETags, none of which may match the current version. `*` requires that the entity does not exist.',
   'Last-Event-ID': 'Resume token of the last change received. Overrides `after`.',
   Accept: 'Preferred format of the response.',
   ETag: 'The `_rev` in double quotes.',

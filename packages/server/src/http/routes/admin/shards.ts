@@ -27,7 +27,7 @@ const shardInfo = z
       description: 'The lowest and the highest token of `ranges`; null for an empty shard.',
     }),
     ranges,
-    datacenter: z.string().nullable().meta({ description: 'That of the leader.' }),
+    datacenter: z.string().nullable().meta({ description: 'The datacenter of the leader.' }),
     rack: z.string().nullable(),
   })
   .meta({ id: 'ShardInfo' });

@@ -49,7 +49,7 @@ export const loginRoutes: readonly Route[] = [
     description: 'Open `/ui#code=…` with the code within one minute.',
     responses: {
       201: {
-        description: 'Made.',
+        description: 'Created.',
         schema: z.object({ code: z.string(), expires: z.string() }).meta({ id: 'LoginCode' }),
       },
     },

@@ -15,7 +15,10 @@ const shared = {
       .min(1)
       .max(256)
       .optional()
-      .meta({ description: 'Default: in at least one collection.' }),
+      .meta({
+        description:
+          'The collection to check. By default, a permission is listed if it applies to at least one collection.',
+      }),
   }),
   responses: {
     200: {

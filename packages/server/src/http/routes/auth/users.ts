@@ -41,7 +41,9 @@ export const userRoutes: readonly Route[] = [
     method: 'GET',
     path: '/api/admin/users',
     summary: 'List the users.',
-    responses: { 200: { description: 'By name.', schema: z.object({ users: z.array(user) }) } },
+    responses: {
+      200: { description: 'The list, sorted by name.', schema: z.object({ users: z.array(user) }) },
+    },
     errors: [],
     async handle({ services }) {
       await services.access.refresh();
@@ -174,7 +176,7 @@ export const userRoutes: readonly Route[] = [
     path: '/api/admin/api-keys/{id}',
     audit: 'ACCESS_CHANGED',
     summary: 'Remove an API key. It stops working at once.',
-    params: { id: 'Id of the key, which is also its second part.' },
+    params: { id: 'Id of the API key: the middle part of `thk_<id>_<secret>`.' },
     responses: { 204: { description: 'Removed.' } },
     errors: ['USER_NOT_FOUND'],
     async handle(ctx, { params }) {

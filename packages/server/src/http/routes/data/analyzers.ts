@@ -55,7 +55,10 @@ export const analyzerRoutes: readonly Route[] = [
     permission: 'collection:read',
     summary: 'List the named analyzers of the namespace.',
     responses: {
-      200: { description: 'By name.', schema: z.object({ analyzers: z.array(analyzerResponse) }) },
+      200: {
+        description: 'The list, sorted by name.',
+        schema: z.object({ analyzers: z.array(analyzerResponse) }),
+      },
     },
     errors: [],
     handle: (ctx) => json(200, { analyzers: new Analyzers(ctx.session).list().map(describe) }),

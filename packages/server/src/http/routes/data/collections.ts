@@ -41,7 +41,7 @@ const change = z
     renameColumns: z
       .record(z.string(), z.string())
       .optional()
-      .meta({ description: 'The new name by the old one.' }),
+      .meta({ description: 'Maps each old column name to its new name.' }),
     columns: columns.optional().meta({
       description: 'Replaces all columns. Those that are missing are dropped with their values.',
     }),
@@ -70,7 +70,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'List the namespaces that hold collections the caller may see.',
     responses: {
       200: {
-        description: 'By name.',
+        description: 'The list, sorted by name.',
         schema: z.object({
           namespaces: z.array(z.string()),
           colocated: z.array(z.string()).optional().meta({
@@ -101,7 +101,7 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:manage',
     summary: 'Set whether a namespace keeps all its data on one shard.',
     description:
-      'The setting can change only while the namespace has no collections, and ends when the namespace is dropped. The caller needs the permission in that namespace, and in that of `X-Themis-Namespace`.',
+      'The setting can change only while the namespace has no collections, and is removed when the namespace is dropped. The caller needs the permission both in this namespace and in the namespace that `X-Themis-Namespace` selects.',
     params: { name: 'Name of the namespace.' },
     body: { schema: z.strictObject({ colocated: z.boolean() }).meta({ id: 'NamespaceSettings' }) },
     responses: {
@@ -125,7 +125,7 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:manage',
     summary: 'Drop a namespace with all its collections, graphs and analyzers.',
     description:
-      'The caller needs the permission in the namespace that is dropped, and in that of `X-Themis-Namespace`. The drop is atomic.',
+      'The caller needs the permission both in the namespace that is dropped and in the namespace that `X-Themis-Namespace` selects. The drop is atomic.',
     params: { name: 'Name of the namespace.' },
     responses: { 204: { description: 'Dropped.' } },
     errors: ['NAMESPACE_NOT_FOUND', 'INVALID_NAME'],
@@ -169,7 +169,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'List the collections of the namespace.',
     responses: {
       200: {
-        description: 'By name.',
+        description: 'The list, sorted by name.',
         schema: z.object({ collections: z.array(collectionResponse) }),
       },
     },
@@ -218,7 +218,7 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:manage',
     summary: 'Change the name, columns, constraints or retention of a collection.',
     description:
-      'The change is atomic. Existing entities are converted and validated while writers wait, and an error names one that does not fit. `schema: null` removes the schema, and `retention: null` keeps points forever. Shortening the retention drops older points immediately.',
+      'The change is atomic. Existing entities are converted and validated while writers wait. If an entity violates the new definition, the change fails and the error names that entity. `schema: null` removes the schema, and `retention: null` keeps points forever. Shortening the retention drops older points immediately.',
     params: name,
     body: { schema: change },
     responses: { 200: { description: 'Changed.', schema: collectionResponse } },

@@ -138,7 +138,7 @@ function putRoute(path: string): Route {
     permission: 'entity:write',
     summary: 'Create or replace an entity.',
     description:
-      'With `If-None-Match: *`, the request only creates. With `If-Match`, it only replaces the given version. With a URN, a missing collection is created with the model of the URN, if the caller may manage collections, the request is not part of a transaction, and the name does not resemble that of another collection.',
+      'With `If-None-Match: *`, the request fails if the entity exists. With `If-Match`, it fails unless the entity has the given version. With a URN, a missing collection is created with the model of the URN, if the caller may manage collections, the request is not part of a transaction, and the name does not resemble that of another collection.',
     query: z.strictObject(returns),
     headers: conditional,
     body: { schema: jsonObject, kind: 'value' },

@@ -51,7 +51,10 @@ export const graphRoutes: readonly Route[] = [
     permission: 'collection:read',
     summary: 'List the named graphs of the namespace.',
     responses: {
-      200: { description: 'By name.', schema: z.object({ graphs: z.array(graphResponse) }) },
+      200: {
+        description: 'The list, sorted by name.',
+        schema: z.object({ graphs: z.array(graphResponse) }),
+      },
     },
     errors: [],
     handle: (ctx) => json(200, { graphs: new Graphs(ctx.session).list().map(describe) }),

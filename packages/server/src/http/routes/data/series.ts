@@ -143,10 +143,10 @@ export const seriesRoutes: readonly Route[] = [
     permission: 'entity:write',
     summary: 'Write points of time series.',
     description:
-      'All points are written atomically, and missing series are created. A point replaces an existing point with the same time. Times are rounded down to milliseconds. A point that replaces another point of the request, or a stored point because its time was rounded, is listed in `merged` and not counted as `written`. Points older than the retention period are skipped and listed in `refused`.',
+      'All points are written atomically, and missing series are created. A point replaces an existing point with the same time. Times are rounded down to milliseconds. A point is listed in `merged`, and not counted as `written`, if it replaces another point of the same request, or if it replaces a stored point only because its time was rounded. Points older than the retention period are skipped and listed in `refused`.',
     headers: ['X-Themis-Transaction', 'Idempotency-Key'],
     body: { schema: putRequest },
-    responses: { 200: { description: 'On disk.', schema: putResponse } },
+    responses: { 200: { description: 'The points are stored durably.', schema: putResponse } },
     errors,
     async handle(ctx, { body }) {
       const written = await new TimeSeries(ctx.session).put(body);
@@ -176,7 +176,7 @@ export const seriesRoutes: readonly Route[] = [
     permission: 'entity:read',
     summary: 'Aggregate time series into time buckets.',
     description:
-      'Aggregates are computed from the raw points, so late points are included immediately. `increase` and `rate` (per second) take a counter to rise evenly between its points, and a decrease for a reset. They and the fills `previous` and `linear` also use the points next to the range. With other fills, the increase in a bucket without points counts towards the next bucket with points.',
+      'Aggregates are computed from the raw points, so late points are included immediately. `increase` and `rate` (per second) assume that a counter rises linearly between its points, and treat a decrease as a counter reset. These two functions, and the fill modes `previous` and `linear`, also use the nearest points outside the range. With other fill modes, the increase during a bucket without points is added to the next bucket that has points.',
     headers: ['X-Themis-Transaction'],
     body: { schema: aggregateRequest },
     responses: {

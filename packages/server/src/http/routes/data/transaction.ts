@@ -33,7 +33,7 @@ const begin = z
     shard_key: shardKeyValue.optional(),
     retry_of: z.string().optional().meta({
       description:
-        'Id of a transaction that failed with WRITE_CONFLICT. The retry queues for retry priority. While it has priority and is used at least once per second, conflicting commits of other transactions wait.',
+        'Id of a transaction that failed with WRITE_CONFLICT. The new transaction is treated as its retry, and waits its turn for priority on the data that caused the conflict. While it has priority and sends a request at least once per second, conflicting commits of other transactions wait.',
     }),
   })
   .meta({ id: 'TransactionBegin' });
@@ -72,7 +72,7 @@ export const transactionRoutes: readonly Route[] = [
       ),
     summary: 'Open a transaction.',
     description:
-      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, a transaction lives on one node, and other nodes forward its requests there. If that node received this request, the response has the header X-Themis-Owner, whose value is the part of the id before the hyphen.',
+      'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, a transaction lives on one node, and other nodes forward its requests there. If the node that received this request holds the transaction, the response has the header X-Themis-Owner, whose value is the part of the id before the hyphen.',
     body: { schema: begin, isOptional: true },
     responses: { 201: { description: 'Open.', schema: response } },
     errors: ['TOO_MANY_REQUESTS'],

@@ -30,27 +30,32 @@ const searchRequest = z
       description: 'Whether an entity must contain all words (default) or any of them.',
     }),
     fuzzy,
-    limit: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
+    limit: z
+      .int()
+      .min(1)
+      .max(10_000)
+      .optional()
+      .meta({ description: 'Maximum number of results. Default 10.' }),
     offset: z
       .int()
       .min(0)
       .max(1_000_000)
       .optional()
-      .meta({ description: 'How many to skip, for paging. Default 0.' }),
+      .meta({ description: 'Number of results to skip, for paging. Default 0.' }),
     filter: searchFilter,
     total: z.boolean().optional().meta({
       description: 'Whether to count all matches. Default false, unless there are `facets`.',
     }),
     facets: z.array(z.string().min(1).max(255)).max(16).optional().meta({
       description:
-        'Attributes by whose values to count all matches. Each element of an array is a value.',
+        'For each of these attributes, the response counts how many matches have each value. The elements of an array are counted separately.',
     }),
     facetLimit: z
       .int()
       .min(1)
       .max(1_000)
       .optional()
-      .meta({ description: 'How many values per facet. Default 10.' }),
+      .meta({ description: 'Maximum number of values per facet. Default 10.' }),
     highlight: z.union([z.boolean(), highlightOptions]).optional().meta({
       description:
         'Whether and how to highlight matches. Default true: HTML with the text escaped and the matches in `<em>`. An object sets `before`, `after`, `length` and `format`: `html`, `text` (not escaped) or `positions` (`{start, end}` in code points).',

@@ -27,7 +27,12 @@ const searchRequest = z
       description: 'Whether an entity must contain all words or any of them (default).',
     }),
     fuzzy,
-    k: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
+    k: z
+      .int()
+      .min(1)
+      .max(10_000)
+      .optional()
+      .meta({ description: 'Number of results. Default 10.' }),
     filter: searchFilter,
     method: z.enum(['rrf', 'weighted']).optional().meta({
       description: 'How the rankings are fused: by rank (default), or by scores normalized to 0…1.',

@@ -42,7 +42,8 @@ export const queryOptions: z.ZodObject = z
 export const queryText: z.ZodString = z.string();
 
 export const queryParams: z.ZodOptional<z.ZodType<ValueObject>> = jsonObject.optional().meta({
-  description: 'Values of `@name` under `name`, collections of `@@name` under `@name`.',
+  description:
+    'Bind parameters. Use the key `name` for the value `@name`, and the key `@name` for the collection `@@name`.',
 });
 
 export const queryRequest: z.ZodType<QueryBody> = z

@@ -3,7 +3,7 @@ import { jsonObject } from '../../routing/schemas.ts';
 
 export const searchFilter: z.ZodType = jsonObject.nullish().meta({
   description:
-    'Conditions on attributes, such as `{"tags": "red", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. A condition on an array holds if it holds for an element. A range matches only values of its own type, and so no missing attribute.',
+    'Conditions on attributes, such as `{"tags": "red", "year": {"gte": 2020}}`. The operators are `eq`, `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. An array satisfies a condition if any of its elements does. A range matches only values of the same type as its bounds, so it never matches a missing attribute.',
 });
 
 export const textFields: z.ZodType = z.array(z.string()).min(1).max(32).optional().meta({
@@ -13,5 +13,5 @@ export const textFields: z.ZodType = z.array(z.string()).min(1).max(32).optional
 
 export const fuzzy: z.ZodType = z.literal([true, false, 0, 1, 2]).optional().meta({
   description:
-    'Fuzzy search: the typing errors allowed per word. `true` allows one from four characters on, and two from eight. Default false.',
+    'Fuzzy search: the number of typing errors allowed per word. `true` allows one in words of four or more characters, and two in words of eight or more. Default false.',
 });

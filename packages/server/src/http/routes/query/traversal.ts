@@ -51,7 +51,7 @@ const shortestPathRequest = z
     }),
     default_weight: z.number().min(0).optional().meta({
       description:
-        'The weight of edges that have no number there. Without it they weigh 1, with a warning.',
+        'The weight of edges whose weight attribute is missing or not a number. If this is omitted, such edges have weight 1 and cause a warning.',
     }),
     k: z
       .int()

@@ -18,7 +18,12 @@ const searchRequest = z
     field: z.string().optional().meta({
       description: 'The vector attribute. Optional if only one vector index matches.',
     }),
-    k: z.int().min(1).max(10_000).optional().meta({ description: 'How many. Default 10.' }),
+    k: z
+      .int()
+      .min(1)
+      .max(10_000)
+      .optional()
+      .meta({ description: 'Number of results. Default 10.' }),
     filter: searchFilter,
     recall: z.number().gt(0).max(1).optional().meta({
       description:

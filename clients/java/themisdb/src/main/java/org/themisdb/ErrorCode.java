@@ -464,7 +464,10 @@ public enum ErrorCode {
    */
   ENCRYPTION_KEY_DESTROYED(ErrorKind.NOT_FOUND, false),
 
-  /** The data folder was written by a newer version. */
+  /**
+   * The data folder has a format that this version cannot read. The message explains how to
+   * proceed.
+   */
   FORMAT_UNKNOWN(ErrorKind.UNSUPPORTED, false),
 
   /** Another process has the data folder open. */

@@ -49,6 +49,15 @@ test('short scans count as misses', async () => {
   expect(await isCached(engine, key(3999))).toBe(true);
 });
 
+test('scans that find nothing count as misses', async () => {
+  const engine = await open();
+  for (let n = 0; n < 100; n++) {
+    const [gte, lt] = ['x', 'y'].map((end) => utf8Encode(utf8Decode(key(n)) + end));
+    for await (const batch of engine.scan({ gte, lt })) expect(batch).toEqual([]);
+  }
+  expect(await isCached(engine, key(3999))).toBe(true);
+});
+
 test('a region that does not fit is left alone', async () => {
   const engine = await open(1_000_000);
   await engine.write([put(key(9999), 'x'.repeat(700_000))]);

@@ -79,6 +79,11 @@ const resumeRunsTried = 4;
  * on their own.
  */
 const lookUpEntriesMax = 256;
+/**
+ * Opening a native iterator costs as much as this many point reads, even if the range is empty. Empty ranges are
+ * the normal case when an index lookup asks every shard.
+ */
+const missesPerScan = 16;
 const pauseEntries = 4096;
 
 class CachedEngine implements KvEngine {
@@ -339,7 +344,7 @@ class CachedEngine implements KvEngine {
       if (isFilling && isStopped) filler.stop();
       else if (isFilling) filler.finish();
     }
-    if (!isStopped && entries <= lookUpEntriesMax) this.#prewarmer?.missed(gte, entries);
+    if (!isStopped && entries <= lookUpEntriesMax) this.#prewarmer?.missed(gte, entries + missesPerScan);
     if (resume === undefined) rest.finish();
     else if (rest.reverse) rest.hi = resume;
     else rest.lo = resume;

@@ -542,7 +542,7 @@ async function measureLayout(layout, options) {
       note(
         `${layout} ${name}: ${done} done, µs by node ${micros.map(figure).join(' ')}; busiest with idle ${figure(measured.busiestWithIdle)} ${JSON.stringify(used.errors)}`,
       );
-            if (options.profile === undefined) continue;
+      if (options.profile === undefined) continue;
       const busiest = cluster.nodes[micros.indexOf(measured.busiest)];
       await profile(busiest, join(options.profile, `${layout}-${name}.cpuprofile`), () =>
         drive(run, workers, spent(cluster, options.seconds)),

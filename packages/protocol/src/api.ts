@@ -542,6 +542,11 @@ export interface IndexSpecBody {
   readonly fields: readonly string[];
   readonly unique?: boolean;
   readonly sparse?: boolean;
+  /**
+   * Distributes the entries of a persistent index over the shards by their first value, so that an equality
+   * lookup need not ask every shard.
+   */
+  readonly global?: boolean;
   readonly storedValues?: readonly string[];
   readonly deduplicate?: boolean;
   /**

@@ -74,3 +74,5 @@ export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
 export { mustEnd } from './transaction/document.ts';
+
+export { readsGlobalEntries } from './index/range.ts';

@@ -11,6 +11,7 @@ import { ownerOfEntry, type RawEntry } from './index/entries.ts';
 import type { StoreContext } from './log/context.ts';
 import type { ReadView } from './mvcc/read-views.ts';
 import { ShardStore } from './store.ts';
+import { hasPlacedEntries } from './catalog/persistent-index.ts';
 
 /** One inconsistency. `what` describes its location and never contains user data. */
 export interface VerifyFault {
@@ -143,7 +144,7 @@ class Verifier {
     for (const index of indexes) {
       const count = expected.get(index.id)!;
       await this.#checkEntries(shard, { collection, index }, count);
-      if (!index.unique || !this.#hasClaims) continue;
+      if (!hasPlacedEntries(index) || !this.#hasClaims) continue;
       const before = this.#claims.get(index.claimsId)?.count ?? 0;
       this.#claims.set(index.claimsId, { collection, index, count: before + count });
     }
@@ -196,8 +197,9 @@ class Verifier {
         expected.set(index.id, expected.get(index.id)! + entries.length);
         for (const entry of entries) {
           wanted.push({ ...entry, index, what: 'an entry' });
-          if (index.unique && this.#hasClaims)
-            claims.push({ ...encoder.claimOf(entry.key), index, what: 'a claim' });
+          const placed = this.#hasClaims ? encoder.placedOf(entry) : undefined;
+          const what = index.unique ? 'a claim' : 'a global entry';
+          if (placed !== undefined) claims.push({ ...placed, index, what });
         }
       }
     }

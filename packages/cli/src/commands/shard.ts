@@ -55,7 +55,6 @@ Example:
         const address = `${hostname}:${peerPort}`;
         const found = await findNode(known, flags, terminal, address);
         const json = flags.peerPort === undefined ? found : { ...found, address };
-
         await client.request('POST', '/api/admin/nodes', { json });
         terminal.stdout.write(
           `shard-001 is on node ${json.id}, whose peer address is ${json.address}.\n`,

@@ -1,10 +1,11 @@
-import { hasCode, type Value } from '@themisdb/base';
+import { equalBytes, hasCode, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type {
   EdgeLists,
   EdgeRequest,
   OwnedRanges,
+  ReadRequest,
   RecordHit,
   SchemaVersions,
   SearchRequest,
@@ -30,6 +31,8 @@ export interface RemotePin {
   readonly node: number;
   readonly shard: number;
   readonly handle: StateHandle;
+  /** All entries of one range, which arrived with the pin. See `ReadRequest.prefetch`. */
+  readonly prefetched?: (ReadRequest['prefetch'] & { readonly chunk: Uint8Array }) | undefined;
   isReleased?: boolean;
 }
 
@@ -65,6 +68,20 @@ export class RemoteState implements ShardSnapshot {
   }
 
   async *scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[]> {
+    const { prefetched } = this.#pin;
+    const { gte, lt } = range;
+    if (
+      prefetched &&
+      gte &&
+      lt &&
+      equalBytes(gte, prefetched.gte) &&
+      equalBytes(lt, prefetched.lt)
+    ) {
+      const all = c.decode(chunks.scan, prefetched.chunk);
+      const entries = (options.reverse === true ? all.toReversed() : all).slice(0, options.limit);
+      if (entries.length > 0) yield entries;
+      return;
+    }
     for await (const chunk of this.#stream('scan', {
       ...this.#on,
       range: { ...options, ...range },

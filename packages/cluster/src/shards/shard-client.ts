@@ -13,7 +13,7 @@ import type {
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
 import type { NodeCalls } from './node-calls.ts';
-import { RemoteState } from './remote-state.ts';
+import { RemoteState, type RemotePin } from './remote-state.ts';
 import type { ArgumentOf, Method, ResultOf, StateHandle } from './shard-rpc.ts';
 
 export interface ShardClientOptions {
@@ -67,8 +67,8 @@ export class ShardClient implements Shard {
         'read',
         request,
         (shard) => shard.read(request),
-        ({ handle, values }, node) => ({
-          state: this.#remote(node, handle),
+        ({ handle, values, prefetched: chunk }, node) => ({
+          state: this.#remote(node, handle, chunk && { ...request.prefetch!, chunk }),
           values: values as ReadResult['values'],
         }),
       );
@@ -191,8 +191,14 @@ export class ShardClient implements Shard {
     return this.#options.locals.get(this.id)!;
   }
 
-  #remote(node: number, handle: StateHandle): ShardSnapshot {
-    return new RemoteState({ calls: this.#options.calls, node, shard: this.id, handle });
+  #remote(node: number, handle: StateHandle, prefetched?: RemotePin['prefetched']): ShardSnapshot {
+    return new RemoteState({
+      calls: this.#options.calls,
+      node,
+      shard: this.id,
+      handle,
+      prefetched,
+    });
   }
 
   #noLeader(cause?: Error): Error {

@@ -46,7 +46,14 @@ type ScanArguments = KvRange & Omit<ScanOptions, 'snapshot'>;
 
 /** The argument and the result of each method. */
 export interface ShardMethods {
-  read: [ReadRequest, { readonly handle: StateHandle; readonly values: Values }];
+  read: [
+    ReadRequest,
+    {
+      readonly handle: StateHandle;
+      readonly values: Values;
+      readonly prefetched: Uint8Array | undefined;
+    },
+  ];
   validate: [ShardWriteSet, void];
   latest: [void, Timestamp];
   open: [{ readonly readTimestamp: Timestamp; readonly absent: readonly number[] }, StateHandle];
@@ -164,8 +171,9 @@ export const methods: {
       schema,
       freshness: c.optional(freshness),
       isInteractive: c.optional(c.flag),
+      prefetch: c.optional(c.struct({ gte: c.bytes, lt: c.bytes })),
     }),
-    c.struct({ handle, values }),
+    c.struct({ handle, values, prefetched: c.optional(c.bytes) }),
   ],
   validate: [writeSet, c.nothing],
   latest: [c.nothing, c.u64],

@@ -1,5 +1,6 @@
 import { emptyBytes, isThemisError, utf8Encode, type Env } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
+import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
 import type { SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
@@ -131,7 +132,8 @@ export class ShardServer implements ShardService {
   readonly #handlers: Handlers = {
     read: async (request, { node, shard }) => {
       const { state, values } = await this.#shard(shard).read(request);
-      return { handle: this.#handleOf(state, node), values };
+      const prefetched = request.prefetch && (await fewEntries(state, request.prefetch));
+      return { handle: this.#handleOf(state, node), values, prefetched };
     },
     open: async ({ readTimestamp, absent }, { node, shard }) =>
       this.#handleOf(await this.#shard(shard).open(readTimestamp, absent), node),
@@ -266,4 +268,21 @@ async function* progress(
   let step = await steps.next();
   for (; step.done !== true; step = await steps.next()) yield [];
   yield step.value;
+}
+
+const prefetchEntriesMax = 64;
+
+/** Returns all entries of a range as one chunk, or undefined if they are too many. Releases the state after an error. */
+async function fewEntries(state: ShardSnapshot, range: KvRange): Promise<Uint8Array | undefined> {
+  const entries: KvEntry[] = [];
+  try {
+    for await (const batch of state.scan(range, { limit: prefetchEntriesMax + 1 }))
+      entries.push(...batch);
+  } catch (error) {
+    state.release();
+    throw error;
+  }
+  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  const isFew = entries.length <= prefetchEntriesMax && bytes <= pageBytesMax;
+  return isFew ? c.encode(chunks.scan, entries) : undefined;
 }

@@ -386,7 +386,13 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (owners.length !== 1 || this.#needsSnapshot(0)) return this.#upgrade();
     const shard = owners[0]!;
     const joined = this.#joined.get(shard);
-    const { state } = await (joined?.result ?? this.#join(shard, { keys: [], ringRanges }, true));
+    // A lookup in a global index finds few entries, and their entities are probably on other shards.
+    const isGlobal = read !== undefined && spaceOf(read.gte) === space.placed;
+    const prefetch = isGlobal
+      ? { gte: onShard(read.gte, shard), lt: onShard(read.lt, shard) }
+      : undefined;
+    const { state } = await (joined?.result ??
+      this.#join(shard, { keys: [], ringRanges, prefetch }, !isGlobal));
     if (this.#fixed !== undefined) return this.#fixed;
     if (this.#upgrading !== undefined) return this.#upgrading;
     if (!coversRanges(state.owned, ringRanges)) throw await this.#pinIsOutdated();
@@ -400,7 +406,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
    */
   #join(
     shard: number,
-    { keys, ringRanges }: Pick<ReadRequest, 'keys' | 'ringRanges'>,
+    { keys, ringRanges, prefetch }: Pick<ReadRequest, 'keys' | 'ringRanges' | 'prefetch'>,
     isLast: boolean,
   ): Promise<ReadResult> {
     const { shards, snapshots } = this.#deps;
@@ -409,7 +415,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       this.#options.beforeRemoteRead?.(shard);
     const freshness = isOnly ? this.#freshness() : undefined;
     const isInteractive = this.#options.attempt === undefined;
-    const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive };
+    const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive, prefetch };
     const result = shards
       .get(shard)!
       .read(request)

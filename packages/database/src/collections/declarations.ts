@@ -24,5 +24,6 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
 /** Returns the declaration from which an identical index can be created. */
 export function indexSpecOf(index: IndexInfo): IndexSpec {
   const { name, type, fields, unique, sparse, deduplicate, storedValues, params } = index;
-  return { name, type, fields, unique, sparse, deduplicate, storedValues, params };
+  const spec = { name, type, fields, unique, sparse, deduplicate, storedValues, params };
+  return index.global ? { ...spec, global: true } : spec;
 }

@@ -62,6 +62,7 @@ export function describeIndex(
     fields,
     unique,
     sparse,
+    ...(index.global && { global: true }),
     deduplicate,
     storedValues,
     ...(geoJson === undefined ? {} : { geoJson }),

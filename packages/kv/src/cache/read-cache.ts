@@ -344,7 +344,8 @@ class CachedEngine implements KvEngine {
       if (isFilling && isStopped) filler.stop();
       else if (isFilling) filler.finish();
     }
-    if (!isStopped && entries <= lookUpEntriesMax) this.#prewarmer?.missed(gte, entries + missesPerScan);
+    if (!isStopped && entries <= lookUpEntriesMax)
+      this.#prewarmer?.missed(gte, entries + missesPerScan);
     if (resume === undefined) rest.finish();
     else if (rest.reverse) rest.hi = resume;
     else rest.lo = resume;

@@ -22,6 +22,7 @@ import { conjuncts } from '../plan/rewrite.ts';
 import type { RuleContext } from './rule.ts';
 import { disjuncts } from './rules/replace-or-with-in.ts';
 import { scanConditions } from './token-conditions.ts';
+import { usesGlobalIndex } from '../plan/route.ts';
 
 /** A candidate access path for a scan, as an alternative to a full scan. */
 export interface AccessChoice {
@@ -178,6 +179,9 @@ function holdsAllRows(
   });
 }
 
+/** A global index is preferred to a local one of similar selectivity, which would have to ask every shard. */
+const globalCostShare = 0.5;
+
 function singleChoice(scan: ScanNode, match: Match, context: RuleContext): AccessChoice {
   const access: IndexAccess = {
     type: 'index',
@@ -187,7 +191,8 @@ function singleChoice(scan: ScanNode, match: Match, context: RuleContext): Acces
     deduplicate: match.isLossy,
   };
   const { cost } = estimateAccess(access, scan, context.statistics);
-  return { access, covered: match.isLossy ? [] : coveredFilters(match.used), cost };
+  const share = context.shards > 1 && usesGlobalIndex(access) ? globalCostShare : 1;
+  return { access, covered: match.isLossy ? [] : coveredFilters(match.used), cost: cost * share };
 }
 
 /** The filters whose conditions are all guaranteed by the index. */

@@ -21,7 +21,7 @@ import { show } from '../plan/show.ts';
 import { strategyOf } from '../plan/strategy.ts';
 import { type Strategy } from '../contract/query-engine.ts';
 import { nestedOf } from '../plan/variables.ts';
-import { routeOf } from '../plan/route.ts';
+import { routeOf, usesGlobalIndex } from '../plan/route.ts';
 
 /** Builds the EXPLAIN output, as text and as structured data. */
 export function explainPlan(
@@ -208,6 +208,7 @@ function scanText(node: ScanNode): string {
   const parts = [`FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access)}`];
   const route = routeOf(node);
   if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
+  else if (usesGlobalIndex(node.access)) parts.push('routed by global index');
   if (node.collection.colocatedIn !== undefined) parts.push('routed by namespace');
   if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
   if (node.limit !== undefined) parts.push(`limit ${show(node.limit)}`);
@@ -313,6 +314,7 @@ function scanDetails(node: ScanNode): ValueObject {
   if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
   const route = routeOf(node);
   if (route !== undefined) details['routedBy'] = routeText(route);
+  else if (usesGlobalIndex(used)) details['routedBy'] = 'global index';
   details['filters'] = node.filters.map(show);
   details['document'] = output.document !== 'none';
   details['projections'] = output.projections.map(({ steps }) => [...steps]);

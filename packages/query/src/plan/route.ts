@@ -1,3 +1,4 @@
+import { readsGlobalEntries } from '@themisdb/storage';
 import type { Route, ScanNode } from './node.ts';
 import { variablesOf } from './variables.ts';
 
@@ -13,4 +14,12 @@ export function routeOf({ access, routes }: ScanNode): Route | undefined {
 /** Whether a route depends on bind parameters alone, and so is the same for a whole execution. */
 export function isFixed({ value }: Route): boolean {
   return [...variablesOf(value)].every((name) => name.startsWith('@'));
+}
+
+/** Whether an access path looks up entries by value in a global index, and so needs only the shard of that value. */
+export function usesGlobalIndex(access: ScanNode['access']): boolean {
+  return (
+    access.type === 'index' &&
+    access.ranges.some(({ index, equal }) => readsGlobalEntries(index, equal.length))
+  );
 }

@@ -37,6 +37,5 @@ export interface NodeData extends DatabaseDeps {
   readonly isManaged: boolean;
   /** Sets `isManaged` durably. */
   makeManaged(): Promise<void>;
-
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }

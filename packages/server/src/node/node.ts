@@ -160,7 +160,6 @@ export class DatabaseNode {
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
-
     keepLoginsAlive(this.#services);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
@@ -202,7 +201,6 @@ export class DatabaseNode {
     const copy = settings.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
     const certificates = CertificateFolder.of(settings, env);
     const config = withGrownCluster(settings, copy.state, certificates?.current.identity.cluster);
-
     const network =
       givenNetwork ??
       (certificates === undefined ? nodeNetwork : makeTlsNetwork(certificates, config.processes));
@@ -228,7 +226,6 @@ export class DatabaseNode {
         retention: { historyMs, changesMs },
         member: memberOf(nodes, config),
         replication: replicationOf(nodes, config),
-
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,
         connectShards,
         leaderWaitMs,
@@ -407,7 +404,6 @@ function openNodes(
 function memberOf(nodes: ClusterNodes, { cluster }: ServerConfig): OpenDataOptions['member'] {
   if (cluster.node === 0) return undefined;
   const { nodeId, ids } = nodes;
-
   const listed = [...new Set([nodeId, ...cluster.peers.map(({ id }) => id)])];
   return {
     nodeId,
@@ -466,7 +462,6 @@ function makeServices(
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
-
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({

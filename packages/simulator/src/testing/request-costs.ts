@@ -173,6 +173,9 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           await people.createIndex({ fields: ['email'], unique: true });
           await people.createIndex({ fields: ['code'] });
           await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
+          const parcels = await client.createCollection({ name: 'parcels' });
+          await parcels.createIndex({ fields: ['code'], global: true });
+          await aql('FOR n IN 0..39 INSERT { code: n % 20, n } INTO parcels');
           await aql(
             'FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people',
           );
@@ -253,6 +256,12 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       expectCost({ shards: 2, calls: 3, entries: 0, checks: 2, syncs: 0 }, (n) =>
         aql(`FOR p IN people FILTER p.email == ${n % 20} RETURN p`),
       ));
+
+    test('a lookup in a global index reads the shard of the value, and those of its two hits', () =>
+      expectCost({ shards: 3, calls: 6, rpcs: 6, entries: 0, checks: 3, syncs: 0 }, async (n) => {
+        const found = await aql(`FOR p IN parcels FILTER p.code == ${n % 20} SORT p.n RETURN p.n`);
+        expect(found).toEqual([n % 20, 20 + (n % 20)]);
+      }));
 
     test('a batch costs the shards of its entities', async () => {
       await expectCost({ shards: 3, calls: 6, entries: 5, checks: 0, syncs: 2 }, (n) =>

@@ -86,6 +86,7 @@ function indexToValue(index: IndexInfo): Value {
   const stored = { id, name, type, fields, unique, sparse, deduplicate, storedValues, state };
   return objectFrom({
     ...stored,
+    ...(index.global && { global: true }),
     ...(index.claimsId !== id && { claimsId: index.claimsId }),
     ...(Object.keys(index.params).length > 0 && { params: index.params }),
   });
@@ -110,6 +111,7 @@ function indexFromValue(
       fields: stored['fields'] as readonly string[],
       unique: stored['unique'] as boolean,
       sparse: stored['sparse'] as boolean,
+      global: stored['global'] as true | undefined,
       deduplicate: stored['deduplicate'] as boolean,
       storedValues: stored['storedValues'] as readonly string[],
       params: (stored['params'] as ValueObject | undefined) ?? makeObject(),

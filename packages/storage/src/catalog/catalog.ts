@@ -9,6 +9,7 @@ import type {
 } from '../contract/catalog.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import { hasPlacedEntries } from './persistent-index.ts';
 
 /** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
 export interface CatalogEntry {
@@ -130,7 +131,7 @@ export class CatalogView implements Catalog {
     const all = this.#sorted.flatMap(({ indexes }) => indexes);
     return (this.#indexMaps = {
       byId: new Map(all.map((index) => [index.id, index])),
-      byClaims: new Map(all.filter(({ unique }) => unique).map((index) => [index.claimsId, index])),
+      byClaims: new Map(all.filter(hasPlacedEntries).map((index) => [index.claimsId, index])),
     });
   }
 

@@ -14,6 +14,7 @@ import type {
   VectorSpec,
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
+import type { IndexDefinition } from '../contract/index-kind.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
@@ -151,8 +152,22 @@ export function defineIndex(
   const definition = kinds.declared(spec.type).define(spec);
   const name = spec.name ?? `idx_${id}`;
   mustName(name, 'index');
+  if (spec.global === true) mustBeGlobal(definition, spec, collection);
   const identity = { id, claimsId: id, collectionId, name, type: spec.type };
   return indexInfo({ ...identity, state: 'building' }, definition, collection);
+}
+
+function mustBeGlobal(
+  { global }: IndexDefinition,
+  { type }: IndexSpec,
+  { colocatedIn }: IndexedCollection,
+): void {
+  if (global === true && colocatedIn === undefined) return;
+  const why =
+    global === true
+      ? `namespace "${colocatedIn}" is co-located, so a lookup reads one shard anyway`
+      : `a ${type} index cannot be global`;
+  throw themisError('INVALID_INDEX', { message: `${why}; leave out "global"` });
 }
 
 const indexesMax = 128;
@@ -187,6 +202,7 @@ export function isSameIndex(kinds: IndexKinds, index: IndexInfo, spec: IndexSpec
     sameList(index.storedValues, wanted.storedValues) &&
     index.unique === wanted.unique &&
     index.sparse === wanted.sparse &&
+    (index.global === true) === (spec.global === true) &&
     index.deduplicate === wanted.deduplicate &&
     equalValues(index.params, wanted.params)
   );

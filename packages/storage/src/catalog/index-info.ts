@@ -11,7 +11,7 @@ export type IndexedCollection = ShardKeySpec & Pick<CollectionInfo, 'columns' | 
 /** Builds the catalog description of an index from its definition, parsing the attribute paths. */
 export function indexInfo(
   identity: Pick<IndexInfo, 'id' | 'claimsId' | 'collectionId' | 'name' | 'type' | 'state'>,
-  { fields, unique, sparse, deduplicate, storedValues, params }: IndexDefinition,
+  { fields, unique, sparse, global, deduplicate, storedValues, params }: IndexDefinition,
   collection: IndexedCollection,
 ): IndexInfo {
   const routingField = isPersistent(identity)
@@ -28,6 +28,7 @@ export function indexInfo(
     ...(paths.some(({ expression }) => expression !== undefined) && { columns }),
     ...(routingField >= 0 && { routingField }),
     ...(colocatedIn !== undefined && { colocatedIn }),
+    ...(global && { global }),
     ...identity,
     fields,
     unique,

@@ -49,6 +49,11 @@ export function isPersistent({ type }: Pick<IndexInfo, 'type'>): boolean {
   return type === persistentIndex.type;
 }
 
+/** Whether an index has entries in `placed` space: the claims of a unique index, or those of a global index. */
+export function hasPlacedEntries({ unique, global }: IndexDefinition): boolean {
+  return unique || global === true;
+}
+
 function definePersistent(spec: IndexSpec): IndexDefinition {
   const { fields, storedValues = [], unique = false, sparse = false, deduplicate = true } = spec;
   if (!Array.isArray(fields) || fields.length === 0 || fields.length > 32)
@@ -67,7 +72,10 @@ function definePersistent(spec: IndexSpec): IndexDefinition {
     refuse('_id, _rev and _urn cannot be indexed; _key can');
   if (spec.params !== undefined && Object.keys(spec.params).length > 0)
     refuse('a persistent index takes no "params"');
-  return { fields, storedValues, unique, sparse, deduplicate, params: makeObject() };
+  if (spec.global === true && unique)
+    refuse('a unique index is always distributed by its values; leave out "global"');
+  const definition = { fields, storedValues, unique, sparse, deduplicate, params: makeObject() };
+  return spec.global === true ? { ...definition, global: true } : definition;
 }
 
 /**

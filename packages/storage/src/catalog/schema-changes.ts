@@ -28,6 +28,7 @@ import type { IndexKinds } from './index-kinds.ts';
 import { Migrations, mustNotBeMigrating } from './migrations.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
+import { hasPlacedEntries } from './persistent-index.ts';
 
 /** The writes of a schema change in addition to the catalog entry. */
 export type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
@@ -176,11 +177,11 @@ export class SchemaChanges {
 
   /** Gives each unique index a new `claimsId`, so that values from before the truncation are free again. */
   async #withFreshClaims(entry: CatalogEntry): Promise<CatalogEntry> {
-    const count = entry.info.indexes.filter(({ unique }) => unique).length;
+    const count = entry.info.indexes.filter(hasPlacedEntries).length;
     if (count === 0) return entry;
     let next = await this.#deps.ids.take('index', count);
     const indexes = entry.info.indexes.map((index) =>
-      index.unique ? { ...index, claimsId: next++ } : index,
+      hasPlacedEntries(index) ? { ...index, claimsId: next++ } : index,
     );
     return { ...entry, info: { ...entry.info, indexes } };
   }

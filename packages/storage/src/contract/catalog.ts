@@ -180,6 +180,11 @@ export interface IndexSpec {
   readonly unique?: boolean | undefined;
   /** Entities in which any indexed attribute is null or absent are left out. */
   readonly sparse?: boolean | undefined;
+  /**
+   * Makes a persistent index a global secondary index: each entry is also stored on the shard that owns the hash
+   * of its first value, so that an equality lookup does not have to ask every shard.
+   */
+  readonly global?: boolean | undefined;
   /** Attribute paths kept in the index entry, for covering reads. */
   readonly storedValues?: readonly string[] | undefined;
   /**
@@ -204,9 +209,9 @@ export interface IndexInfo extends IndexDefinition {
   /** The columns whose types apply to the expressions among `paths`. */
   readonly columns?: readonly ColumnSpec[] | undefined;
   /**
-   * The id under which a unique index stores its claims (the entries that reserve each unique value). It
-   * equals `id` until the collection is truncated. Truncation assigns a new id, which invalidates the
-   * old claims on all shards at once.
+   * The id under which a unique index stores its claims (the entries that reserve each unique value), and a
+   * global index its global entries. It equals `id` until the collection is truncated. Truncation assigns a
+   * new id, which invalidates the old entries on all shards at once.
    */
   readonly claimsId: number;
   /** The position of the first field whose value determines the entity's shard key prefix, if there is one. */

@@ -48,6 +48,8 @@ export interface IndexDefinition {
   readonly fields: readonly string[];
   readonly unique: boolean;
   readonly sparse: boolean;
+  /** See `IndexSpec.global`. Absent on a local index. */
+  readonly global?: true | undefined;
   readonly deduplicate: boolean;
   readonly storedValues: readonly string[];
   /** Settings specific to the kind of index; usually empty. */

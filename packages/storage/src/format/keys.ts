@@ -16,6 +16,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * | history | as for record, then `[~timestamp u64]`: newest first | old envelope, or tombstone |
  * | index | `[index u32][tuple of values][token u64][uuid 16]` | see `index/entries.ts` |
  * | placed | `[token u64][claims u32][tuple of values]` | claim: `[token u64][uuid 16]` of its entity |
+ * | placed | `[token u64][claims u32][tuple of values][token u64][uuid 16]` | global entry: as for index |
  * | series | `[collection u32][token u64][uuid 16]`, then see `series/keys.ts` | time series points |
  * | change | `[log index u64]` | the changes of one command (`change-codec.ts`) |
  * | version | `[version u64][shard u32][log index u64]` | empty: orders changes across shards |
@@ -25,6 +26,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * | txn | `[2][transaction id]` | a commit decision of this shard |
  *
  * A claim is the entry that reserves one value of a unique index for one entity.
+ * A global entry is the copy of an entry of a global index. Its token is the hash of its first value.
  *
  * Records, history, points, claims and idempotency records are ordered by token, within a collection
  * where there is one. A token range that moves between shards therefore maps to a few key ranges. The
@@ -183,13 +185,38 @@ export class KeySpace {
    * @param near If given, the claim is placed in the ring range of the shard key value that has this token.
    */
   claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
-    assert(entryKey[4] === space.index, 'a claim goes with an index entry');
-    const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
-    setU32(key, claimIdOffset, claimsId);
-    for (let from = ownedPrefixBytes, to = claimIdOffset + 4; from < end; from++, to++)
-      key[to] = entryKey[from]!;
+    const key = this.#placed(claimsId, entryKey, end);
     setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset)));
     if (near !== undefined) setU32(key, prefixBytes, Number(near >> 32n));
+    return key;
+  }
+
+  /**
+   * Converts the key of an index entry, or a prefix of it, to the key of its global entry.
+   * @param firstValueEnd The offset in `entryKey` at which the first indexed value ends.
+   */
+  globalEntry(claimsId: number, entryKey: Uint8Array, firstValueEnd: number): Uint8Array {
+    const key = this.#placed(claimsId, entryKey, entryKey.length);
+    const hashedEnd = claimPrefixBytes + firstValueEnd - ownedPrefixBytes;
+    setU64(key, prefixBytes, tokenOfBytes(key.subarray(claimIdOffset, hashedEnd)));
+    return key;
+  }
+
+  /** The inverse of `globalEntry`. */
+  entryOfGlobal(indexId: number, globalKey: Uint8Array): Uint8Array {
+    const key = this.#start(space.index, 4 + globalKey.length - claimPrefixBytes);
+    setU32(key, prefixBytes, indexId);
+    key.set(globalKey.subarray(claimPrefixBytes), ownedPrefixBytes);
+    return key;
+  }
+
+  /** Copies an index key up to `end` into `placed` space. The caller sets the token. */
+  #placed(claimsId: number, entryKey: Uint8Array, end: number): Uint8Array {
+    assert(entryKey[4] === space.index, 'a placed key goes with an index entry');
+    const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
+    setU32(key, claimIdOffset, claimsId);
+    for (let from = ownedPrefixBytes, to = claimPrefixBytes; from < end; from++, to++)
+      key[to] = entryKey[from]!;
     return key;
   }
 

@@ -58,7 +58,7 @@ export interface ShardRange {
 }
 
 /**
- * Splits a key range in the record, history or series space by shard, in key order, with each shard's
+ * Splits a key range in the record, history, series or placed space by shard, in key order, with each shard's
  * own prefix. `gte` must lie within the collection being scanned.
  */
 export function partsOfRange(
@@ -67,7 +67,7 @@ export function partsOfRange(
   lt: Uint8Array,
 ): ShardRange[] {
   const out: ShardRange[] = [];
-  const owner = gte.subarray(0, ownerEnd);
+  const owner = gte.subarray(0, tokenOffsetOf(gte));
   for (const { start, end, shard } of map.ranges) {
     const first = later(gte, withToken(owner, start));
     const last = earlier(lt, end === tokensEnd ? prefixEnd(owner)! : withToken(owner, end));
@@ -79,10 +79,14 @@ export function partsOfRange(
 
 const ownerEnd: number = prefixBytes + 4;
 
+function tokenOffsetOf(key: Uint8Array): number {
+  return spaceOf(key) === space.placed ? prefixBytes : ownerEnd;
+}
+
 export function withToken(owner: Uint8Array, token: bigint): Uint8Array {
-  const out = new Uint8Array(ownerEnd + 8);
+  const out = new Uint8Array(owner.length + 8);
   out.set(owner);
-  setU64(out, ownerEnd, token);
+  setU64(out, owner.length, token);
   return out;
 }
 
@@ -95,15 +99,26 @@ function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the ring tokens that a key range in record, history or series space spans, or undefined for
+ * Returns the ring tokens that a key range in record, history, series or placed space spans, or undefined for
  * the other spaces. The range must begin inside one collection.
  */
 export function ringRangeOf(gte: Uint8Array, lt: Uint8Array): TokenRange | undefined {
   const where = spaceOf(gte);
-  if (where !== space.record && where !== space.history && where !== space.series) return undefined;
-  const tokenEnd = ownerEnd + 8;
-  const start = gte.length >= tokenEnd ? getU64(gte, ownerEnd) : 0n;
-  const isBounded = lt.length >= tokenEnd && spaceOf(lt) === where && ownerOf(lt) === ownerOf(gte);
+  if (!orderedByToken.has(where)) return undefined;
+  const offset = tokenOffsetOf(gte);
+  const tokenEnd = offset + 8;
+  const start = gte.length >= tokenEnd ? getU64(gte, offset) : 0n;
+  const isBounded =
+    lt.length >= tokenEnd &&
+    spaceOf(lt) === where &&
+    (where === space.placed || ownerOf(lt) === ownerOf(gte));
   if (!isBounded) return { start, end: tokensEnd };
-  return { start, end: getU64(lt, ownerEnd) + (lt.length > tokenEnd ? 1n : 0n) };
+  return { start, end: getU64(lt, offset) + (lt.length > tokenEnd ? 1n : 0n) };
 }
+
+const orderedByToken: ReadonlySet<number> = new Set([
+  space.record,
+  space.history,
+  space.series,
+  space.placed,
+]);

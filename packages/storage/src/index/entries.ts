@@ -71,6 +71,20 @@ export class EntryEncoder {
     return { key, value: ownerOfEntry(entryKey) };
   }
 
+  /** Returns the key in `placed` space for the key of an entry, or for a prefix with at least one value. */
+  globalKey(entryKey: Uint8Array): Uint8Array {
+    assert(this.index.global === true, 'only global indexes have global entries');
+    const reader = new TupleReader(entryKey, ownedPrefixBytes);
+    reader.value();
+    return this.#keys.globalEntry(this.index.claimsId, entryKey, reader.position);
+  }
+
+  /** Returns the claim or the global entry that accompanies an entry, if the index has them. */
+  placedOf({ key, value }: RawEntry): RawEntry | undefined {
+    if (this.index.unique) return this.claimOf(key);
+    return this.index.global && { key: this.globalKey(key), value };
+  }
+
   /** The key prefix shared by all entries whose first fields equal `values`. */
   prefix(values: readonly Value[]): Uint8Array {
     this.#start();

@@ -97,7 +97,6 @@ export class Checkpointer {
     if (isOvertaken()) return;
     await this.#saveStatistics();
     if (isOvertaken()) return;
-
     const { index } = pipeline.applied;
     assert(index >= this.flushedIndex, 'the flushed index never decreases');
     await sharedFlush(engine);

@@ -30,6 +30,7 @@ import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { CommitTimestamps } from '../transaction/effects-writer.ts';
 import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
+import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 
 const noValue = new Uint8Array(0);
 
@@ -127,7 +128,8 @@ export class SchemaWriter {
     for (const index of cleared) {
       ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
       // Claims are spread over the whole ring, so they are only marked void now and deleted later.
-      if (index.unique) command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
+      if (hasPlacedEntries(index))
+        command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
     }
     const undos = clearings
       .filter(({ clear }) => clear === 'collection')

@@ -91,6 +91,8 @@ export interface ReadRequest {
    * briefly for transactions that are about to end.
    */
   readonly isInteractive?: boolean | undefined;
+  /** A key range that the caller is about to scan. If it holds few entries, another node sends them at once. */
+  readonly prefetch?: { readonly gte: Uint8Array; readonly lt: Uint8Array } | undefined;
 }
 
 export interface Freshness {

@@ -56,8 +56,8 @@ export class EffectsWriter {
   /** Call this once the effect is visible. */
   applied(): void {
     const { statistics } = this.#context;
-    this.#effects.writeBuffer.entries.forEach(({ index, key, value, existed, isClaim }) => {
-      if (isClaim) return;
+    this.#effects.writeBuffer.entries.forEach(({ index, key, value, existed, isPlaced }) => {
+      if (isPlaced) return;
       const change = (value === undefined ? 0 : 1) - (existed ? 1 : 0);
       statistics.note(index.id, key, index.unique, change);
     });

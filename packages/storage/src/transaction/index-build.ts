@@ -152,7 +152,9 @@ async function bufferEntries(
     mustFit(encoder, document);
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
       entries.push(entry);
-      if (index.unique) entries.push({ ...encoder.claimOf(entry.key), claimant: value });
+      const placed = encoder.placedOf(entry);
+      if (placed !== undefined)
+        entries.push(index.unique ? { ...placed, claimant: value } : placed);
     }
   }
   const stored = await state.context.engine.multiGet(

@@ -53,8 +53,11 @@ function difference(
     const same = oldByText.get(text);
     oldByText.delete(text);
     if (same === undefined) add(encoder, entry, changes);
-    else if (!equalBytes(same.value, entry.value))
-      changes.push({ index, ...entry, replaces: true, needsOwner: false });
+    else if (!equalBytes(same.value, entry.value)) {
+      const replaced = { index, ...entry, replaces: true, needsOwner: false };
+      changes.push(replaced);
+      if (index.global) changes.push({ ...replaced, key: encoder.globalKey(entry.key) });
+    }
   }
   for (const { key } of oldByText.values()) remove(encoder, key, changes);
 }
@@ -62,14 +65,16 @@ function difference(
 function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): void {
   const { index } = encoder;
   changes.push({ index, ...entry, replaces: false, needsOwner: false });
-  if (index.unique)
-    changes.push({ index, ...encoder.claimOf(entry.key), replaces: false, needsOwner: true });
+  const placed = encoder.placedOf(entry);
+  if (placed !== undefined)
+    changes.push({ index, ...placed, replaces: false, needsOwner: index.unique });
 }
 
 function remove(encoder: EntryEncoder, key: Uint8Array, changes: EntryChange[]): void {
   const { index } = encoder;
   const removed = { index, value: undefined, replaces: true };
   changes.push({ ...removed, key, needsOwner: false });
+  if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
   if (!index.unique) return;
   // While the index is being built, another entity may hold the claim.
   const needsOwner = index.state === 'building';

@@ -9,7 +9,7 @@ import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { withToken } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
-import { keyRangeOf, type KeyRange } from '../index/range.ts';
+import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
 import { rowsAtFirst } from '../mvcc/page-cache.ts';
 import { pagedScan } from '../mvcc/paged-scan.ts';
 import type { ShardContext } from './context.ts';
@@ -178,16 +178,20 @@ export async function* scanEntries(
   }
   const ringRanges = ringRangesOfEntries(index, indexRange.equal) ?? request.ringRanges;
   if (ringRanges?.length === 0) return;
-  const own = state.writeBuffer.entries.slice(keyText(range.gte), keyText(range.lt));
+  const isGlobal = ringRanges === undefined && readsGlobalEntries(index, indexRange.equal.length);
+  const scanned = isGlobal ? globalRangeOf(state.context.encoderOf(index), indexRange) : range;
+  const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
+    new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
+  const own = state.writeBuffer.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
   yield* trackedScan(
     state,
-    range,
+    scanned,
     { ...request, ringRanges },
     {
       own,
       rowsAtOnce: scanBatchEntries,
-      fromEngine: ({ key, value }: KvEntry): IndexEntry => new StoredEntry(index, key, value),
-      fromOwn: ({ key, value }) => value && new StoredEntry(index, key, value),
+      fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
+      fromOwn: ({ key, value }) => value && entryOf(key, value),
     },
   );
 }

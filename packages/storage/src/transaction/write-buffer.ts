@@ -115,8 +115,13 @@ export class PendingEntry extends Pending {
     this.value = entry.value;
   }
 
-  get isClaim(): boolean {
+  /** Whether this is a claim or a global entry, which may be on another shard than its entity. */
+  get isPlaced(): boolean {
     return spaceOf(this.key) === space.placed;
+  }
+
+  get isClaim(): boolean {
+    return this.index.unique && this.isPlaced;
   }
 }
 

@@ -100,6 +100,7 @@ function IndexRow({
     params?.['metric'],
     unique && text.unique,
     sparse && 'sparse',
+    index.global && 'global',
   ].filter(Boolean);
   return (
     <tr>

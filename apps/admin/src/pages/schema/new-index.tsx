@@ -18,6 +18,7 @@ const blank = {
   name: '',
   unique: false,
   sparse: false,
+  global: false,
   stored: '',
   analyzer: 'text_en',
   vector: blankVector,
@@ -89,6 +90,11 @@ export function NewIndex({
               value={form.sparse}
               onChange={(sparse) => set({ sparse })}
             />
+            <Checkbox
+              label={text.global}
+              value={form.global}
+              onChange={(global) => set({ global })}
+            />
           </div>
           <TextInput
             label={text.stored}
@@ -123,6 +129,7 @@ function specOf({
   name,
   unique,
   sparse,
+  global,
   stored,
   analyzer,
   vector,
@@ -130,7 +137,7 @@ function specOf({
 }: typeof blank): IndexSpecBody {
   const fields = listOf(typed.fields);
   const settings = {
-    persistent: { unique, sparse, storedValues: listOf(stored) },
+    persistent: { unique, sparse, ...(global && { global }), storedValues: listOf(stored) },
     text: { analyzer },
     geo: { geoJson: fields.length === 1 },
     vector: { params: { ...vector } },

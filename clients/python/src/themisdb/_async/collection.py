@@ -371,6 +371,7 @@ class AsyncCollection:
         name: str | None = None,
         unique: bool = False,
         sparse: bool = False,
+        global_: bool = False,
         **more: object,
     ) -> dict[str, Any]:
         """Creates and builds an index.
@@ -383,6 +384,7 @@ class AsyncCollection:
             name: The index name.
             unique: Rejects documents with duplicate values.
             sparse: Creates a sparse index.
+            global_: Creates a global secondary index, whose lookups need not ask every shard.
             **more: Other fields of the index definition.
         """
         spec: dict[str, object] = {
@@ -391,6 +393,8 @@ class AsyncCollection:
             "sparse": sparse,
             **more,
         }
+        if global_:
+            spec["global"] = True
         if type is not None:
             spec["type"] = type
         if name is not None:

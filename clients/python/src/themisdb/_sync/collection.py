@@ -372,6 +372,7 @@ class Collection:
         name: str | None = None,
         unique: bool = False,
         sparse: bool = False,
+        global_: bool = False,
         **more: object,
     ) -> dict[str, Any]:
         """Creates and builds an index.
@@ -384,6 +385,7 @@ class Collection:
             name: The index name.
             unique: Rejects documents with duplicate values.
             sparse: Creates a sparse index.
+            global_: Creates a global secondary index, whose lookups need not ask every shard.
             **more: Other fields of the index definition.
         """
         spec: dict[str, object] = {
@@ -392,6 +394,8 @@ class Collection:
             "sparse": sparse,
             **more,
         }
+        if global_:
+            spec["global"] = True
         if type is not None:
             spec["type"] = type
         if name is not None:

@@ -1,6 +1,6 @@
 import { equalValues } from '@themisdb/base';
 import { decimalSortKey } from '@themisdb/models';
-import { isWideDecimal } from '@themisdb/protocol';
+import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
 import { declaredFields, type CollectionInfo, type Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
 import type { Model, Row, Table } from './model.ts';
@@ -71,8 +71,13 @@ async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Pr
       .map(([uuid, value]) => [uuid, isKeyed === true ? decimalSortKey(value) : value])
       .filter(([, value]) => value !== null || !index.sparse);
     const found = [];
-    for await (const batch of transaction.scanIndex(info, index, { equal: [] }))
-      found.push(...batch.map(({ uuid, values }) => [uuid, values[0]!]));
+    // Only lookups by value read the global entries.
+    const lookups = index.global
+      ? new Map(wanted.map(([, value]) => [stringifyJson(value!), [value!]])).values()
+      : [[]];
+    for (const equal of lookups)
+      for await (const batch of transaction.scanIndex(info, index, { equal }))
+        found.push(...batch.map(({ uuid, values }) => [uuid, values[0]!]));
     if (!equalValues(found.sort(), wanted.sort()))
       throw new Error(`index ${info.name}.${index.name} differs from a scan`);
   }

@@ -229,10 +229,11 @@ function index(draw: Draw): Operation {
     fields: [isExpression ? `NOT_NULL(${field})` : field],
     unique,
     sparse: true,
+    global: !unique && field !== 'a',
     storedValues: ['_key'],
   };
   return {
-    text: `create index ${name} ${JSON.stringify({ field, unique, isExpression })}`,
+    text: `create index ${name} ${JSON.stringify({ field, unique, isExpression, global: spec.global })}`,
     run: (database) => database.collection(name).createIndex(spec),
     apply: (model) =>
       void tableOf(model, name).indexes.set(spec.name, { field, unique, isExpression }),

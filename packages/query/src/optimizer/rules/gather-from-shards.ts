@@ -6,6 +6,7 @@ import { reference } from '../../plan/build.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { hasPrefix, Usage } from '../../plan/usage.ts';
 import { definitionsOf, expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
+import { usesGlobalIndex } from '../../plan/route.ts';
 
 /**
  * Pushes the first part of a query down to every shard (scatter-gather): a scan with its filters, optionally followed
@@ -98,6 +99,7 @@ function givesOneRow(node: PlanNode): boolean {
 function canRunOnShard(scan: ScanNode): boolean {
   // A routed or co-located scan needs only some shards, whereas a fragment would run on all of them.
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
+  if (usesGlobalIndex(scan.access)) return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.
   if (hasServerKeys(scan.collection)) return false;
   return ['full', 'index', 'kind', 'points'].includes(scan.access.type) && isEachMovable(scan);

@@ -103,6 +103,10 @@ const index = {
   }),
   unique: z.boolean().optional(),
   sparse: z.boolean().optional(),
+  global: z.boolean().optional().meta({
+    description:
+      'Distributes the entries of a persistent index over the shards by their first value, so that an equality lookup need not ask every shard.',
+  }),
   storedValues: z.array(z.string()).max(32).optional(),
   deduplicate: z.boolean().optional(),
   geoJson: z.boolean().optional().meta({

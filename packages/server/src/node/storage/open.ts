@@ -70,7 +70,6 @@ export interface OpenDataOptions extends OpenOptions {
   /** The connection to other nodes. A standalone server has one too, because nodes can be added to it. */
   readonly replication?:
     Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'> | undefined;
-
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
   /** Only a restore may open a folder that is marked as half restored. */
@@ -174,7 +173,6 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       return held.isSharded;
     },
     makeManaged: () => held.makeSharded(),
-
     addShard: (initialVoters) => held.add(initialVoters),
     acceptJoins: (listener) => held.acceptJoins(listener),
     get shardCount() {
@@ -257,7 +255,6 @@ async function openReplicasOn(
       wal,
       ...member,
       ...options.replication,
-
       onUnopened: (shard) => held.join(shard),
     });
     const { indexMemoryBytes: given = 0 } = options;

@@ -6,6 +6,7 @@ import { keyOfNew, toStored } from '../document.ts';
 import { RowBatch, rowFields } from './encoded-rows.ts';
 import { findAttributes } from './find-attributes.ts';
 import { JsonRowWriter } from './json-row.ts';
+import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
 
 const rowsAtFirst = 1024;
 const bytesAtFirst: number = 512 * 1024;
@@ -29,7 +30,7 @@ export function takesRows(context: ShardContext, collection: CollectionInfo): bo
     context.rulesOf(collection) === undefined &&
     !collection.indexes.some(
       (index) =>
-        index.unique ||
+        hasPlacedEntries(index) ||
         context.indexKinds.checks(index) ||
         index.paths.some(({ expression }) => expression !== undefined),
     )

@@ -252,7 +252,8 @@ pub enum ErrorCode {
     NotImplemented,
     /// The query ran longer than maxRuntime.
     QueryTimeout,
-    /// The query needed more memory than memoryLimit.
+    /// The query needed more memory than memoryLimit, or more temporary files than
+    /// query.spillBytesMax.
     QueryMemory,
     /// The query produced more rows than maxRows.
     QueryRows,

@@ -97,6 +97,8 @@ export interface Disk {
   /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
+  /** The number of bytes that can still be written to the file system that holds a folder. */
+  availableBytes(path: string): Promise<number>;
   /** Returns the operating system's path, for libraries that open files themselves. */
   nativePath(path: string): string;
 }
@@ -105,6 +107,8 @@ export interface OpenOptions {
   /** Whether to create a missing file. Otherwise, opening a missing file fails with `FILE_NOT_FOUND`. */
   readonly create?: boolean;
   readonly readOnly?: boolean;
+  /** Only the owner may read or write the file, if this call creates it. */
+  readonly isPrivate?: boolean;
 }
 
 export interface DiskFile {

@@ -93,6 +93,19 @@ export class Lease {
     );
   }
 
+  /** The amount that can be added before the lease is overdrawn. It is negative if it already is. */
+  get room(): number {
+    const { free, ratio, users, credentials } = this.#ledger;
+    const left = (held: number, multiple: number): number =>
+      (multiple * free - held) / (multiple + 1);
+    const holder = this.#holder;
+    if (holder === undefined) return left(this.#used, ratio);
+    return Math.min(
+      left(credentials.of(holder.credential), ratio),
+      left(users.of(holder.user), 2 * ratio + 1),
+    );
+  }
+
   /**
    * Whether this lease holds most of the used amount, so that waiting for other leases would hardly help
    * it.

@@ -8,6 +8,7 @@ export {
   type Authorities,
   type Files,
 } from './cluster-files.ts';
+export { EphemeralCipher } from './ephemeral-cipher.ts';
 export { FieldCipher, type FieldLocation } from './field-cipher.ts';
 export { identityOf, isIdentityName, isIssuedBy, uriOf, type Identity } from './identity.ts';
 export {

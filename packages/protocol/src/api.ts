@@ -164,6 +164,8 @@ export interface QueryStatsBody {
   readonly rowsReturned: number;
   readonly executionTimeMs: number;
   readonly peakMemoryUsage: number;
+  /** The bytes written to temporary files on all nodes. Present only if the query spilled. */
+  readonly spilledBytes?: number;
   readonly planCached: boolean;
   /** Present only if the option `cache` was set. `bypass` means that the result is not cacheable. */
   readonly resultCache?: 'hit' | 'miss' | 'bypass';

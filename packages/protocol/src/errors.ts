@@ -676,7 +676,8 @@ export const errorCatalog = {
     kind: 'exhausted',
     status: 413,
     arango: 32,
-    meaning: 'The query needed more memory than memoryLimit.',
+    meaning:
+      'The query needed more memory than memoryLimit, or more temporary files than query.spillBytesMax.',
   },
   QUERY_ROWS: {
     kind: 'exhausted',

@@ -32,6 +32,7 @@ import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { Execution, asQueryError } from './exec/run.ts';
+import type { SpillFolder } from './exec/spill/spill-folder.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared } from './planner.ts';
@@ -45,6 +46,7 @@ export interface QuerySettings {
   readonly scheduler: QueryScheduler;
   readonly name: QueryIdentity;
   readonly pool: Quota;
+  readonly spill: SpillFolder | undefined;
   readonly holder: Holder | undefined;
   readonly memoryLimit: number;
   readonly maxRuntimeMs: number;
@@ -145,7 +147,7 @@ export class ActiveQuery implements QueryRun {
     const execution = this.#execution;
     const counters = execution?.counters;
     const { request, cached } = this.#deps;
-    const stats = {
+    let stats: QueryStats = {
       scannedFull: counters?.scannedFull ?? 0,
       scannedIndex: counters?.scannedIndex ?? 0,
       filtered: counters?.filtered ?? 0,
@@ -158,6 +160,8 @@ export class ActiveQuery implements QueryRun {
       peakMemoryUsage: execution?.memory.peak ?? 0,
       planCached: this.#deps.prepared.cached,
     };
+    const spilledBytes = counters?.spilledBytes ?? 0;
+    if (spilledBytes > 0) stats = { ...stats, spilledBytes };
     return request.options?.cache === true
       ? { ...stats, resultCache: cached?.use ?? 'bypass' }
       : stats;
@@ -225,7 +229,7 @@ export class ActiveQuery implements QueryRun {
     const { settings, request } = this.#deps;
     const prepared = this.#prepared;
     const transaction = this.#deps.begin(prepared, begin);
-    this.#execution?.memory.close();
+    this.#execution?.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;
     this.#transaction = transaction;
@@ -355,7 +359,7 @@ export class ActiveQuery implements QueryRun {
               pending = ready === pending ? [] : pending.slice(batchSize);
               yield this.#handOver(ready);
               this.#resume();
-              if (pending.length === 0) held.release();
+              held.release((held.bytes * ready.length) / (ready.length + pending.length));
             }
           }
           const validating = isOwn ? transaction.validate() : undefined;
@@ -459,7 +463,7 @@ export class ActiveQuery implements QueryRun {
     this.#state = state;
     this.#endMs = this.#deps.settings.env.clock.monotonicMs();
     this.#deps.settings.scheduler.end();
-    this.#execution?.memory.close();
+    this.#execution?.close();
     if (this.#deps.request.transaction === undefined) this.#transaction?.rollback();
     this.#deps.request.signal?.removeEventListener('abort', this.#onAbort);
     this.#deps.onEnd(this);

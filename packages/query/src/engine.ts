@@ -15,6 +15,7 @@ import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
+import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { explainPlan } from './optimizer/explain.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
 import { Planner, type Prepared } from './planner.ts';
@@ -42,6 +43,8 @@ import { catalogKey } from './results/catalog-key.ts';
 export const defaultQueryLimits: QueryLimits = {
   memoryBytesMax: 512 * 1024 * 1024,
   memoryBytesTotalMax: 1024 * 1024 * 1024,
+  spillBytesMax: 64 * 1024 * 1024 * 1024,
+  spillThresholdBytes: Infinity,
   runtimeMsMax: 10 * 60 * 1000,
   rowsMax: 100_000_000,
   textLengthMax: 4 * 1024 * 1024,
@@ -80,6 +83,7 @@ class Engine implements QueryEngine {
   readonly #running = new ShortLivedMap<string, ActiveQuery>();
   readonly #scheduler: QueryScheduler;
   readonly memory: Quota;
+  readonly spill: SpillFolder | undefined;
   readonly #results: ResultCache;
   #lastId = 0;
 
@@ -88,6 +92,11 @@ class Engine implements QueryEngine {
     this.#limits = { ...defaultQueryLimits, ...options.limits };
     this.#scheduler = new QueryScheduler(options.env.timers, options.onTimeSlice);
     this.memory = new Quota(this.#limits.memoryBytesTotalMax, memoryShare);
+    const { spillBytesMax, spillThresholdBytes } = this.#limits;
+    if (options.spill !== undefined && spillBytesMax > 0) {
+      const space = new Quota(spillBytesMax, memoryShare);
+      this.spill = new SpillFolder(options.spill, space, spillThresholdBytes);
+    }
     this.#results = new ResultCache(
       Math.min(this.#limits.resultCacheBytes, Math.ceil(this.memory.max / 4)),
     );
@@ -109,6 +118,7 @@ class Engine implements QueryEngine {
       env: this.#options.env,
       scheduler: this.#scheduler,
       pool: this.memory,
+      spill: this.spill,
       name: { id: String(++this.#lastId), namespace, text },
       indexKinds: this.#planner.indexKinds,
       memoryBytesMax: this.#limits.memoryBytesMax,
@@ -298,6 +308,7 @@ class Engine implements QueryEngine {
       scheduler: this.#scheduler,
       name: { id: String(++this.#lastId), namespace: request.namespace, text: request.text },
       pool: this.memory,
+      spill: this.spill,
       holder: request.holder,
       memoryLimit: Math.min(
         positiveOr(options.memoryLimit, 'memoryLimit', Infinity),

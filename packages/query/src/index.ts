@@ -1,5 +1,6 @@
 export * from './contract/query-engine.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
+export { removeSpillFiles } from './exec/spill/spill-folder.ts';
 export { aggregateTable, functionFamilies, functionTable } from './functions/index.ts';
 export { planBytesPerCharacter } from './planner.ts';
 export { checkRowExpression, renameAttributes } from './aql/row-expression.ts';

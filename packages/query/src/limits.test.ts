@@ -194,14 +194,17 @@ describe('a runaway query fails alone and the engine lives on', () => {
     'FOR i IN 1..10 LET s = (FOR j IN 1..100000000 RETURN j) RETURN LENGTH(s)',
     'FOR d IN docs FOR e IN docs SORT d.n LIMIT 10000000 RETURN d',
     'FOR i IN 1..100000000 INSERT { i } INTO docs',
-  ])('by memory: %s', async (text) => {
-    await TestDatabase.with(async (database) => {
-      await database.load('docs', rows);
-      const options = { memoryLimit: 2_000_000 };
-      expect(await codeOf(database.query(text, {}, options))).toBe('QUERY_MEMORY');
-      expect(await database.query('RETURN LENGTH(docs)')).toEqual([2000]);
-      expect(database.engine.running()).toEqual([]);
-    });
+  ])('by memory, if it cannot spill: %s', async (text) => {
+    await TestDatabase.with(
+      async (database) => {
+        await database.load('docs', rows);
+        const options = { memoryLimit: 2_000_000 };
+        expect(await codeOf(database.query(text, {}, options))).toBe('QUERY_MEMORY');
+        expect(await database.query('RETURN LENGTH(docs)')).toEqual([2000]);
+        expect(database.engine.running()).toEqual([]);
+      },
+      { spillBytesMax: 0 },
+    );
   });
 
   test('by the shared memory limit, which fails the query that exceeds it', async () => {

@@ -44,7 +44,8 @@ for (const { file, shards } of cases) {
   test(`script ${file} on ${shards} shards`, async () => {
     const url = new URL(file, folder);
     const text = readFileSync(url, 'utf8');
-    const comparable = shards === 1 ? (given: string): string => given : withoutVersions;
+    const isPlain = shards === 1 && TestDatabase.limits.spillThresholdBytes === undefined;
+    const comparable = isPlain ? (given: string): string => given : withoutVersions;
     const outputs = new Map<number, string>();
     await TestDatabase.with(
       async (database) => {
@@ -56,7 +57,7 @@ for (const { file, shards } of cases) {
       shards,
     );
     const replay = ({ line }: ScriptCommand): string => outputs.get(line)!;
-    if (process.env['UPDATE_SCRIPTS'] === '1' && shards === 1)
+    if (process.env['UPDATE_SCRIPTS'] === '1' && isPlain)
       writeFileSync(url, rewriteScript(text, file, replay));
     else {
       const differences = runScript(parseScript(comparable(text), file), replay).map(
@@ -67,7 +68,7 @@ for (const { file, shards } of cases) {
   });
 }
 
-/** Removes revisions, because a multi-shard commit gets different timestamps. */
+/** Removes revisions, because commits get different timestamps with several shards or after a spill. */
 function withoutVersions(text: string): string {
   return text.replaceAll(/\b0[0-9a-f]{15}\b/g, 'version');
 }

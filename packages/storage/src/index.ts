@@ -25,6 +25,8 @@ export { openMachine, openStore, type OpenMachineOptions, type OpenStoreOptions 
 export * as shardRules from './participant/rules.ts';
 export { entryDataOf, entryRecordKind } from './log/wal-records.ts';
 export type { Retention } from './mvcc/shard-state.ts';
+export { decodeValueAt } from './format/codec/decode.ts';
+export { encodeValue } from './format/codec/encode.ts';
 export type { StoreLimits } from './format/limits.ts';
 export { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from './format/timestamp.ts';
 export {

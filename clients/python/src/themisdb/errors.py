@@ -717,7 +717,8 @@ class QueryTimeout(TimedOutError):
 
 
 class QueryMemory(ExhaustedError):
-    """The query needed more memory than memoryLimit."""
+    """The query needed more memory than memoryLimit, or more temporary files than
+    query.spillBytesMax."""
 
     code = "QUERY_MEMORY"
 

@@ -1,6 +1,8 @@
 import type {
   Abortable,
+  Disk,
   Env,
+  Log,
   TextPosition,
   Value,
   ValueObject,
@@ -74,6 +76,29 @@ export interface QueryEngine {
    */
   kill(id: string): void;
   readonly resultCache: ResultCacheStats;
+  /** Undefined if the engine does not spill to disk. */
+  readonly spill: SpillFiles | undefined;
+}
+
+/** The temporary files of an engine's queries. */
+export interface SpillFiles {
+  /** The size of the files that exist now. */
+  readonly usedBytes: number;
+  /** The bytes written since the engine was created. */
+  readonly writtenBytes: number;
+  /** Removes all files. A query that still needs its files fails with QUERY_KILLED. */
+  close(): Promise<void>;
+}
+
+/** The services for temporary files, which are kept in the folder `spill` of `disk`. */
+export interface SpillOptions {
+  readonly disk: Disk;
+  readonly log: Log;
+  /** Authenticated encryption, because rows may hold decrypted attributes. `decrypt` throws for damaged bytes. */
+  readonly cipher: {
+    encrypt(text: Uint8Array): Uint8Array;
+    decrypt(bytes: Uint8Array): Uint8Array;
+  };
 }
 
 /** `hit`: served from the cache. `miss`: computed and cached. `bypass`: computed, but not cacheable. */
@@ -97,6 +122,8 @@ export interface QueryEngineOptions {
   /** The index kinds that the store was opened with. Defaults to those of `@themisdb/models`. */
   readonly indexKinds?: readonly PlannedIndexKind[] | undefined;
   readonly limits?: Partial<QueryLimits> | undefined;
+  /** Lets operators spill to disk. Without it, a query whose rows exceed its memory fails with QUERY_MEMORY. */
+  readonly spill?: SpillOptions | undefined;
   /**
    * Called when a different query gets the CPU, and with `undefined` when no query is executing. It is on the hot path,
    * so it must be fast and must not throw.
@@ -118,6 +145,10 @@ export interface QueryLimits {
   readonly memoryBytesMax: number;
   /** Estimated bytes for all queries and open cursors. A query that exceeds its share fails with TOO_MANY_REQUESTS. */
   readonly memoryBytesTotalMax: number;
+  /** The size of the temporary files of all queries, shared like the memory. With 0, nothing is spilled. */
+  readonly spillBytesMax: number;
+  /** An operator that holds more estimated bytes spills even if memory is free. Default: Infinity. */
+  readonly spillThresholdBytes: number;
   readonly runtimeMsMax: number;
   /** The maximum number of result rows. */
   readonly rowsMax: number;
@@ -232,6 +263,8 @@ export interface QueryStats {
   readonly rowsReturned: number;
   readonly executionTimeMs: number;
   readonly peakMemoryUsage: number;
+  /** The bytes written to temporary files on all nodes. Present only if the query spilled. */
+  readonly spilledBytes?: number;
   readonly planCached: boolean;
   /** Present only if the `cache` option was set. */
   readonly resultCache?: ResultCacheUse;
@@ -340,6 +373,8 @@ export interface ProfiledNode {
   readonly graph?: Readonly<GraphReads>;
   /** Per-shard statistics of a fragment that ran on all shards. */
   readonly shards?: readonly ShardWork[];
+  /** The bytes that the operator, or its fragments, wrote to temporary files. Present only if it spilled. */
+  readonly spilledBytes?: number;
 }
 
 export interface ShardWork {

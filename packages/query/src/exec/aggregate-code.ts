@@ -9,7 +9,13 @@ export function mustAggregate(name: string): AggregateFunction {
   return found;
 }
 
-/** Whether an accumulator's memory grows with the number of values. */
-export function growsWithValues(name: string): boolean {
-  return /^(PUSH|UNIQUE|SORTED_UNIQUE|COUNT_DISTINCT|COUNT_UNIQUE|MIN|MAX)$/.test(name);
+/** Describes how an accumulator's memory grows with its values. See `AggregateCode`. */
+export function growthOf(name: string): Record<'grows' | 'collects' | 'countsDistinct', boolean> {
+  const collects = /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name);
+  const countsDistinct = /^COUNT_(DISTINCT|UNIQUE)$/.test(name);
+  return {
+    grows: collects || countsDistinct || /^(MIN|MAX)$/.test(name),
+    collects,
+    countsDistinct,
+  };
 }

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { estimateBatchBytes, type HeldMemory } from './memory.ts';
+
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
 /** The operators of one (sub)query, and the register its RETURN fills. */
@@ -52,16 +52,6 @@ class SingleRow implements Batches {
   [Symbol.asyncIterator](): this {
     return this;
   }
-}
-
-/** Buffers all rows of a stream. */
-export async function gather(input: Batches, held: HeldMemory): Promise<Row[]> {
-  const rows: Row[] = [];
-  for await (const batch of input) {
-    held.charge(estimateBatchBytes(batch));
-    for (const row of batch) rows.push(row);
-  }
-  return rows;
 }
 
 /** Splits items into batches of the run's batch size. */

@@ -30,6 +30,8 @@ export interface FragmentSummary {
   readonly scannedFull: number;
   readonly scannedIndex: number;
   readonly filtered: number;
+  /** Absent in the summary of an older node. */
+  readonly spilledBytes?: number;
   readonly rows: number;
   readonly runtimeMs: number;
   readonly warnings: readonly {

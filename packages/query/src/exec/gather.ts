@@ -100,6 +100,7 @@ function note(
   counters.scannedFull += scannedFull;
   counters.scannedIndex += scannedIndex;
   counters.filtered += filtered;
+  run.noteSpill(nodeId, summary?.spilledBytes ?? 0);
   // Shards report the same warnings, so remove duplicates.
   const fresh = warnings.filter(({ message }) => !warned.has(message));
   for (const { code, message } of fresh) {

@@ -1,12 +1,15 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
-import type { Value } from '@themisdb/base';
+import { compareValues, type Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { KeyTable } from '../runtime/key-table.ts';
 import { keyOf, valuesKey, type ValueKey } from '../runtime/value-key.ts';
 import type { Test } from './filter.ts';
 import { mapRows } from './map-rows.ts';
+import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
+import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
+import { countWhile, Spool } from './spill/spool.ts';
 
 export interface HashJoinDeps<Item> {
   readonly nodeId: number;
@@ -25,14 +28,22 @@ export interface HashJoinDeps<Item> {
 
 /**
  * Hash join: reads the inner collection into a hash table once per execution, and probes it with each outer row. The
- * output order is that of a nested loop: by outer row, then in the inner side's scan order.
+ * output order is that of a nested loop: by outer row, then in the inner side's scan order. A table that outgrows its
+ * memory is sorted on disk instead, and the operator becomes a merge join with the same output.
  */
 export function makeHashJoin<Item>(deps: HashJoinDeps<Item>): Operator {
   return { nodeId: deps.nodeId, open: (input, run) => joinRows(input, deps, run) };
 }
 
 /** Maps a join key to the inner register values of all matching rows, concatenated. */
-type Table = Pick<KeyTable<readonly Value[]>, 'get'>;
+type Table = KeyTable<Value[]>;
+
+/** The inner rows on disk, sorted by key and then in scan order. Each row is the key followed by the register values. */
+interface SortedTable {
+  readonly rows: Spool;
+  /** The key and position of each block's first row. */
+  readonly index: readonly { readonly key: Value; readonly position: number }[];
+}
 
 async function* joinRows<Item>(input: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
   const { registers, outerKeys, test } = deps;
@@ -41,6 +52,7 @@ async function* joinRows<Item>(input: Batches, deps: HashJoinDeps<Item>, run: Ru
   let out: Batch = [];
   for await (const batch of input) {
     const table = await run.shared(deps.nodeId, () => buildTable(batch[0]!.slice(), deps, run));
+    if (!(table instanceof KeyTable)) return yield* mergeRows(batch, input, table, deps, run);
     const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
     for (const [i, outer] of batch.entries()) {
       const values = table.get(keys[i]!) ?? [];
@@ -68,11 +80,19 @@ async function* joinRows<Item>(input: Batches, deps: HashJoinDeps<Item>, run: Ru
   }
 }
 
-async function buildTable<Item>(row: Row, deps: HashJoinDeps<Item>, run: Run): Promise<Table> {
+async function buildTable<Item>(
+  row: Row,
+  deps: HashJoinDeps<Item>,
+  run: Run,
+): Promise<Table | SortedTable> {
   const { registers, reader, buildTest, innerKeys } = deps;
   const { pausable } = run;
   const table = new KeyTable<Value[]>();
+  // The table, in memory or on disk, is kept until the execution ends.
+  const held = new HeldMemory(run.memory);
+  let sorter: ExternalSorter | undefined;
   for await (const items of deps.source.open(row, run, undefined)) {
+    const entries: Entry[] = [];
     let bytes = 0;
     for (let i = 0; i < items.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
       try {
@@ -83,25 +103,131 @@ async function buildTable<Item>(row: Row, deps: HashJoinDeps<Item>, run: Run): P
         }
         reader.late(items[i]!, row);
         const key = keyOfRow(innerKeys, row, pausable);
-        let values = table.get(key);
+        let values = sorter === undefined ? table.get(key) : [];
         if (values === undefined) {
           table.set(key, (values = []));
           bytes += 100 + valueBytes(key);
         }
         // A match without output registers still needs a placeholder, so that it is counted.
         if (registers.length === 0) values.push(null);
-        for (const register of registers) {
-          values.push(row[register]!);
-          bytes += 8 + valueBytes(row[register]!);
-        }
+        for (const register of registers) values.push(row[register]!);
+        if (sorter !== undefined) entries.push({ row: values, keys: [key] });
+        else for (const register of registers) bytes += 8 + valueBytes(row[register]!);
       } catch (error) {
         run.interrupted(error);
       }
     }
-    run.memory.charge(bytes);
+    if (sorter !== undefined) await sorter.add(entries);
+    else if (!held.tryCharge(bytes)) {
+      sorter = new ExternalSorter(byFirstKey, run, deps.nodeId);
+      await moveTable(table, Math.max(1, registers.length), sorter);
+      held.release();
+    }
     if (run.checkpoint()) await run.pause();
   }
-  return table;
+  return sorter === undefined ? table : sortedTable(sorter, deps.nodeId, run);
+}
+
+async function moveTable(table: Table, width: number, sorter: ExternalSorter): Promise<void> {
+  const entries: Entry[] = [];
+  for (const [key, values] of table.drain()) {
+    for (let i = 0; i < values.length; i += width) {
+      entries.push({ row: values.slice(i, i + width), keys: [key] });
+      if (entries.length === 1000) await sorter.add(entries.splice(0));
+    }
+  }
+  await sorter.add(entries);
+}
+
+/** Blocks are small, because a subquery reads one for each of its outer rows. */
+const tableBlockBytes = 32 * 1024;
+
+async function sortedTable(sorter: ExternalSorter, nodeId: number, run: Run): Promise<SortedTable> {
+  const rows = new Spool(run, nodeId);
+  const index: SortedTable['index'][number][] = [];
+  const blockBytes = Math.min(tableBlockBytes, 4 * run.memory.blockBytes);
+  let pending: Row[] = [];
+  const write = async (): Promise<void> => {
+    const start = rows.length;
+    for (const position of await rows.write(pending, blockBytes)) {
+      const key = pending[position - start]![0]!;
+      index.push({ key, position });
+      run.memory.charge(48 + valueBytes(key));
+    }
+    pending = [];
+  };
+  for await (const entries of await sorter.finish()) {
+    for (const { row, keys } of entries) pending.push(keys.concat(row));
+    if (pending.length >= 64) await write();
+  }
+  await write();
+  sorter.close();
+  return { rows, index };
+}
+
+/** Sorts the outer rows by key, so that each block of the table is read once, and then restores their order. */
+async function* mergeRows<Item>(
+  first: Batch,
+  rest: Batches,
+  table: SortedTable,
+  deps: HashJoinDeps<Item>,
+  run: Run,
+): Batches {
+  const byKey = new ExternalSorter(byFirstKey, run, deps.nodeId);
+  const byPosition = new ExternalSorter(byFirstKey, run, deps.nodeId);
+  let position = 0;
+  const add = async (batch: Batch): Promise<void> => {
+    const keys = await mapRows(batch, run, (row, context) =>
+      keyOfRow(deps.outerKeys, row, context),
+    );
+    await byKey.add(batch.map((row, i) => ({ row, keys: [keys[i]!, position++] })));
+  };
+  try {
+    await add(first);
+    for await (const batch of rest) await add(batch);
+    for await (const entries of await byKey.finish())
+      await probe(entries, table, byPosition, deps, run);
+    byKey.close();
+    for await (const entries of await byPosition.finish()) yield entries.map(({ row }) => row);
+  } finally {
+    byKey.close();
+    byPosition.close();
+  }
+}
+
+/** Joins outer entries, whose keys are the join key and the input position, and adds the results to `joined`. */
+async function probe<Item>(
+  outers: readonly Entry[],
+  { rows, index }: SortedTable,
+  joined: ExternalSorter,
+  { registers, test }: HashJoinDeps<Item>,
+  run: Run,
+): Promise<void> {
+  const out: Entry[] = [];
+  // The first inner row whose key is not below the current one.
+  let start = 0;
+  for (const { row: outer, keys } of outers) {
+    const [key, position] = keys as [Value, number];
+    const before = countWhile(index, (block) => compareValues(block.key, key) < 0);
+    if (before > 0) start = Math.max(start, index[before - 1]!.position);
+    for (let at = start; at < rows.length; at++) {
+      const inner = rows.at(at) ?? (await rows.load(at));
+      const order = compareValues(inner[0]!, key);
+      if (order > 0) break;
+      if (order < 0) {
+        start = at + 1;
+        continue;
+      }
+      const row = outer.slice();
+      for (let w = 0; w < registers.length; w++) row[registers[w]!] = inner[w + 1]!;
+      const passes = test === undefined || (await run.evaluate((context) => test(row, context)));
+      if (passes) out.push({ row, keys: [position] });
+      else run.counters.filtered++;
+      if (out.length >= 256) await joined.add(out.splice(0));
+      if (run.pausable.work(4)) await run.pause();
+    }
+  }
+  await joined.add(out);
 }
 
 function keyOfRow(keys: readonly Evaluate[], row: Row, context: EvaluationContext): ValueKey {

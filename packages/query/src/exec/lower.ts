@@ -4,7 +4,7 @@ import type { Expression } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
 import { truthy } from '../runtime/convert.ts';
 import type { Evaluate } from '../runtime/contract.ts';
-import { growsWithValues, mustAggregate } from './aggregate-code.ts';
+import { growthOf, mustAggregate } from './aggregate-code.ts';
 import type {
   CollectNode,
   CountNode,
@@ -17,17 +17,13 @@ import type {
 import { variablesOf, variablesOfPipeline } from '../plan/variables.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
 import type { Chain } from './chain.ts';
-import {
-  makeCountCollect,
-  makeHashCollect,
-  makeSortedCollect,
-  type CollectDeps,
-} from './collect.ts';
+import { makeCountCollect, makeHashCollect, makeSortedCollect } from './collect.ts';
 import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
 import { makeFilter, type Test } from './filter.ts';
 import { pipelineValue, type Fragment } from './fragment.ts';
 import { makeGather } from './gather.ts';
+import type { CollectDeps } from './group.ts';
 import { Layout } from './layout.ts';
 import { makeLet } from './let.ts';
 import { makeLimit } from './limit.ts';
@@ -221,7 +217,8 @@ class Lowering implements LoweringTools {
         const range = this.maybe(node.range);
         const preceding = this.compile(node.preceding);
         const following = this.compile(node.following);
-        return makeWindow(node.id, {
+        return makeWindow({
+          nodeId: node.id,
           range,
           preceding,
           following,
@@ -297,6 +294,7 @@ class Lowering implements LoweringTools {
       return makeCountCollect(node.id, count);
     }
     const deps: CollectDeps = {
+      nodeId: node.id,
       groups: node.groups.map((group, i) => ({
         register: layout.declare(group.variable),
         value: values[i]!,
@@ -307,9 +305,7 @@ class Lowering implements LoweringTools {
       ordered: node.ordered,
       stage,
     };
-    return node.method === 'sorted'
-      ? makeSortedCollect(node.id, deps)
-      : makeHashCollect(node.id, deps);
+    return node.method === 'sorted' ? makeSortedCollect(deps) : makeHashCollect(deps);
   }
 
   #aggregates(node: Pick<CollectNode, 'aggregates'>): CollectDeps['aggregates'] {
@@ -318,7 +314,7 @@ class Lowering implements LoweringTools {
       register: this.layout.declare(entry.variable),
       value: values[i]!,
       aggregate: mustAggregate(entry.function),
-      grows: growsWithValues(entry.function),
+      ...growthOf(entry.function),
     }));
   }
 }

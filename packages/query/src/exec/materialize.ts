@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Value, ValueObject } from '@themisdb/base';
 import type { StoredRecord } from '@themisdb/storage';
 import type { Batches, Operator, Run } from './operator.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
@@ -11,7 +11,9 @@ export function makeMaterialize(nodeId: number, record: number, document: number
 async function* decodeRows(input: Batches, record: number, document: number, run: Run): Batches {
   for await (const batch of input) {
     for (const row of batch) {
-      row[document] = chargedDocument(row[record] as unknown as StoredRecord, run.context);
+      const stored = row[record] as ValueObject;
+      // A row that was spilled holds the document in place of its record.
+      row[document] = isRecord(stored) ? chargedDocument(stored, run.context) : stored;
       row[record] = null;
     }
     run.memory.takeTransient();
@@ -30,9 +32,9 @@ export function recordValue(record: StoredRecord): Value {
   return record as unknown as Value;
 }
 
-/** The estimated size of a register that holds a record. */
+/** The estimated size of a record, without its encoded document. */
 export const recordBytes = 512;
 
-export function isRecord(value: object): boolean {
+export function isRecord(value: object): value is StoredRecord {
   return typeof (value as Partial<StoredRecord>).readPaths === 'function';
 }

@@ -4,9 +4,14 @@ import { valueBytes } from '../runtime/value-bytes.ts';
 import { isRecord, recordBytes } from './materialize.ts';
 import type { Batch, MemoryMeter, Row } from './operator.ts';
 
+const blockBytesMin = 16 * 1024;
+const blockBytesMax = 256 * 1024;
+
 export class Meter implements MemoryMeter {
-  readonly #limit: number;
+  readonly limit: number;
+  readonly blockBytes: number;
   readonly #pool: Lease;
+  readonly #spillThreshold: number | undefined;
   #held = 0;
   /**
    * The bytes that expressions have allocated since the last checkpoint. By the next checkpoint, their
@@ -16,9 +21,13 @@ export class Meter implements MemoryMeter {
   #peak = 0;
   #isClosed = false;
 
-  constructor(limit: number, pool: Lease) {
-    this.#limit = limit;
+  /** `spillThreshold` is `QueryLimits.spillThresholdBytes`, or undefined if the engine cannot spill. */
+  constructor(limit: number, pool: Lease, spillThreshold: number | undefined) {
+    this.limit = limit;
     this.#pool = pool;
+    this.#spillThreshold = spillThreshold;
+    const bytes = Math.min(Math.max(blockBytesMin, Math.floor(limit / 128)), blockBytesMax);
+    this.blockBytes = Math.min(bytes, spillThreshold ?? bytes);
   }
 
   get used(): number {
@@ -34,6 +43,18 @@ export class Meter implements MemoryMeter {
     this.#held += bytes;
     this.#pool.add(bytes);
     this.#check();
+  }
+
+  /**
+   * An operator may hold as much as remains free, within the query's limit and its share of the pool. The first large
+   * operator thus gets half of the memory, the next one a quarter, and some is always left for the rows in flight.
+   */
+  fits(held: number, extra: number): boolean {
+    const wanted = held + extra;
+    if (wanted <= this.blockBytes || this.#spillThreshold === undefined || this.#isClosed)
+      return true;
+    const room = Math.min(this.limit - this.#held - this.#transient, this.#pool.room);
+    return wanted <= Math.min(room - extra, this.#spillThreshold);
   }
 
   chargeTransient(bytes: number): void {
@@ -68,9 +89,9 @@ export class Meter implements MemoryMeter {
   #check(): void {
     const bytes = this.#held + this.#transient;
     if (bytes > this.#peak) this.#peak = bytes;
-    if (bytes > this.#limit) throw overLimit(this.#limit);
+    if (bytes > this.limit) throw overLimit(this.limit);
     if (!this.#pool.isOverdrawn) return;
-    throw this.#pool.isDominant ? overLimit(this.#limit) : memoryExhausted(this.#pool);
+    throw this.#pool.isDominant ? overLimit(this.limit) : memoryExhausted(this.#pool);
   }
 }
 
@@ -88,9 +109,27 @@ export class HeldMemory {
     this.#meter.charge(bytes);
   }
 
-  release(): void {
-    this.#meter.release(this.#bytes);
-    this.#bytes = 0;
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** See `MemoryMeter.fits`. */
+  fits(extra = 0): boolean {
+    return this.#meter.fits(this.#bytes, extra);
+  }
+
+  /** Charges the bytes if they fit. Otherwise the caller must spill. */
+  tryCharge(bytes: number): boolean {
+    if (!this.fits(bytes)) return false;
+    this.charge(bytes);
+    return true;
+  }
+
+  /** Releases everything, or the given part of it. */
+  release(bytes: number = this.#bytes): void {
+    const whole = Math.round(bytes);
+    this.#meter.release(whole);
+    this.#bytes -= whole;
   }
 }
 
@@ -105,9 +144,9 @@ const samples = 8;
 
 /**
  * Estimates the size of a batch from a sample of its rows. Values shared with the first row, such as parameters and
- * outer loop variables, are counted once.
+ * outer loop variables, are counted once, or not at all if they are in `counted`, a row of an earlier batch.
  */
-export function estimateBatchBytes(batch: Batch): number {
+export function estimateBatchBytes(batch: Batch, counted: Row = []): number {
   const [first] = batch;
   if (first === undefined) return 0;
   const stride = Math.max(1, Math.floor(batch.length / samples));
@@ -118,7 +157,7 @@ export function estimateBatchBytes(batch: Batch): number {
     seen++;
   }
   const others = seen === 0 ? 0 : (bytes / seen) * (batch.length - 1);
-  return Math.ceil(rowBytes(first, []) + others);
+  return Math.ceil(rowBytes(first, counted) + others);
 }
 
 function rowBytes(row: Row, shared: Row): number {
@@ -126,10 +165,11 @@ function rowBytes(row: Row, shared: Row): number {
   for (let i = 0; i < row.length; i++) {
     const value = row[i]!;
     if (typeof value === 'object' && value !== null) {
-      if (value !== shared[i]) bytes += isRecord(value) ? recordBytes : valueBytes(value);
+      if (value !== shared[i])
+        bytes += isRecord(value) ? recordBytes + value.byteLength : valueBytes(value);
     } else bytes += valueBytes(value);
   }
   return bytes;
 }
 
-const rowHeader = 48;
+export const rowHeader = 48;

@@ -3,10 +3,9 @@ import { tryFormatIso } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
-import { gather, rebatch } from './chain.ts';
 import { mapRows } from './map-rows.ts';
-import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import { readFirst } from './spill/spool.ts';
 import { changesOf, documentOf, ifVersionOf, mustTarget, type Target } from './write-target.ts';
 
 export interface ModifyDeps {
@@ -30,15 +29,9 @@ export function makeModify(deps: ModifyDeps): Operator {
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
-  const held = new HeldMemory(run.memory);
-  try {
-    const rows = await gather(input, held);
-    for (const batch of rebatch(rows, run)) {
-      const out = await writeBatch(batch, deps, run);
-      if (out.length > 0) yield out;
-    }
-  } finally {
-    held.release();
+  for await (const batch of readFirst(input, run, deps.nodeId)) {
+    const out = await writeBatch(batch, deps, run);
+    if (out.length > 0) yield out;
   }
 }
 

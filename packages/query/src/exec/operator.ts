@@ -3,6 +3,7 @@ import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import type { Fragment } from './fragment.ts';
+import type { TemporaryFile } from './spill/spill-folder.ts';
 import type { Steps } from '../runtime/steps.ts';
 import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
 
@@ -22,7 +23,8 @@ import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
  *   true. Expressions are evaluated as described at `run.advance`.
  * - **Early termination**: a consumer that needs no more rows calls `return()`, as `break` in `for await` does. The
  *   operator then closes its input and releases its resources in `finally`.
- * - **Memory** held across batches is charged to `run.memory`, and released when it is no longer needed.
+ * - **Memory** held across batches is charged to `run.memory`, and released when it is no longer needed. Rows
+ *   that accumulate go into a `Spool` or an `ExternalSorter`, which move them to disk when memory is short.
  * - **Reuse**: `open` may be called many times, even while earlier streams are open (a subquery is opened once per
  *   outer row). All state belongs to the stream, not to the operator.
  */
@@ -101,12 +103,24 @@ export interface Run {
   allowance(): Pick<Fragment, 'text' | 'runtimeMs' | 'memoryBytes'>;
   /** Results computed once per execution (hash tables, uncorrelated subqueries), by plan node. */
   shared<T>(nodeId: number, make: () => T): T;
+  /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
+  temporaryFile(): TemporaryFile;
+  /** Counts the bytes that a plan node has written to temporary files. */
+  noteSpill(nodeId: number, bytes: number): void;
 }
 
 /** Tracks a query's memory. Sizes are estimates, intended to stop runaway queries rather than to be exact. */
 export interface MemoryMeter {
   readonly used: number;
   readonly peak: number;
+  readonly limit: number;
+  /** The estimated size of the rows that are written to disk together. */
+  readonly blockBytes: number;
+  /**
+   * Whether an operator that holds `held` bytes may take `extra` more. If not, it must spill. Always true if the engine
+   * cannot spill, in which case `charge` enforces the limit.
+   */
+  fits(held: number, extra: number): boolean;
   /** Throws QUERY_MEMORY if the limit is exceeded. The bytes stay charged in that case. */
   charge(bytes: number): void;
   release(bytes: number): void;
@@ -125,6 +139,7 @@ export interface Counters {
   writesExecuted: number;
   writesIgnored: number;
   fullCount: number;
+  spilledBytes: number;
 }
 
 export type { Row, Value };

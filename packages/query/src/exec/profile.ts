@@ -13,6 +13,7 @@ interface Measured {
   batches: number;
   rows: number;
   runtimeMs: number;
+  spilledBytes?: number;
 }
 
 /** Measures the operators of one execution by plan node. Subquery operators are summed over all calls. */
@@ -37,6 +38,11 @@ export class Profiler {
     const known = this.#shards.get(nodeId);
     if (known === undefined) this.#shards.set(nodeId, [work]);
     else known.push(work);
+  }
+
+  noteSpill(nodeId: number, bytes: number): void {
+    const counts = this.#measured.get(nodeId)!;
+    counts.spilledBytes = (counts.spilledBytes ?? 0) + bytes;
   }
 
   graphReads(nodeId: number): GraphReads {
@@ -100,9 +106,13 @@ function profileText(nodes: readonly ProfiledNode[]): string {
       cell(node.rows, 12) +
       cell(Math.round(node.estimatedRows), 12) +
       cell(node.runtimeMs.toFixed(3), 12) +
-      `  ${'  '.repeat(node.depth)}${node.text}${node.graph ? graphText(node.graph) : ''}${shardsText(node.shards)}`,
+      `  ${'  '.repeat(node.depth)}${node.text}${node.graph ? graphText(node.graph) : ''}${spillText(node.spilledBytes)}${shardsText(node.shards)}`,
   );
   return [head, ...lines].join('\n');
+}
+
+function spillText(bytes: number | undefined): string {
+  return bytes === undefined ? '' : `; spilled ${bytes} bytes`;
 }
 
 function shardsText(shards: readonly ShardWork[] = []): string {

@@ -8,7 +8,10 @@ import { lowerFragment } from './lower.ts';
 import type { Row } from './operator.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 
-export interface FragmentServices extends Pick<ExecutionOptions, 'scheduler' | 'pool' | 'name'> {
+export interface FragmentServices extends Pick<
+  ExecutionOptions,
+  'scheduler' | 'pool' | 'spill' | 'name'
+> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly indexKinds: readonly PlannedIndexKind[];
   /** This node's memory limit per query, which caps the coordinating node's allowance. */
@@ -71,11 +74,12 @@ export async function* runFragment(
       if (out.isDue) yield out.take();
     }
     yield out.take();
-    const { scannedFull, scannedIndex, filtered } = execution.counters;
+    const { scannedFull, scannedIndex, filtered, spilledBytes } = execution.counters;
     const summary: FragmentSummary = {
       scannedFull,
       scannedIndex,
       filtered,
+      spilledBytes,
       rows: count,
       runtimeMs: clock.monotonicMs() - startMs,
       warnings: execution.warnings.map(({ code, message }) => objectFrom({ code, message })),
@@ -85,7 +89,7 @@ export async function* runFragment(
     execution.kill();
     await next.catch(() => undefined);
     await batches.return?.();
-    execution.memory.close();
+    execution.close();
     services.scheduler.end();
   }
 }

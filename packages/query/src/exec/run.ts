@@ -13,6 +13,7 @@ import type { Counters, Run } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext } from './run-context.ts';
 import type { QueryScheduler } from './query-scheduler.ts';
+import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
 
 export interface ExecutionOptions {
   readonly transaction: Transaction;
@@ -24,6 +25,7 @@ export interface ExecutionOptions {
   readonly user?: string | null | undefined;
   readonly memoryLimit: number;
   readonly pool: Quota;
+  readonly spill: SpillFolder | undefined;
   /** The quota holder, usually a user, to which the query's use of `pool` is charged. */
   readonly holder?: Holder | undefined;
   /** The deadline on the monotonic clock, or Infinity if there is none. */
@@ -62,11 +64,13 @@ export class Execution implements Run {
     writesExecuted: 0,
     writesIgnored: 0,
     fullCount: 0,
+    spilledBytes: 0,
   };
   readonly #options: ExecutionOptions;
   readonly #shared = new Map<number, unknown>();
   #sliceEndMs: number;
   #killed = false;
+  #files: QueryFiles | undefined;
   #suspended: EvaluationSuspended | undefined;
   #hasRepeated = false;
 
@@ -75,7 +79,8 @@ export class Execution implements Run {
     this.#options = options;
     options.scheduler.begin(options.name);
     this.transaction = options.transaction;
-    this.memory = new Meter(options.memoryLimit, options.pool.lease(options.holder));
+    const lease = options.pool.lease(options.holder);
+    this.memory = new Meter(options.memoryLimit, lease, options.spill?.thresholdBytes);
     this.batchRows = options.batchRows;
     this.profiler = options.profiler;
     this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
@@ -97,6 +102,24 @@ export class Execution implements Run {
 
   kill(): void {
     this.#killed = true;
+  }
+
+  /** Releases the memory and removes the temporary files, also those of operators that were not closed. */
+  close(): void {
+    this.memory.close();
+    this.#files?.close();
+  }
+
+  temporaryFile(): TemporaryFile {
+    const { spill, holder } = this.#options;
+    this.#files ??= spill!.forQuery(holder);
+    return this.#files.create();
+  }
+
+  noteSpill(nodeId: number, bytes: number): void {
+    if (bytes === 0) return;
+    this.counters.spilledBytes += bytes;
+    this.profiler?.noteSpill(nodeId, bytes);
   }
 
   checkpoint(): boolean {

@@ -1,92 +1,71 @@
-import { valueBytes } from '../runtime/value-bytes.ts';
-import { compareValues, type Value } from '@themisdb/base';
+import { compareValues } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { isContainer, weighed } from '../runtime/large-value.ts';
+import { weighed } from '../runtime/large-value.ts';
 import { limitValue } from './limit.ts';
-import { estimateBatchBytes, HeldMemory } from './memory.ts';
+import { HeldMemory } from './memory.ts';
 import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
 import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 import { rebatch } from './chain.ts';
+import { entriesBytes, ExternalSorter, weightOf, type Entry } from './spill/external-sorter.ts';
 
 export interface SortKeyCode {
   readonly value: Evaluate;
   readonly descending: boolean;
 }
 
-/** A row with its sort values, computed once. */
-interface Entry {
-  readonly row: Row;
-  readonly keys: readonly Value[];
+interface SortDeps {
+  readonly nodeId: number;
+  readonly keys: readonly SortKeyCode[];
+  readonly order: Order<Entry>;
 }
 
 /** SORT: a stable sort of all input rows. */
 export function makeSort(nodeId: number, keys: readonly SortKeyCode[]): Operator {
-  const order = orderOf(keys);
-  return { nodeId, open: (input, run) => sortRows(input, keys, order, run) };
+  const deps = { nodeId, keys, order: orderOf(keys) };
+  return { nodeId, open: (input, run) => sortRows(input, deps, run) };
 }
 
-async function* sortRows(
-  input: Batches,
-  keys: readonly SortKeyCode[],
-  order: Order<Entry>,
-  run: Run,
-): Batches {
-  const sorter = new MergeSorter(order);
-  const held = new HeldMemory(run.memory);
+async function* sortRows(input: Batches, deps: SortDeps, run: Run): Batches {
+  const sorter = new ExternalSorter(deps.order, run, deps.nodeId);
   try {
-    for await (const batch of input) {
-      held.charge(estimateBatchBytes(batch) + batch.length * entryBytes(keys));
-      await eachEntry(batch, keys, run, (entry) => sorter.add(entry, weightOf(entry)));
-    }
-    yield* rowsOf(await run.finish(sorter.finish(run.pausable)), run);
+    for await (const batch of input) await sorter.add(await entriesOf(batch, deps, run));
+    for await (const entries of await sorter.finish()) yield entries.map(({ row }) => row);
   } finally {
-    held.release();
+    sorter.close();
   }
 }
 
-async function eachEntry(
+/** Computes the sort keys of a batch, and leaves out the rows that do not precede `worst`. */
+async function entriesOf(
   batch: Batch,
-  keys: readonly SortKeyCode[],
+  { keys, order }: SortDeps,
   run: Run,
-  use: (entry: Entry) => void,
-): Promise<void> {
+  worst?: Entry,
+): Promise<Entry[]> {
   const { pausable } = run;
+  const entries: Entry[] = [];
   for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
     try {
-      use(entryOf(batch[i]!, keys, pausable));
+      const entry = entryOf(batch[i]!, keys, pausable);
+      if (worst === undefined || order(entry, worst) < 0) entries.push(entry);
     } catch (error) {
       run.interrupted(error);
     }
   }
-}
-
-/** The relative cost of comparing an entry, which grows with the length of its keys. */
-function weightOf({ keys }: Entry): number {
-  let weight = 1;
-  for (const key of keys) {
-    if (typeof key === 'string') weight += key.length >> 6;
-    else if (isContainer(key)) weight += valueBytes(key) >> 5;
-  }
-  return weight;
-}
-
-/** The rows of sorted entries, a batch at a time. */
-function* rowsOf(entries: readonly Entry[], run: Run): Generator<Batch, void> {
-  for (const batch of rebatch(entries, run)) yield batch.map((entry) => entry.row);
+  return entries;
 }
 
 const topMax = 20_000;
 
 /** Top-k sort for a SORT followed by LIMIT. It retains only the first `top` rows. */
 export function makeTopSort(nodeId: number, keys: readonly SortKeyCode[], top: Evaluate): Operator {
-  const order = orderOf(keys);
-  return { nodeId, open: (input, run, origin) => topRows(input, keys, order, top, run, origin) };
+  const deps = { nodeId, keys, order: orderOf(keys) };
+  return { nodeId, open: (input, run, origin) => topRows(input, deps, top, run, origin) };
 }
 
 async function* topRows(
   input: Batches,
-  keys: readonly SortKeyCode[],
-  order: Order<Entry>,
+  deps: SortDeps,
   top: Evaluate,
   run: Run,
   origin: Origin,
@@ -96,46 +75,44 @@ async function* topRows(
     await input.return?.();
     return;
   }
-  // For a large limit, a full time-sliced sort avoids blocking the event loop.
-  if (wanted > topMax) return yield* sortRows(input, keys, order, run);
   // The best rows so far, followed by newer candidates.
-  const entries: Entry[] = [];
+  let entries: Entry[] = [];
   let worst: Entry | undefined;
   const held = new HeldMemory(run.memory);
+  // A full sort takes over if the best rows are too many to sort repeatedly, or do not fit into memory.
+  let full = wanted > topMax ? new ExternalSorter(deps.order, run, deps.nodeId) : undefined;
   const compact = async (): Promise<void> => {
-    const sorter = new MergeSorter(order);
+    const sorter = new MergeSorter(deps.order);
     for (const entry of entries) sorter.add(entry, weightOf(entry));
-    const sorted = await run.finish(sorter.finish(run.pausable));
-    entries.splice(0, entries.length);
-    for (let i = 0; i < sorted.length && i < wanted; i++) entries.push(sorted[i]!);
+    entries = (await run.finish(sorter.finish(run.pausable))).slice(0, wanted);
     if (entries.length === wanted) worst = entries[wanted - 1];
     held.release();
-    held.charge(bytesOf(entries, keys));
+    if (held.tryCharge(entriesBytes(entries))) return;
+    full = new ExternalSorter(deps.order, run, deps.nodeId);
+    await full.add(entries.splice(0));
   };
   try {
     const room = Math.max(2 * wanted, wanted + run.batchRows);
     for await (const batch of input) {
-      const before = entries.length;
-      await eachEntry(batch, keys, run, (entry) => {
-        if (worst === undefined || order(entry, worst) < 0) entries.push(entry);
-      });
-      held.charge(bytesOf(entries.slice(before), keys));
-      if (entries.length >= room) await compact();
+      const candidates = await entriesOf(batch, deps, run, worst);
+      if (full !== undefined) {
+        await full.add(candidates);
+        continue;
+      }
+      for (const entry of candidates) entries.push(entry);
+      if (!held.tryCharge(entriesBytes(candidates)) || entries.length >= room) await compact();
     }
-    await compact();
-    yield* rowsOf(entries, run);
+    if (full === undefined) await compact();
+    let missing = wanted;
+    for await (const sorted of full === undefined ? rebatch(entries, run) : await full.finish()) {
+      yield sorted.slice(0, missing).map(({ row }) => row);
+      missing -= sorted.length;
+      if (missing <= 0) return;
+    }
   } finally {
     held.release();
+    full?.close();
   }
-}
-
-function bytesOf(entries: readonly Entry[], keys: readonly SortKeyCode[]): number {
-  const rows = entries.map((entry) => entry.row);
-  return estimateBatchBytes(rows) + entries.length * entryBytes(keys);
-}
-
-function entryBytes(keys: readonly SortKeyCode[]): number {
-  return 48 + keys.length * 8;
 }
 
 function entryOf(row: Row, keys: readonly SortKeyCode[], context: EvaluationContext): Entry {

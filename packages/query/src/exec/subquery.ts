@@ -1,9 +1,10 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
-import { gather, openChain, rebatch, type Chain } from './chain.ts';
+import { openChain, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
+import { readFirst } from './spill/spool.ts';
 
 export interface SubqueryDeps {
   readonly nodeId: number;
@@ -24,7 +25,7 @@ export function makeSubquery(deps: SubqueryDeps): Operator {
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
   const { register, chain, nodeId, when } = deps;
-  for await (const batch of deps.modifies ? readFirst(input, run) : input) {
+  for await (const batch of deps.modifies ? readFirst(input, run, nodeId) : input) {
     const held = new HeldMemory(run.memory);
     try {
       for (const row of batch) {
@@ -46,16 +47,6 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
     } finally {
       held.release();
     }
-  }
-}
-
-async function* readFirst(input: Batches, run: Run): Batches {
-  const held = new HeldMemory(run.memory);
-  try {
-    const rows = await gather(input, held);
-    yield* rebatch(rows, run);
-  } finally {
-    held.release();
   }
 }
 

@@ -3,10 +3,10 @@ import type { CollectionInfo } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { ModifyOptions } from '../plan/node.ts';
-import { gather, openChain, rebatch, type Chain } from './chain.ts';
-import { HeldMemory } from './memory.ts';
+import { openChain, type Chain } from './chain.ts';
 import { finishRow, ignoring, valueOf, writeChange, type Outcome } from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
+import { readFirst } from './spill/spool.ts';
 import { changesOf, documentOf } from './write-target.ts';
 
 export interface UpsertDeps {
@@ -32,20 +32,14 @@ export function makeUpsert(deps: UpsertDeps): Operator {
 }
 
 async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
-  const held = new HeldMemory(run.memory);
-  try {
-    const rows = await gather(input, held);
-    for (const batch of rebatch(rows, run)) {
-      const out: Batch = [];
-      for (const row of batch) {
-        const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
-        if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
-        if (run.checkpoint()) await run.pause();
-      }
-      if (out.length > 0) yield out;
+  for await (const batch of readFirst(input, run, deps.nodeId)) {
+    const out: Batch = [];
+    for (const row of batch) {
+      const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
+      if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
+      if (run.checkpoint()) await run.pause();
     }
-  } finally {
-    held.release();
+    if (out.length > 0) yield out;
   }
 }
 

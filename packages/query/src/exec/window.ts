@@ -3,14 +3,17 @@ import { themisError } from '@themisdb/protocol';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { toInteger } from '../runtime/convert.ts';
 import { add, subtract } from '../runtime/exact.ts';
-import type { AggregateCode } from './collect.ts';
+import type { AggregateCode } from './group.ts';
+import { finite } from '../functions/define.ts';
 import { functionTable, type Accumulator } from '../functions/index.ts';
-import { gather, rebatch } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
+import { sliceUnits } from './run-context.ts';
+import { Spool } from './spill/spool.ts';
 
 export interface WindowDeps {
+  readonly nodeId: number;
   /** The value that the input is sorted by, for range-based frames. Without it, frames are row-based. */
   readonly range: Evaluate | undefined;
   readonly preceding: Evaluate;
@@ -19,8 +22,11 @@ export interface WindowDeps {
 }
 
 /** WINDOW: adds to each row the aggregates over its frame of neighbouring rows. */
-export function makeWindow(nodeId: number, deps: WindowDeps): Operator {
-  return { nodeId, open: (input, run, origin) => windowRows(input, deps, run, origin) };
+export function makeWindow(deps: WindowDeps): Operator {
+  return {
+    nodeId: deps.nodeId,
+    open: (input, run, origin) => windowRows(input, deps, run, origin),
+  };
 }
 
 /** The window frame of one row: the rows from `from` up to, but not including, `to`. */
@@ -30,67 +36,111 @@ interface Frame {
 }
 
 async function* windowRows(input: Batches, deps: WindowDeps, run: Run, origin: Origin): Batches {
-  const held = new HeldMemory(run.memory);
+  const { nodeId, range, aggregates } = deps;
+  const rows = new Spool(run, nodeId);
+  // The inputs of the aggregates, and the positions in a range, are read several times and therefore kept apart.
+  const values = new Spool(run, nodeId);
+  const places = new Spool(run, nodeId);
+  const running = new Running(aggregates, values, run);
   try {
-    const rows = await gather(input, held);
     const preceding = await run.evaluate((context) => deps.preceding(origin.row, context));
     const following = await run.evaluate((context) => deps.following(origin.row, context));
+    const reach = range && reachOf(preceding, following);
     const frameOf =
-      deps.range === undefined
-        ? rowFrames(rows.length, rowCount(preceding), rowCount(following))
-        : await rangeFrames(rows, deps.range, reachOf(preceding, following), run);
-    const values: Value[][] = [];
-    for (const { value } of deps.aggregates) values.push(await mapRows(rows, run, value));
-    const running = new Running(deps.aggregates, values);
-    for (const [i, row] of rows.entries()) {
-      const frame = frameOf(i);
-      if (frame !== undefined && run.pausable.work(running.reach(frame))) await run.pause();
-      const results =
-        frame === undefined
-          ? deps.aggregates.map(() => null)
-          : await run.evaluate((context) => running.results(context));
-      deps.aggregates.forEach(({ register }, a) => (row[register] = results[a]!));
+      reach === undefined
+        ? rowFrames(rows, rowCount(preceding), rowCount(following))
+        : rangeFrames(places);
+    for await (const batch of input) {
+      if (reach !== undefined) {
+        const place = (row: Row, context: EvaluationContext): Row =>
+          placeRow(reach(range!(row, context), context));
+        await places.add(await mapRows(batch, run, place));
+      }
+      const inputs = (row: Row, context: EvaluationContext): Row =>
+        aggregates.map(({ value }) => value(row, context));
+      await values.add(await mapRows(batch, run, inputs));
+      await rows.add(batch);
     }
-    yield* rebatch(rows, run);
+    for (const spool of [rows, values, places]) await spool.finish();
+    let position = 0;
+    for await (const batch of rows.batches()) {
+      for (const row of batch) {
+        let frame = frameOf(position++);
+        if (frame instanceof Promise) frame = await frame;
+        if (frame !== undefined) while (!running.reach(frame)) await running.wait();
+        const evaluated =
+          frame === undefined
+            ? aggregates.map(() => null)
+            : run.evaluate((context) => running.results(context));
+        const results = evaluated instanceof Promise ? await evaluated : evaluated;
+        aggregates.forEach(({ register }, a) => (row[register] = results[a]!));
+      }
+      yield batch;
+    }
   } finally {
-    held.release();
+    for (const part of [rows, values, places, running]) part.close();
   }
 }
 
 /** Aggregates over window frames, incrementally if a frame only grows at its end. */
 class Running {
   readonly #aggregates: readonly AggregateCode[];
-  readonly #values: readonly (readonly Value[])[];
+  readonly #values: Spool;
+  readonly #run: Run;
+  readonly #held: HeldMemory;
   #accumulators: Accumulator[] = [];
-  #frame: Frame = { from: -1, to: -1 };
+  #from = -1;
+  #to = -1;
 
-  constructor(aggregates: readonly AggregateCode[], values: readonly (readonly Value[])[]) {
+  constructor(aggregates: readonly AggregateCode[], values: Spool, run: Run) {
     this.#aggregates = aggregates;
     this.#values = values;
+    this.#run = run;
+    this.#held = new HeldMemory(run.memory);
   }
 
-  /** Moves to a frame and returns the number of rows that were processed. */
-  reach(frame: Frame): number {
-    if (frame.from !== this.#frame.from || frame.to < this.#frame.to) {
+  /** Moves towards a frame. Returns false if the caller must `wait` and then call again. */
+  reach(frame: Frame): boolean {
+    if (frame.from !== this.#from || frame.to < this.#to) {
       this.#accumulators = this.#aggregates.map(({ aggregate }) => aggregate.create());
-      this.#frame = { from: frame.from, to: frame.from };
+      this.#from = this.#to = frame.from;
     }
-    const { to } = this.#frame;
-    this.#accumulators.forEach((accumulator, a) => {
-      const values = this.#values[a]!;
-      for (let i = to; i < frame.to; i++) accumulator.add(values[i]!);
-    });
-    this.#frame = frame;
-    return frame.to - to;
+    const accumulators = this.#accumulators;
+    const start = this.#to;
+    const end = Math.min(frame.to, start + sliceUnits);
+    let to = start;
+    for (; to < end; to++) {
+      const values = this.#values.at(to);
+      if (values === undefined) break;
+      for (let a = 0; a < accumulators.length; a++) accumulators[a]!.add(values[a]!);
+    }
+    this.#to = to;
+    let bytes = -this.#held.bytes;
+    for (const accumulator of accumulators) bytes += accumulator.bytes;
+    if (bytes !== 0) this.#held.charge(bytes);
+    return !this.#run.pausable.work(to - start) && to >= frame.to;
+  }
+
+  /** Ends the time slice if it is used up, or else reads the next values from disk. */
+  async wait(): Promise<void> {
+    if (this.#run.pausable.mustPause) await this.#run.pause();
+    else await this.#values.load(this.#to);
   }
 
   results(context: EvaluationContext): readonly Value[] {
     return this.#accumulators.map((accumulator) => accumulator.result(context));
   }
+
+  close(): void {
+    this.#held.release();
+  }
 }
 
-function rowFrames(length: number, before: number, after: number): (i: number) => Frame {
-  return (i) => ({ from: Math.max(0, i - before), to: Math.min(length, i + after + 1) });
+/** Returns the frame of the row at a position. Positions must be asked for in ascending order. */
+type Frames = (position: number) => Frame | Promise<Frame | undefined> | undefined;
+
+function rowFrames(rows: Spool, before: number, after: number): Frames {
+  return (i) => ({ from: Math.max(0, i - before), to: Math.min(rows.length, i + after + 1) });
 }
 
 /** A row's position and its frame bounds, on the same scale. */
@@ -100,33 +150,36 @@ interface WindowPosition {
   readonly to: Numeric;
 }
 
-/** Computes range-based frames. A row with an invalid range value has no frame and is in no other row's frame. */
-async function rangeFrames(
-  rows: readonly Row[],
-  range: Evaluate,
-  reach: Reach,
-  run: Run,
-): Promise<(i: number) => Frame | undefined> {
-  const places = await mapRows(rows, run, (row, context) => reach(range(row, context), context));
-  const first = places.findIndex((place) => place !== undefined);
-  const end = places.findLastIndex((place) => place !== undefined) + 1;
-  let from = first;
-  let to = first;
-  return (i) => {
-    const place = places[i];
-    if (place === undefined) return undefined;
-    while (isBefore(places[from], place.from)) from++;
-    while (to < end && !isAfter(places[to], place.to)) to++;
+/** A `WindowPosition` as a row. Null stands for an invalid position and for an unbounded end. */
+type PlaceRow = [at: Numeric | null, from: Numeric | null, to: Numeric | null];
+
+function placeRow(place: WindowPosition | undefined): PlaceRow {
+  return place === undefined
+    ? [null, null, null]
+    : [place.at, finite(place.from), finite(place.to)];
+}
+
+/** Computes range-based frames. A row with an invalid range value has no frame, and no frame begins with it. */
+function rangeFrames(places: Spool): Frames {
+  let from = 0;
+  let to = 0;
+  // The first row beyond the latest upper bound. `to` lags behind it only over invalid rows.
+  let next = 0;
+  return async (position) => {
+    const [at, lower, upper] = (places.at(position) ?? (await places.load(position))) as PlaceRow;
+    if (at === null) return undefined;
+    for (; from < places.length; from++) {
+      const [other] = (places.at(from) ?? (await places.load(from))) as PlaceRow;
+      if (other !== null && (lower === null || other >= lower)) break;
+    }
+    for (; next < places.length; next++) {
+      const [other] = (places.at(next) ?? (await places.load(next))) as PlaceRow;
+      if (other === null) continue;
+      if (upper !== null && other > upper) return { from, to: next };
+      to = next + 1;
+    }
     return { from, to };
   };
-}
-
-function isBefore(place: WindowPosition | undefined, limit: Numeric): boolean {
-  return place === undefined || place.at < limit;
-}
-
-function isAfter(place: WindowPosition | undefined, limit: Numeric): boolean {
-  return place !== undefined && place.at > limit;
 }
 
 type Reach = (value: Value, context: EvaluationContext) => WindowPosition | undefined;

@@ -20,6 +20,14 @@ export class KeyTable<T> {
     for (const [each, its] of part) this.#partOf(each).set(each, its);
   }
 
+  /** Removes and returns the entries, in no particular order. */
+  *drain(): Generator<[ValueKey, T], void> {
+    for (const part of this.#parts) {
+      yield* part;
+      part.clear();
+    }
+  }
+
   #partOf(key: ValueKey): Map<ValueKey, T> {
     return this.#parts.length === 1 ? this.#parts[0]! : this.#parts[partOf(key)]!;
   }

@@ -1,6 +1,7 @@
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { indexKinds as builtInKinds } from '@themisdb/models';
+import { EphemeralCipher } from '@themisdb/pki';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
 import { openStore, type CollectionInfo, type IndexSpec, type Store } from '@themisdb/storage';
@@ -14,6 +15,8 @@ await loadTokenHash();
 
 /** A store on the memory engine in simulated time, with a query engine. For tests. */
 export class TestDatabase {
+  /** The limits of every database, unless a test sets its own. */
+  static limits: Partial<QueryLimits> = {};
   readonly env: SimEnv;
   readonly store: Store;
   readonly engine: QueryEngine;
@@ -37,8 +40,15 @@ export class TestDatabase {
       const options = { env, engine: makeMemoryEngine(), wal, indexKinds };
       const several = shards === 1 ? undefined : await openLocalShards(options, shards);
       const store = several?.store ?? (await openStore(options));
-      const engine = makeQueryEngine({ store, env, limits, indexKinds });
+      const engine = makeQueryEngine({
+        store,
+        env,
+        limits: { ...TestDatabase.limits, ...limits },
+        indexKinds,
+        spill: { disk: env.disk, log: env.log, cipher: new EphemeralCipher() },
+      });
       await body(new TestDatabase(env, store, engine));
+      await engine.spill?.close();
       await (several ?? store).close();
       await wal.close();
     });

@@ -302,7 +302,15 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: GiB,
     min: MiB,
     max: 1024 * GiB,
-    summary: 'Maximum memory per query.',
+    summary: 'Maximum memory per query. Sorts, groups and joins that need more spill to disk.',
+  },
+  'query.spillBytesMax': {
+    type: 'bytes',
+    default: 64 * GiB,
+    min: 0,
+    max: 1024 * 1024 * GiB,
+    summary:
+      'Maximum size of the temporary files of all queries, of which one query may use three quarters; 0 disables spilling.',
   },
   'query.runtimeMsMax': {
     type: 'duration',

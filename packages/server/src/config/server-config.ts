@@ -95,6 +95,7 @@ export interface ClusterConfig extends ManagerSettings {
 
 export interface ServerQueryLimits {
   readonly memoryBytesMax: number;
+  readonly spillBytesMax: number;
   readonly runtimeMsMax: number;
   readonly rowsMax: number;
   readonly resultCacheBytes: number;

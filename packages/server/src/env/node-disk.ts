@@ -43,6 +43,7 @@ export function makeNodeDisk(root: string): Disk {
       await attempt('remove', path, rm(native(path), { recursive: true, force: true }));
     },
     syncDirectory: async (path) => attempt('syncDirectory', path, syncFolder(native(path))),
+    availableBytes: async (path) => attempt('availableBytes', path, availableBytes(native(path))),
   };
 }
 
@@ -90,7 +91,13 @@ async function openFile(path: string, native: string, options: OpenOptions): Pro
   const { create = false, readOnly = false } = options;
   assert(!(create && readOnly), () => `${path}: a file cannot be created read-only`);
   const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (create ? constants.O_CREAT : 0);
-  return new NodeFile(path, native, await attempt('open', path, open(native, flags)));
+  const mode = options.isPrivate === true ? 0o600 : 0o666;
+  return new NodeFile(path, native, await attempt('open', path, open(native, flags, mode)));
+}
+
+async function availableBytes(native: string): Promise<number> {
+  const { bavail, bsize } = await statfs(native);
+  return bavail * bsize;
 }
 
 async function syncFolder(native: string): Promise<void> {
@@ -171,10 +178,10 @@ class NodeFile implements DiskFile {
    */
   async #mustHaveRoom(bytes: number): Promise<void> {
     if (bytes <= 0) return;
-    const { bavail, bsize } = await this.#attempt('allocate', statfs(dirname(this.#native)));
-    if (bavail * bsize >= 2 * bytes) return;
+    const free = await this.#attempt('allocate', availableBytes(dirname(this.#native)));
+    if (free >= 2 * bytes) return;
     throw themisError('DISK_FULL', {
-      message: `allocate of ${this.path} failed: twice ${bytes} bytes must be free, but only ${bavail * bsize} are`,
+      message: `allocate of ${this.path} failed: twice ${bytes} bytes must be free, but only ${free} are`,
       details: { operation: 'allocate', path: this.path },
     });
   }

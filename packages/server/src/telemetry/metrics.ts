@@ -216,6 +216,16 @@ export class ServerMetrics {
       entities: () => stats.engine().cache,
       results: () => queries.resultCache,
     });
+    registry.counted(
+      'themis_query_spilled_bytes_total',
+      'Bytes that queries have written to temporary files.',
+      () => queries.spill?.writtenBytes ?? 0,
+    );
+    registry.gauge(
+      'themis_query_spill_bytes',
+      'Current size of the temporary files of queries.',
+      () => queries.spill?.usedBytes ?? 0,
+    );
     this.#watchClock(parts.data);
     this.#watchShards(parts.data.shards, parts.cluster);
     registry.gauge(

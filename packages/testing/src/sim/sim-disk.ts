@@ -99,6 +99,10 @@ export class SimDisk implements Disk, Performer {
     });
   }
 
+  availableBytes(path: string): Promise<number> {
+    return this.perform('availableBytes', path, '', () => () => this.freeBytes());
+  }
+
   nativePath(path: string): string {
     assertDiskPath(path);
     return path === '' ? '/sim' : `/sim/${path}`;

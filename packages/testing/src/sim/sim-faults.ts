@@ -14,6 +14,7 @@ export type DiskOperation =
   | 'makeDirectory'
   | 'rename'
   | 'remove'
+  | 'availableBytes'
   | 'syncDirectory';
 
 export interface DiskFault {

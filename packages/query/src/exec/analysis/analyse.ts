@@ -5,7 +5,6 @@ import type { AnalysisNode } from '../../plan/graph/analysis.ts';
 import type { Batches, Operator, Row, Run } from '../operator.ts';
 import { connectedComponents } from './connected-components.ts';
 import { readGraph, type GraphTable } from './graph-table.ts';
-import { inSlices } from './in-slices.ts';
 import { pageRank } from './pagerank.ts';
 
 export interface AnalysisDeps extends Pick<AnalysisNode, 'algorithm' | 'edges' | 'vertices'> {
@@ -47,7 +46,7 @@ async function analyse(
   given: Value,
   run: Run,
 ): Promise<(vertex: number) => ValueObject> {
-  const { vertices, from, to } = table;
+  const { vertices, edges } = table;
   const result = (vertex: number, facts: Readonly<Record<string, Value>>): ValueObject =>
     objectFrom({ vertex: vertices[vertex]!, ...facts });
   switch (algorithm) {
@@ -68,13 +67,11 @@ async function analyse(
     case 'DEGREES': {
       optionsOf(algorithm, given, {});
       run.memory.charge(vertices.length * 8);
-      const [ingoing, outgoing] = [from, to].map(() => new Uint32Array(vertices.length)) as [
-        Uint32Array,
-        Uint32Array,
-      ];
-      await inSlices(from.length, run, (i) => {
-        outgoing[from[i]!]!++;
-        ingoing[to[i]!]!++;
+      const ingoing = new Uint32Array(vertices.length);
+      const outgoing = new Uint32Array(vertices.length);
+      await edges.forEach((from, to) => {
+        outgoing[from]!++;
+        ingoing[to]!++;
       });
       return (vertex) => {
         const [ends, starts] = [ingoing[vertex]!, outgoing[vertex]!];

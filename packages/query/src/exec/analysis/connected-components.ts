@@ -11,7 +11,7 @@ export interface Components {
 
 /** Finds weakly connected components, using union-find with path halving. */
 export async function connectedComponents(
-  { vertices, from, to }: GraphTable,
+  { vertices, edges }: GraphTable,
   run: Run,
 ): Promise<Components> {
   run.memory.charge(vertices.length * 8);
@@ -24,8 +24,8 @@ export async function connectedComponents(
     }
     return at;
   };
-  await inSlices(from.length, run, (i) => {
-    const [a, b] = [rootOf(from[i]!), rootOf(to[i]!)];
+  await edges.forEach((from, to) => {
+    const [a, b] = [rootOf(from), rootOf(to)];
     parents[Math.max(a, b)] = Math.min(a, b);
   });
   const sizes = new Uint32Array(vertices.length);

@@ -15,14 +15,14 @@ export interface PageRankOptions {
  * that the ranks sum to 1.
  */
 export async function pageRank(
-  { vertices, from, to }: GraphTable,
+  { vertices, edges }: GraphTable,
   { damping, tolerance, iterationsMax }: PageRankOptions,
   run: Run,
 ): Promise<Float64Array> {
   const count = vertices.length;
   run.memory.charge(count * 20);
   const outgoing = new Uint32Array(count);
-  await inSlices(from.length, run, (i) => void outgoing[from[i]!]!++);
+  await edges.forEach((from) => void outgoing[from]!++);
   let ranks = new Float64Array(count).fill(1 / count);
   let next = new Float64Array(count);
   for (let iteration = 1; iteration <= iterationsMax; iteration++) {
@@ -31,9 +31,8 @@ export async function pageRank(
       if (outgoing[v] === 0) lost += ranks[v]!;
     });
     next.fill((1 - damping + damping * lost) / count);
-    await inSlices(from.length, run, (i) => {
-      const source = from[i]!;
-      next[to[i]!]! += (damping * ranks[source]!) / outgoing[source]!;
+    await edges.forEach((from, to) => {
+      next[to]! += (damping * ranks[from]!) / outgoing[from]!;
     });
     let change = 0;
     await inSlices(count, run, (v) => void (change += Math.abs(next[v]! - ranks[v]!)));

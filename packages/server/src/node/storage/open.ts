@@ -18,12 +18,13 @@ import { checkCollectionSpec } from '@themisdb/models';
 import {
   indexKindsWithExpressions as indexKinds,
   makeQueryEngine,
+  removeSpillFiles,
   rulesWithExpressions,
   type QueryEngineOptions,
   type QueryLimits,
 } from '@themisdb/query';
 import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/replication';
-import type { RootKeys } from '@themisdb/pki';
+import { EphemeralCipher, type RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
 import {
@@ -160,7 +161,9 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   cipher.keyrings.followCatalogOf(store);
   const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
-  const queries = makeQueryEngine({ store, env, limits, onTimeSlice: options.onTimeSlice });
+  const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
+  if (spill !== undefined) await removeSpillFiles(spill);
+  const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice: options.onTimeSlice });
   await clock.start();
   return {
     env,
@@ -190,6 +193,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false,
     },
     close: async () => {
+      await queries.spill?.close();
       await held.close();
       await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));

@@ -66,6 +66,7 @@ export const queryErrors = [
   'QUERY_KILLED',
   'WRITE_CONFLICT',
   'TOO_MANY_REQUESTS',
+  'DISK_FULL',
 ] as const;
 
 export interface QueryBody {

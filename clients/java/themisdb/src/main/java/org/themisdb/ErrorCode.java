@@ -413,7 +413,10 @@ public enum ErrorCode {
   /** The query ran longer than maxRuntime. */
   QUERY_TIMEOUT(ErrorKind.TIMEOUT, false),
 
-  /** The query needed more memory than memoryLimit. */
+  /**
+   * The query needed more memory than memoryLimit, or more temporary files than
+   * query.spillBytesMax.
+   */
   QUERY_MEMORY(ErrorKind.EXHAUSTED, false),
 
   /** The query produced more rows than maxRows. */

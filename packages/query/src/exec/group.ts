@@ -1,0 +1,121 @@
+import { valueBytes } from '../runtime/value-bytes.ts';
+import type { Value } from '@themisdb/base';
+import type { CollectNode } from '../plan/node.ts';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { weighed } from '../runtime/large-value.ts';
+import type { Accumulator, AggregateFunction } from '../functions/index.ts';
+import { mapRows } from './map-rows.ts';
+import type { Origin, Row, Run } from './operator.ts';
+
+export interface CollectDeps {
+  readonly nodeId: number;
+  readonly groups: readonly { readonly register: number; readonly value: Evaluate }[];
+  readonly aggregates: readonly AggregateCode[];
+  readonly into: { readonly register: number; readonly value: Evaluate } | undefined;
+  readonly count: number | undefined;
+  /** Whether to emit the groups in ascending order. */
+  readonly ordered: boolean;
+  readonly stage?: CollectNode['stage'];
+}
+export interface AggregateCode {
+  readonly register: number;
+  readonly value: Evaluate;
+  readonly aggregate: AggregateFunction;
+  /** Whether the accumulator's memory must be tracked. */
+  readonly grows: boolean;
+  /** Whether the result is an array of the values. */
+  readonly collects: boolean;
+  readonly countsDistinct: boolean;
+}
+
+/** The running state of one group. */
+export interface Group {
+  readonly values: readonly Value[];
+  readonly accumulators: Accumulator[];
+  readonly members: Value[];
+  rows: number;
+}
+
+export function startGroup(values: readonly Value[], { aggregates }: CollectDeps): Group {
+  const accumulators = aggregates.map(({ aggregate }) => aggregate.create());
+  return { values, accumulators, members: [], rows: 0 };
+}
+
+/** Evaluates the inputs of the aggregates and of INTO for one row. */
+export function readInputs(
+  row: Row,
+  { aggregates, into, stage, count }: CollectDeps,
+  context: EvaluationContext,
+  inputs: Value[],
+): void {
+  for (let i = 0; i < aggregates.length; i++) {
+    const value = aggregates[i]!.value(row, context);
+    // Partial states from shards are exempt from the size limit of `weighed`, because each shard has
+    // checked its inputs.
+    inputs[i] = stage === 'whole' ? value : weighed(value, context);
+  }
+  if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
+  // A partial group carries the number of rows that it represents.
+  else if (stage === 'whole' && count !== undefined) inputs[aggregates.length] = row[count]!;
+}
+
+/** Adds a row and returns the bytes the group grew by. `skipsDistinct` leaves COUNT_DISTINCT to the caller. */
+export function addRow(
+  inputs: readonly Value[],
+  group: Group,
+  { aggregates, into, stage, count }: CollectDeps,
+  skipsDistinct = false,
+): number {
+  let bytes = 0;
+  const isWhole = stage === 'whole';
+  group.rows += isWhole && count !== undefined ? Number(inputs[aggregates.length]) : 1;
+  for (let i = 0; i < aggregates.length; i++) {
+    const { grows, countsDistinct } = aggregates[i]!;
+    if (skipsDistinct && countsDistinct) continue;
+    const accumulator = group.accumulators[i]!;
+    if (grows) bytes -= accumulator.bytes;
+    if (isWhole) accumulator.merge(inputs[i]!);
+    else accumulator.add(inputs[i]!);
+    if (grows) bytes += accumulator.bytes;
+  }
+  if (into === undefined) return bytes;
+  const value = inputs[aggregates.length]!;
+  group.members.push(value);
+  return bytes + 8 + valueBytes(value);
+}
+
+export function groupBytes({ values, accumulators }: Group): number {
+  let bytes = 200 + accumulators.length * 64;
+  for (const value of values) bytes += 8 + valueBytes(value);
+  return bytes;
+}
+
+export async function finishGroups(
+  groups: readonly Group[],
+  deps: CollectDeps,
+  run: Run,
+  origin: Origin,
+): Promise<Row[]> {
+  const rows = await mapRows(groups, run, (group, context) =>
+    finishGroup(group, deps, context, origin),
+  );
+  if (run.checkpoint()) await run.pause();
+  return rows;
+}
+
+function finishGroup(
+  group: Group,
+  deps: CollectDeps,
+  context: EvaluationContext,
+  origin: Origin,
+): Row {
+  const row = origin.row.slice();
+  deps.groups.forEach(({ register }, i) => (row[register] = group.values[i]!));
+  deps.aggregates.forEach(({ register }, i) => {
+    const accumulator = group.accumulators[i]!;
+    row[register] = deps.stage === 'partial' ? accumulator.partial() : accumulator.result(context);
+  });
+  if (deps.into !== undefined) row[deps.into.register] = group.members;
+  if (deps.count !== undefined) row[deps.count] = group.rows;
+  return row;
+}

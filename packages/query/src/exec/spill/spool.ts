@@ -1,0 +1,139 @@
+import { rebatch } from '../chain.ts';
+import { estimateBatchBytes, HeldMemory } from '../memory.ts';
+import type { Batch, Batches, Row, Run } from '../operator.ts';
+import { RowFile, type Block } from './row-file.ts';
+
+/** Bounds on the number of decoded blocks that `load` keeps. A window reads at three positions. */
+const cachedBlocksMin = 3;
+const cachedBlocksMax = 32;
+
+/**
+ * A list of rows that moves to disk when memory is short. Add all rows and call `finish`, and then read them either
+ * once with `batches`, or by position with `spool.at(i) ?? (await spool.load(i))`.
+ */
+export class Spool {
+  length = 0;
+  readonly #run: Run;
+  readonly #nodeId: number;
+  readonly #held: HeldMemory;
+  #counted: Row | undefined;
+  /** The rows in memory, which begin at position `#start`: those not yet written, or the block read last. */
+  #rows: Row[] = [];
+  #start = 0;
+  #disk: OnDisk | undefined;
+
+  constructor(run: Run, nodeId: number) {
+    this.#run = run;
+    this.#nodeId = nodeId;
+    this.#held = new HeldMemory(run.memory);
+  }
+
+  async add(batch: Batch): Promise<void> {
+    for (const row of batch) this.#rows.push(row);
+    this.length += batch.length;
+    const bytes = estimateBatchBytes(batch, this.#counted);
+    this.#counted ??= batch[0];
+    if (!this.#held.tryCharge(bytes)) await this.#spill();
+  }
+
+  /** Adds rows directly to the file, in blocks of the given size. Returns the position at which each block begins. */
+  write(batch: Batch, blockBytes: number): Promise<number[]> {
+    for (const row of batch) this.#rows.push(row);
+    this.length += batch.length;
+    return this.#spill(blockBytes);
+  }
+
+  async finish(): Promise<void> {
+    if (this.#disk !== undefined) await this.#spill();
+  }
+
+  async *batches(): Batches {
+    if (this.#disk === undefined) return yield* rebatch(this.#rows, this.#run);
+    const { file, blocks } = this.#disk;
+    for (const block of blocks) {
+      this.#held.charge(block.bytes);
+      yield* rebatch(await file.read(block), this.#run);
+      this.#held.release();
+    }
+  }
+
+  /** Returns the row at a position if it is at hand. The row must not be modified. */
+  at(position: number): Row | undefined {
+    return position < this.#start ? undefined : this.#rows[position - this.#start];
+  }
+
+  async load(position: number): Promise<Row> {
+    const { file, blocks, starts, cache } = this.#disk!;
+    const index = countWhile(starts, (start) => start <= position) - 1;
+    const block = blocks[index]!;
+    let rows = cache.get(block);
+    if (rows === undefined) {
+      for (const oldest of cache.keys()) {
+        if (cache.size < cachedBlocksMin) break;
+        if (cache.size < cachedBlocksMax && this.#held.fits(block.bytes)) break;
+        cache.delete(oldest);
+        this.#held.release(oldest.bytes);
+      }
+      this.#held.charge(block.bytes);
+      cache.set(block, (rows = await file.read(block)));
+    }
+    this.#rows = rows;
+    this.#start = starts[index]!;
+    return rows[position - this.#start]!;
+  }
+
+  close(): void {
+    this.#held.release();
+    this.#disk?.file.close();
+  }
+
+  async #spill(blockBytes?: number): Promise<number[]> {
+    this.#disk ??= {
+      file: new RowFile(this.#run, this.#nodeId),
+      blocks: [],
+      starts: [],
+      cache: new Map(),
+    };
+    const { file, blocks, starts } = this.#disk;
+    const known = starts.length;
+    for (const block of await file.append(this.#rows, blockBytes)) {
+      blocks.push(block);
+      starts.push(this.#start);
+      this.#start += block.rows;
+    }
+    this.#rows = [];
+    this.#held.release();
+    return starts.slice(known);
+  }
+}
+
+interface OnDisk {
+  readonly file: RowFile;
+  readonly blocks: Block[];
+  /** The position of each block's first row. */
+  readonly starts: number[];
+  readonly cache: Map<Block, Row[]>;
+}
+
+/** Reads all input before it emits the first row, so that the effects of later operators cannot change it. */
+export async function* readFirst(input: Batches, run: Run, nodeId: number): Batches {
+  const spool = new Spool(run, nodeId);
+  try {
+    for await (const batch of input) await spool.add(batch);
+    await spool.finish();
+    yield* spool.batches();
+  } finally {
+    spool.close();
+  }
+}
+
+/** Finds the length of the prefix that passes `test`, by binary search. No later item may pass it. */
+export function countWhile<T>(items: readonly T[], test: (item: T) => boolean): number {
+  let low = 0;
+  for (let high = items.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if (test(items[middle]!)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

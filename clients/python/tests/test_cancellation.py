@@ -7,12 +7,16 @@ import gc
 import os
 import re
 from collections.abc import Awaitable, Callable
+from typing import Any
 from uuid import uuid4
 
+import anyio
 import httpx
 import pytest
 
-from themisdb import AsyncThemisClient, Protocol
+from themisdb import AsyncThemisClient, Protocol, ThemisClient
+from themisdb._async.transport import AsyncTransport
+from themisdb._sync.transport import Transport
 
 
 async def cancel_everywhere(call: Callable[[], Awaitable[object]]) -> None:
@@ -68,6 +72,7 @@ def test_no_transaction_or_cursor_stays_open(url: str, protocol: Protocol) -> No
             await cancel_everywhere(
                 lambda: client.transaction(lambda tx: tx.query("RETURN 1").all())
             )
+            await cancel_everywhere(lambda: client.query("FOR i IN 1..5000 RETURN i").first())
             for turns in range(30):
                 rows = await client.query("FOR i IN 1..5000 RETURN i")
                 task = asyncio.ensure_future(rows.first() if turns % 2 else rows.all())
@@ -79,3 +84,51 @@ def test_no_transaction_or_cursor_stays_open(url: str, protocol: Protocol) -> No
             await falls_to(lambda: open_on_server(url, "cursors"), before["cursors"])
 
     asyncio.run(main())
+
+
+OPENING = {"cursors": "/query/aql", "transactions": "/transaction/begin"}
+
+
+@pytest.mark.parametrize("what", OPENING)
+def test_a_cancellation_with_the_response_on_its_way(
+    url: str, what: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    send = AsyncTransport.send
+
+    async def main() -> None:
+        before = open_on_server(url, what)
+        async with AsyncThemisClient(url) as client:
+            with anyio.CancelScope() as scope:
+
+                async def withhold(self: Any, request: Any, *more: Any, **named: Any) -> Any:
+                    response = await send(self, request, *more, **named)
+                    if request.path == OPENING[what]:
+                        scope.cancel()
+                        await anyio.sleep_forever()
+                    return response
+
+                monkeypatch.setattr(AsyncTransport, "send", withhold)
+                rows = client.query("FOR i IN 1..5000 RETURN i")
+                await (rows.all() if what == "cursors" else client.begin())
+            await falls_to(lambda: open_on_server(url, what), before)
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("what", OPENING)
+def test_a_keyboard_interrupt_with_the_response_on_its_way(
+    url: str, client: ThemisClient, what: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    send = Transport.send
+
+    def withhold(self: Any, request: Any, *more: Any, **named: Any) -> Any:
+        response = send(self, request, *more, **named)
+        if request.path == OPENING[what]:
+            raise KeyboardInterrupt
+        return response
+
+    before = open_on_server(url, what)
+    monkeypatch.setattr(Transport, "send", withhold)
+    with pytest.raises(KeyboardInterrupt):
+        _ = client.query("FOR i IN 1..5000 RETURN i").all() if what == "cursors" else client.begin()
+    asyncio.run(falls_to(lambda: open_on_server(url, what), before))

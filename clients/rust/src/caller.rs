@@ -1,3 +1,4 @@
+use std::borrow::Cow;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::client::{ClientBuilder, TokenRenewal};
 use crate::endpoints::Endpoints;
 use crate::lock;
-use crate::retry::RetryPolicy;
+use crate::retry::{RetryPolicy, was_never_started};
 use crate::routes::{Placement, ShardRoutes};
 use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
@@ -40,6 +41,8 @@ pub(crate) struct Call {
     pub is_write: bool,
     /// Routes the call to a shard's leader.
     pub placement: Option<Placement>,
+    /// Whether the idempotency key is new and names no shard, so that the server may propose one.
+    pub has_movable_key: bool,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
 }
@@ -54,6 +57,8 @@ impl Call {
             is_repeatable: true,
             is_write: false,
             placement: None,
+            has_movable_key: false,
+
             timeout: None,
             consistency: None,
         }
@@ -178,6 +183,8 @@ impl Caller {
     ) -> Result<Bytes> {
         let mut renewal = self.options.renew_token.as_ref();
         let mut attempt = 1;
+        let mut call = Cow::Borrowed(call);
+
         loop {
             let token = lock(&self.renewed).clone();
             let transaction = scope.iter().find(|(name, _)| *name == "x-themis-transaction");
@@ -186,7 +193,7 @@ impl Caller {
             let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
             let index = self.endpoints.pick(call.is_write, leader.as_deref(), self.routes.is_sharded());
             *last_node = Some(index);
-            let error = match self.send_signed_if_required(index, call, scope, end).await {
+            let error = match self.send_signed_if_required(index, &call, scope, end).await {
                 Ok(response) => {
                     self.retry.succeeded();
                     return Ok(response);
@@ -196,6 +203,17 @@ impl Caller {
             if let Some(renewal) = renewal.take_if(|_| error.code() == ErrorCode::Unauthenticated) {
                 self.renew(renewal, token).await?;
                 continue;
+            }
+            if call.has_movable_key && !was_never_started(&error) {
+                let call = call.to_mut();
+                call.has_movable_key = false;
+                if error.code() == ErrorCode::IdempotencyShardDown {
+                    let token = error.details()["ring_token"].as_str().unwrap_or_default();
+                    for (_, key) in call.headers.iter_mut().filter(|(name, _)| *name == "idempotency-key") {
+                        *key = format!("{key}@{token}");
+                    }
+                    continue;
+                }
             }
             // After these errors, the application must restart the whole transaction or query.
             let is_final = match error.code() {
@@ -313,6 +331,7 @@ impl Caller {
             self.authorization().map(|value| ("authorization", value)),
             self.consistency(call).map(|value| ("x-themis-consistency", value)),
             self.commit_token(call).map(|value| ("x-themis-commit-token", value)),
+            call.has_movable_key.then(|| ("x-themis-first-attempt", "true".to_owned())),
             Some(("x-request-timeout", remaining.to_string())),
         ];
         let own = scope.iter().chain(&call.headers).chain(of_attempt.iter().flatten());

@@ -287,17 +287,10 @@ impl ThemisClient {
     ///
     /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        // Finish the call even if this future is dropped, because the transaction cannot be
-        // rolled back without the ID in the response.
-        let (client, options) = (self.clone(), options.clone());
-        crate::finish(Box::pin(async move { client.start_transaction(&options).await })).await
-    }
-
-    async fn start_transaction(&self, options: &Value) -> Result<Transaction> {
         // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let find_home = || self.caller.routes.placement_of_value(options.get("shard_key"));
-        let state: TransactionState = self.call(&call.about(find_home())).await?;
+        let state: TransactionState = self.open("transaction", call.about(find_home())).await?;
         let session = Session {
             transaction: Some(state.id),
             last_placement: Arc::default(),

@@ -153,6 +153,10 @@ pub enum ErrorCode {
     TransactionTooLarge,
     /// The idempotency key was already used with a different request.
     IdempotencyMismatch,
+    /// The shard that would store the idempotency record has no leader, and the request was not
+    /// started. Append `@` and `details.ring_token` to the key, and send the request again. Only
+    /// a request with `X-Themis-First-Attempt` gets this error, and the SDKs handle it.
+    IdempotencyShardDown,
     /// The read timestamp is older than the retained history.
     SnapshotTooOld,
     /// The read timestamp is in the future.
@@ -385,6 +389,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::TransactionLost, "TRANSACTION_LOST", ErrorKind::Conflict, true),
     (ErrorCode::TransactionTooLarge, "TRANSACTION_TOO_LARGE", ErrorKind::Exhausted, false),
     (ErrorCode::IdempotencyMismatch, "IDEMPOTENCY_MISMATCH", ErrorKind::Conflict, false),
+    (ErrorCode::IdempotencyShardDown, "IDEMPOTENCY_SHARD_DOWN", ErrorKind::Conflict, false),
     (ErrorCode::SnapshotTooOld, "SNAPSHOT_TOO_OLD", ErrorKind::Invalid, false),
     (ErrorCode::SnapshotInFuture, "SNAPSHOT_IN_FUTURE", ErrorKind::Invalid, false),
     (ErrorCode::ChangesTrimmed, "CHANGES_TRIMMED", ErrorKind::NotFound, false),

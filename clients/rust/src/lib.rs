@@ -43,8 +43,6 @@ mod write;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use futures_util::future::BoxFuture;
-
 pub use changes::ChangeFeed;
 pub use client::{BoxError, ClientBuilder, ThemisClient, Transaction};
 pub use collection::Collection;
@@ -75,22 +73,4 @@ fn in_background(work: impl Future<Output = ()> + Send + 'static) {
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(work);
     }
-}
-
-/// Awaits `work`. If the caller stops waiting, it continues in the background, where its result is dropped.
-async fn finish<T: Send + 'static>(work: BoxFuture<'static, T>) -> T {
-    struct Unfinished<T: Send + 'static>(Option<BoxFuture<'static, T>>);
-
-    impl<T: Send + 'static> Drop for Unfinished<T> {
-        fn drop(&mut self) {
-            if let Some(work) = self.0.take() {
-                in_background(async move { drop(work.await) });
-            }
-        }
-    }
-
-    let mut unfinished = Unfinished(None);
-    let result = unfinished.0.insert(work).await;
-    unfinished.0 = None;
-    result
 }

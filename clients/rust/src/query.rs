@@ -220,7 +220,12 @@ impl<T: DeserializeOwned> Rows<T> {
         call.placement = query.session.caller.routes.placement_of_value(query.options.get("shardKey"));
         call.is_write = query.is_modifying();
         call.consistency = query.consistency.clone();
-        query.session.write(call, None).await
+        let call = query.session.keyed(call, None);
+        // Inside a transaction the response has all rows.
+        if query.session.transaction.is_some() {
+            return query.session.call(&call).await;
+        }
+        query.session.open("cursor", call).await
     }
 }
 

@@ -50,6 +50,16 @@ fn is_node_lost(error: &Error) -> bool {
     is_broken || error.code() == ErrorCode::ShuttingDown
 }
 
+/// Whether the attempt failed before any server began to execute it.
+pub(crate) fn was_never_started(error: &Error) -> bool {
+    let flag = match error.code() {
+        ErrorCode::ShuttingDown => "started",
+        ErrorCode::ConnectionFailed => "sent",
+        _ => return false,
+    };
+    error.details()[flag] == false && error.details()["committed"].is_null()
+}
+
 /// Whether the call was interrupted and may have taken effect.
 pub(crate) fn is_in_doubt(error: &Error) -> bool {
     may_retry(error, true) && !may_retry(error, false)

@@ -52,6 +52,11 @@ impl ShardRoutes {
         lock(&self.0).is_sharded == Some(true)
     }
 
+    /// True until a response shows that there is only one shard.
+    pub fn may_be_sharded(&self) -> bool {
+        lock(&self.0).is_sharded != Some(false)
+    }
+
     pub fn has_map(&self) -> bool {
         !lock(&self.0).map.ranges.is_empty()
     }
@@ -128,7 +133,7 @@ impl ShardRoutes {
     /// Returns the placement of the referenced entity, or `None` if a response has shown that there is only one
     /// shard, or the reference is malformed.
     pub fn placement_of(&self, namespace: &str, reference: &str) -> Option<Placement> {
-        if lock(&self.0).is_sharded == Some(false) {
+        if !self.may_be_sharded() {
             return None;
         }
         let is_keyed =

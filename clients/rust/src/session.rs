@@ -1,4 +1,7 @@
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use bytes::Bytes;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
@@ -19,6 +22,7 @@ use crate::types::{BatchResult, FoundResponse, SeriesPutResponse, SeriesPutResul
 use crate::write::Write;
 use crate::{Error, ErrorCode, Result, lock};
 
+const ABANDON_TIMEOUT: Duration = Duration::from_secs(10);
 const KEPT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) fn encode(part: &str) -> String {
@@ -316,29 +320,29 @@ impl Session {
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
+        parse(&self.send(call).await?)
+    }
+
+    async fn send(&self, call: &Call) -> Result<Bytes> {
         let home = self.caller.routes.placement_of_namespace(&self.namespace).or(self.home);
         let at_home = home.map(|home| call.clone().about(Some(home)));
         let call = at_home.as_ref().unwrap_or(call);
-        let body = self.caller.call(call, &self.namespace, self.transaction.as_deref()).await?;
-        let content: &[u8] = if body.is_empty() { b"null" } else { &body };
-        serde_json::from_slice(content).map_err(|error| {
-            if error.is_data() {
-                let message = format!("the response does not match the requested type: {error}");
-                Error::new(ErrorCode::InvalidField, message)
-            } else {
-                Error::unexpected_response(200)
-            }
-        })
+        self.caller.call(call, &self.namespace, self.transaction.as_deref()).await
     }
 
-    /// Sends a write with an idempotency key. Inside a transaction the key is omitted, because
-    /// only the commit needs one.
     pub(crate) async fn write<T: DeserializeOwned>(
         &self,
-        mut call: Call,
+        call: Call,
         idempotency_key: Option<String>,
     ) -> Result<T> {
+        self.call(&self.keyed(call, idempotency_key)).await
+    }
+
+    /// Writes get an idempotency key, except inside a transaction, where only the commit needs one.
+    pub(crate) fn keyed(&self, mut call: Call, idempotency_key: Option<String>) -> Call {
         if self.transaction.is_none() {
+            let is_free = call.is_write && idempotency_key.is_none() && call.placement.is_none();
+            call.has_movable_key = is_free && self.caller.routes.may_be_sharded();
             // The `@…` suffix makes the server store the idempotency record on the shard of
             // the entity being written.
             let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
@@ -346,6 +350,55 @@ impl Session {
             call.headers.push(("idempotency-key", key));
         }
         call.is_repeatable = self.transaction.is_none();
-        self.call(&call).await
+        call
     }
+
+    /// Sends a call that may open a `resource`, which is `cursor` or `transaction`. The server is told to
+    /// close it if the call is dropped or times out, or if its response does not match `T`.
+    pub(crate) async fn open<T: DeserializeOwned>(
+        &self,
+        resource: &'static str,
+        mut call: Call,
+    ) -> Result<T> {
+        let id = Uuid::new_v4();
+        call.headers.push(("x-themis-call", id.to_string()));
+        let mut opening = Opening { session: self, resource, id, is_abandoned: true };
+        let body = self.send(&call).await.inspect_err(|error| {
+            opening.is_abandoned = error.code() == ErrorCode::RequestTimeout;
+        })?;
+        parse(&body).inspect(|_| opening.is_abandoned = false)
+    }
+}
+
+struct Opening<'a> {
+    session: &'a Session,
+    resource: &'static str,
+    id: Uuid,
+    is_abandoned: bool,
+}
+
+impl Drop for Opening<'_> {
+    fn drop(&mut self) {
+        if !self.is_abandoned {
+            return;
+        }
+        let session = self.session.clone();
+        let call = Call::read(Method::DELETE, format!("/calls/{}/{}", self.id, self.resource));
+        crate::in_background(async move {
+            // The server expires idle cursors and transactions anyway.
+            let _ = session.send(&call.timeout(Some(ABANDON_TIMEOUT))).await;
+        });
+    }
+}
+
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T> {
+    let content: &[u8] = if body.is_empty() { b"null" } else { body };
+    serde_json::from_slice(content).map_err(|error| {
+        if error.is_data() {
+            let message = format!("the response does not match the requested type: {error}");
+            Error::new(ErrorCode::InvalidField, message)
+        } else {
+            Error::unexpected_response(200)
+        }
+    })
 }

@@ -106,7 +106,9 @@ export class Script {
       idempotency_key: key ?? null,
       key_placed_at: key?.split('@')[1] ?? null,
       is_repeated: this.seen.some((each) => each['idempotency_key'] === key),
+      is_first_attempt: headers['x-themis-first-attempt'] === 'true',
       signature,
+
       is_signed_anew:
         signature !== null && this.seen.every((each) => each['signature'] !== signature),
       consistency: headers['x-themis-consistency'] ?? null,

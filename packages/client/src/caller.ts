@@ -6,7 +6,7 @@ import type { Endpoints } from './endpoints.ts';
 import { bodyText } from './body-text.ts';
 import { errorFromResponse, unexpectedResponse } from './errors.ts';
 import { parseJson, type LargeIntegers } from './json.ts';
-import type { RetryPolicy } from './retry.ts';
+import { wasNeverStarted, type RetryPolicy } from './retry.ts';
 import { ShardRoutes } from './shard-routes.ts';
 import { traced, type Tracer } from './tracing.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
@@ -52,6 +52,10 @@ export interface Call extends CallOptions {
   readonly isWrite?: boolean | undefined;
   /** Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal. */
   readonly placement?: string | undefined;
+  /** The resource that the call may open. The server is told to close it if the call is cancelled or times out. */
+  readonly opens?: 'cursor' | 'transaction' | undefined;
+  /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
+  readonly hasMovableKey?: boolean | undefined;
 }
 
 export interface CallResponse {
@@ -73,6 +77,7 @@ export interface CallerOptions {
   readonly authorization: Authorization | undefined;
   readonly tracer: Tracer | undefined;
   readonly headers: Readonly<Record<string, string>>;
+  readonly newId: () => string;
 }
 
 /**
@@ -85,12 +90,46 @@ export class Caller {
   /** The newest commit token seen in any response. Commit tokens sort as strings. */
   #token = '';
   #closed = false;
+  /** The requests in flight that abandon a call, each with the means to abort it. */
+  readonly #abandoning = new Map<Promise<unknown>, AbortController>();
 
   constructor(options: CallerOptions) {
     this.#options = options;
   }
 
-  async call(call: Call): Promise<CallResponse> {
+  call(call: Call): Promise<CallResponse> {
+    const mayOpen = call.opens !== undefined && call.signal?.aborted !== true;
+    return mayOpen ? this.#open(call) : this.#call(call);
+  }
+
+  async #open(call: Call): Promise<CallResponse> {
+    const id = this.#options.newId();
+    try {
+      return await this.#call({ ...call, headers: { ...call.headers, 'x-themis-call': id } });
+    } catch (error) {
+      if (call.signal?.aborted === true || hasCode(error, 'REQUEST_TIMEOUT'))
+        this.#abandon(call, id);
+      throw error;
+    }
+  }
+
+  /** Runs in the background. Failures are ignored, because the server expires idle cursors and transactions anyway. */
+  #abandon({ opens, namespace }: Call, id: string): void {
+    const stop = new AbortController();
+    const done: Promise<unknown> = this.#call({
+      method: 'DELETE',
+      path: `/calls/${id}/${opens}`,
+      namespace,
+      isRepeatable: true,
+      timeoutMs: abandonTimeoutMs,
+      signal: stop.signal,
+    })
+      .catch(() => undefined)
+      .then(() => this.#abandoning.delete(done));
+    this.#abandoning.set(done, stop);
+  }
+
+  async #call(call: Call): Promise<CallResponse> {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     try {
       if (call.after !== undefined) await unlessAborted(call.after, deadline.signal);
@@ -129,8 +168,14 @@ export class Caller {
     return this.#options.timeoutMs;
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    if (this.#abandoning.size > 0) {
+      const timer = setTimeout(() => this.#abandoning.forEach((stop) => stop.abort()), closeWaitMs);
+      await Promise.all(this.#abandoning.keys());
+      clearTimeout(timer);
+    }
     this.#closed = true;
+
     return this.#options.transport.close();
   }
 
@@ -173,6 +218,15 @@ export class Caller {
           renewals = undefined;
           if (!isFinal(call, error)) continue;
         }
+        if (call.hasMovableKey === true && !wasNeverStarted(error)) {
+          call = { ...call, hasMovableKey: false };
+          if (hasCode(error, 'IDEMPOTENCY_SHARD_DOWN')) {
+            const key = `${call.headers!['idempotency-key']}@${error.details['ring_token'] as string}`;
+            call = { ...call, headers: { ...call.headers, 'idempotency-key': key } };
+            continue;
+          }
+        }
+
         const delayMs = isFinal(call, error)
           ? undefined
           : retry.delayMs(attempt, error, call.isRepeatable);
@@ -262,6 +316,7 @@ export class Caller {
     if (call.json !== undefined) headers['content-type'] ??= 'application/json';
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
     if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;
+    if (call.hasMovableKey === true) headers['x-themis-first-attempt'] = 'true';
     // Each shard has its own clock, so the commit token is needed to order this client's writes.
     if (call.isWrite === true && this.routes.isSharded && this.#token !== '')
       headers['x-themis-commit-token'] ??= this.#token;
@@ -273,6 +328,9 @@ export class Caller {
 }
 
 const mapTimeoutMs = 2000;
+const abandonTimeoutMs = 10_000;
+/** How long `close` waits for the server to learn of abandoned calls. */
+const closeWaitMs = 1000;
 
 interface Attempt {
   readonly origin: string;
@@ -314,7 +372,10 @@ function parseResponse(
  * ended transaction the caller has to start again from the beginning.
  */
 function isFinal(call: Call, error: unknown): boolean {
-  const isStream = typeof call.body === 'object' && !(call.body instanceof Uint8Array);
-  if (isStream || hasCode(error, 'TRANSACTION_LOST', 'CURSOR_LOST')) return true;
+  if (hasStreamedBody(call) || hasCode(error, 'TRANSACTION_LOST', 'CURSOR_LOST')) return true;
   return call.transaction !== undefined && hasCode(error, 'WRITE_CONFLICT');
+}
+
+export function hasStreamedBody({ body }: Pick<Call, 'body'>): boolean {
+  return typeof body === 'object' && !(body instanceof Uint8Array);
 }

@@ -133,6 +133,7 @@ export function sessionFrom(options: ClientOptions): Session {
   const { spreadReads = true, consistency, session: readsOwnWrites = false } = options;
   const { auth, certs, tls, protocol, connectionsMax = 16, maxRetries } = options;
   const attempts = maxRetries === undefined ? {} : { attemptsMax: maxRetries + 1 };
+  const newId = (): string => crypto.randomUUID();
   const caller = new Caller({
     endpoints: new Endpoints(originsOf(options), { spreadReads }),
     consistency,
@@ -147,6 +148,7 @@ export function sessionFrom(options: ClientOptions): Session {
     authorization: auth === undefined ? undefined : new Authorization(auth),
     tracer: options.tracer,
     headers: options.headers ?? {},
+    newId,
   });
   return new Session({
     caller,
@@ -154,7 +156,7 @@ export function sessionFrom(options: ClientOptions): Session {
     coalesceReads: options.coalesceReads ?? true,
     coalesceWrites: options.coalesceWrites ?? options.tracer === undefined,
     operator: options.operator,
-    newId: () => crypto.randomUUID(),
+    newId,
   });
 }
 

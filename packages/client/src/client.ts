@@ -232,6 +232,7 @@ export class ThemisClient extends Scope {
       isWrite: true,
       // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
       isRepeatable: true,
+      opens: 'transaction',
     });
     const { id } = response.body as TransactionResponse;
     const hasPriority = options.retry_of !== undefined;

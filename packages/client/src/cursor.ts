@@ -37,6 +37,8 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   #started: Promise<QueryResponse> | undefined;
   #isRead = false;
   #last: QueryResponse | undefined;
+  #closing: Promise<void> | undefined;
+  readonly #onAbort = (): void => void this.#close().catch(() => undefined);
 
   constructor(
     session: Session,
@@ -107,7 +109,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
         response = await this.#next(response.cursor!);
       }
     } finally {
-      if (response.has_more) await this.#closeCursor(response.cursor!);
+      await this.#close();
     }
   }
 
@@ -144,12 +146,20 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
       json: { query: this.#text, params: unlessEmpty(this.#params), options: unlessEmpty(options) },
       isWrite,
       isRepeatable: this.#session.transaction === undefined,
+      // Inside a transaction the response has all rows.
+      opens: this.#session.transaction === undefined ? ('cursor' as const) : undefined,
       consistency,
       timeoutMs,
       signal,
     };
     const response = await (isWrite ? this.#session.write(call) : this.#session.call(call));
-    return this.#keep(response.body);
+    const first = this.#keep(response.body);
+    if (first.has_more && signal !== undefined) {
+      // The application may never ask for another page.
+      if (signal.aborted) this.#onAbort();
+      else signal.addEventListener('abort', this.#onAbort, { once: true });
+    }
+    return first;
   }
 
   async #next(id: string): Promise<QueryResponse> {
@@ -168,6 +178,11 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   #keep(body: unknown): QueryResponse {
     this.#last = body as QueryResponse;
     return this.#last;
+  }
+
+  async #close(): Promise<void> {
+    this.#options.signal?.removeEventListener('abort', this.#onAbort);
+    if (this.#last!.has_more) await (this.#closing ??= this.#closeCursor(this.#last!.cursor!));
   }
 
   async #closeCursor(id: string): Promise<void> {

@@ -61,6 +61,14 @@ function isNodeLost({ code, details }: ThemisError): boolean {
   );
 }
 
+/** Whether the attempt failed before any server began to execute it. */
+export function wasNeverStarted(error: unknown): boolean {
+  if (!isThemisError(error) || error.details['committed'] !== undefined) return false;
+  const { code, details } = error;
+  if (code === 'SHUTTING_DOWN') return details['started'] === false;
+  return code === 'CONNECTION_FAILED' && details['sent'] === false;
+}
+
 /** Whether the call was interrupted and may have taken effect. */
 export function isInDoubt(error: unknown): error is ThemisError {
   return isThemisError(error) && mayRetry(error, true) && !mayRetry(error, false);

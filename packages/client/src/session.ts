@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import { bodyText } from './body-text.ts';
-import type { CallResponse, Call, Caller } from './caller.ts';
+import { hasStreamedBody, type CallResponse, type Call, type Caller } from './caller.ts';
 import { makeRequestSigner, type OperatorKey, type RequestSigner } from './request-signer.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
 import { WriteCoalescer } from './write-coalescer.ts';
@@ -95,7 +95,9 @@ export class Session {
    */
   write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
     const isWrite = call.isWrite ?? true;
-    if (this.transaction !== undefined) return this.call({ ...call, isWrite, isRepeatable: false });
+    // A stream is never sent twice, so a generated key would only add a dependency on the shard of its record.
+    if (this.transaction !== undefined || (idempotencyKey === undefined && hasStreamedBody(call)))
+      return this.call({ ...call, isWrite, isRepeatable: false });
     // The `@…` suffix makes the server store the idempotency record on the shard of the entity being
     // written.
     const key =
@@ -106,6 +108,10 @@ export class Session {
       isWrite,
       headers: { ...call.headers, 'idempotency-key': key },
       isRepeatable: true,
+      hasMovableKey:
+        idempotencyKey === undefined &&
+        call.placement === undefined &&
+        this.caller.routes.mayBeSharded,
     });
   }
 

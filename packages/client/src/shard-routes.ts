@@ -56,6 +56,11 @@ export class ShardRoutes {
     return this.#isSharded === true;
   }
 
+  /** True until a response shows that there is only one shard. */
+  get mayBeSharded(): boolean {
+    return this.#isSharded !== false;
+  }
+
   get hasMap(): boolean {
     return this.#map !== undefined;
   }

@@ -164,7 +164,7 @@ export class Cluster {
     if (this.#isDraining) return 'stopping';
     // Ignore a shard that is still being added: no request reads it yet.
     const shards = [...this.shards.values()].slice(0, this.#ranges?.shardCount);
-    const led = shards.filter((each) => this.#reachesLeader(each));
+    const led = shards.filter((each) => this.reachesLeader(each));
     // Just after startup, a shard may have a leader from which this node has not heard yet.
     const isStarting =
       this.#env.clock.monotonicMs() - this.#startedMs < this.leaderWaitMs && !this.#wasReady;
@@ -179,7 +179,8 @@ export class Cluster {
     return 'ok';
   }
 
-  #reachesLeader({ leader, isMember }: Leadership): boolean {
+  /** Whether this node knows the leader of the shard and is connected to it. */
+  reachesLeader({ leader, isMember }: Leadership): boolean {
     return leader !== undefined && (isMember || this.nodes.peerOf(leader)?.state === 'up');
   }
 

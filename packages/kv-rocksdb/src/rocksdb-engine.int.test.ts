@@ -7,7 +7,7 @@ import { openRocksDB } from './rocksdb-engine.ts';
 
 // Without a cache, with a tiny one, and with the default.
 describe.each([0, 4_000, undefined])('%s bytes of cache', (cacheBytes) => {
-  runKvContract('RocksDB', () => makeFixture(cacheBytes));
+  runKvContract('RocksDB', () => makeFixture(cacheBytes), { isPersistent: true });
 });
 
 async function makeFixture(cacheBytes: number | undefined): Promise<KvFixture> {

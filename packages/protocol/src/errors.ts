@@ -409,6 +409,12 @@ export const errorCatalog = {
     status: 409,
     meaning: 'The idempotency key was already used with a different request.',
   },
+  IDEMPOTENCY_SHARD_DOWN: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'The shard that would store the idempotency record has no leader, and the request was not started. Append `@` and `details.ring_token` to the key, and send the request again. Only a request with `X-Themis-First-Attempt` gets this error, and the SDKs handle it.',
+  },
   SNAPSHOT_TOO_OLD: {
     kind: 'invalid',
     status: 400,

@@ -6,7 +6,7 @@ import { runKvModelCheck } from './kv-model.ts';
 
 export interface KvFixture {
   readonly engine: KvEngine;
-  /** For persistent engines: closes the engine and reopens the same data. */
+  /** Required with `isPersistent`: closes the engine and reopens the same data. */
   readonly reopen?: () => Promise<KvEngine>;
   /** Releases the fixture's resources. The engine may already be closed. */
   readonly dispose: () => Promise<void>;
@@ -16,7 +16,11 @@ export interface KvFixture {
  * Declares the contract tests of `KvEngine`: a case for each documented guarantee, then random
  * operations compared with a sorted array. Every implementation runs them.
  */
-export function runKvContract(name: string, makeFixture: () => Promise<KvFixture>): void {
+export function runKvContract(
+  name: string,
+  makeFixture: () => Promise<KvFixture>,
+  { isPersistent = false }: { readonly isPersistent?: boolean } = {},
+): void {
   describe(`${name} keeps the kv contract`, () => {
     let fixture: KvFixture;
     let engine: KvEngine;
@@ -277,16 +281,15 @@ export function runKvContract(name: string, makeFixture: () => Promise<KvFixture
       await closed;
     });
 
-    test('content outlives closing', async (context) => {
-      if (fixture.reopen === undefined) return context.skip('the engine keeps nothing');
-      await engine.write(numbered(100, 'v'));
-      await engine.flush();
-      await engine.write([put('late', '1'), removeRange('k000', 'k090')]);
-      const again = await fixture.reopen();
-      expect(await content(again)).toHaveLength(11);
-      expect(text(await again.get(utf8Encode('late')))).toBe('1');
-      return undefined;
-    });
+    if (isPersistent)
+      test('content outlives closing', async () => {
+        await engine.write(numbered(100, 'v'));
+        await engine.flush();
+        await engine.write([put('late', '1'), removeRange('k000', 'k090')]);
+        const again = await fixture.reopen!();
+        expect(await content(again)).toHaveLength(11);
+        expect(text(await again.get(utf8Encode('late')))).toBe('1');
+      });
 
     test.each([1, 2, 3])('readers beside writers see whole batches, seed %i', async (seed) => {
       await runKvAtomicityCheck(engine, new Prng(seed), 150);

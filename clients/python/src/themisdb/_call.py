@@ -32,6 +32,11 @@ class Call:
     #: The cluster to sign the request for. Set after the server demands an operator's
     #: signature.
     sign_for: str | None = None
+    #: The resource that the call may open. The server is told to close it if the call is
+    #: cancelled or times out.
+    opens: Literal["cursor", "transaction"] | None = None
+    #: Whether the idempotency key is new and names no shard, so that the server may propose one.
+    has_movable_key: bool = False
 
 
 class Request(NamedTuple):

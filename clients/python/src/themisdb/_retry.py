@@ -57,6 +57,14 @@ def _is_node_lost(error: ThemisError) -> bool:
     return is_broken or error.code == "SHUTTING_DOWN"
 
 
+def was_never_started(error: ThemisError) -> bool:
+    """Whether the attempt failed before any server began to execute it."""
+    flag = {"SHUTTING_DOWN": "started", "CONNECTION_FAILED": "sent"}.get(error.code)
+    return (
+        flag is not None and error.details.get(flag) is False and "committed" not in error.details
+    )
+
+
 def is_in_doubt(error: ThemisError) -> bool:
     """Whether the call was interrupted and may have taken effect."""
     return may_retry(error, repeatable=True) and not may_retry(error, repeatable=False)

@@ -42,6 +42,11 @@ class ShardRoutes:
     def has_map(self) -> bool:
         return self._version is not None
 
+    @property
+    def may_be_sharded(self) -> bool:
+        """True until a response shows that there is only one shard."""
+        return self.is_sharded or not self._has_response
+
     def record_version(self, origin: str, version: str | None) -> None:
         """Records the shard map version from a response's `X-Themis-Shard-Map` header."""
         if version is not None and version != self._version:
@@ -101,7 +106,7 @@ class ShardRoutes:
         """Returns the UUID of the referenced entity, or the ring token of its shard key value.
         None if a response has shown that there is only one shard, or the reference is malformed.
         """
-        if self._has_response and not self.is_sharded:
+        if not self.may_be_sharded:
             return None
         urn = _urn.fullmatch(reference)
         parts = urn or _id.fullmatch(reference)

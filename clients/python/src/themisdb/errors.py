@@ -437,6 +437,14 @@ class IdempotencyMismatch(ConflictError):
     code = "IDEMPOTENCY_MISMATCH"
 
 
+class IdempotencyShardDown(ConflictError):
+    """The shard that would store the idempotency record has no leader, and the request was not
+    started. Append `@` and `details.ring_token` to the key, and send the request again. Only
+    a request with `X-Themis-First-Attempt` gets this error, and the SDKs handle it."""
+
+    code = "IDEMPOTENCY_SHARD_DOWN"
+
+
 class SnapshotTooOld(InvalidError):
     """The read timestamp is older than the retained history."""
 
@@ -952,6 +960,7 @@ _classes: tuple[type[ThemisError], ...] = (
     TransactionLost,
     TransactionTooLarge,
     IdempotencyMismatch,
+    IdempotencyShardDown,
     SnapshotTooOld,
     SnapshotInFuture,
     ChangesTrimmed,
@@ -1089,6 +1098,7 @@ __all__ = [
     "GraphNotFound",
     "HostNotAllowed",
     "IdempotencyMismatch",
+    "IdempotencyShardDown",
     "ImmutableAttribute",
     "IndexExists",
     "IndexLoading",

@@ -131,13 +131,15 @@ async fn a_page_that_failed_is_not_skipped() {
 }
 
 #[tokio::test]
-async fn a_transaction_that_is_dropped_at_any_point_does_not_stay_open() {
+async fn a_call_that_is_dropped_at_any_point_leaves_no_transaction_or_cursor_open() {
     for client in [Protocol::Http, Protocol::Frames].into_iter().filter_map(client) {
-        for polls in 1..12 {
-            let mut work = Box::pin(client.transaction(async |tx| {
-                tx.query("RETURN 1").await?;
-                Ok::<_, BoxError>(())
-            }));
+        // A first page that does not match its type hides the id of the cursor too.
+        client.query("FOR i IN 1..5000 RETURN i").all::<String>().await.unwrap_err();
+        for polls in 1..16 {
+            let mut work = Box::pin(async {
+                client.query("FOR i IN 1..5000 RETURN i").await?;
+                client.transaction(async |tx| Ok(tx.query("RETURN 1").await?)).await
+            });
             let mut left = polls;
             std::future::poll_fn(|context| {
                 left -= 1;
@@ -152,7 +154,11 @@ async fn a_transaction_that_is_dropped_at_any_point_does_not_stay_open() {
         let url = format!("{}/metrics", std::env::var("THEMIS_URL").unwrap());
         let is_none_open = async || {
             let text = themisdb::reqwest::get(&url).await.unwrap().text().await.unwrap();
-            text.lines().any(|line| line.starts_with("themis_transactions_open") && line.ends_with(" 0"))
+            // The metric of cursors would include those of other tests, whereas this lists one namespace.
+            client.request("GET", "/queries", None).await.unwrap()["queries"] == json!([])
+                && text
+                    .lines()
+                    .any(|line| line.starts_with("themis_transactions_open") && line.ends_with(" 0"))
         };
         let wait = async {
             while !is_none_open().await {

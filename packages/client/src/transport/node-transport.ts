@@ -51,8 +51,11 @@ const perRequestHeaders: ReadonlySet<string> = new Set([
   'themis-operator-certificate',
   'traceparent',
   'x-request-timeout',
+  'x-themis-call',
   'x-themis-commit-token',
   'x-themis-consistency',
+  'x-themis-first-attempt',
+
   'x-themis-transaction',
 ]);
 

@@ -10,6 +10,8 @@ export const inconclusiveCodes = [
   'SHUTTING_DOWN',
   'NO_LEADER',
   'NOT_LEADER',
+  'CONNECTION_FAILED',
+  'IDEMPOTENCY_SHARD_DOWN',
 ] as const;
 
 /** Whether the error reports earlier commits, which prove leadership just as a successful commit does. */

@@ -112,6 +112,14 @@ describe('a request that another node leads', () => {
     expect(await write([unknown, full], keyed)).toEqual({ outcome: 'DISK_FULL', asked: 2 });
   });
 
+  test('invites the client to change its key only if no attempt had an unknown outcome', async () => {
+    const down = themisError('IDEMPOTENCY_SHARD_DOWN', { message: 'm' });
+    const unsent = themisError('CONNECTION_FAILED', { message: 'm', details: { sent: false } });
+    expect(await write([down], keyed)).toEqual({ outcome: 'IDEMPOTENCY_SHARD_DOWN', asked: 1 });
+    for (const word of [down, unsent])
+      expect(await write([unknown, word], keyed)).toEqual({ outcome: 'UNKNOWN_OUTCOME', asked: 2 });
+  });
+
   test('is not forwarded a second time', async () => {
     const request = requestOf({ forwardedBy: 3 });
     expect(await outcomeOf(routerOf(2).atLeader(request))).toBe('NOT_LEADER');

@@ -11,6 +11,8 @@ export interface Caller {
   readonly principal: Principal;
   /** The open transaction that operations join. If undefined, each operation commits on its own. */
   readonly transactionId: string | undefined;
+  /** See `Owner`. */
+  readonly callId?: string | undefined;
   /** Set when the request must take effect only once, however often it is sent. */
   readonly idempotency: IdempotencyKey | undefined;
   /** The consistency that the request demands. Default: strong reads on the leaders. */

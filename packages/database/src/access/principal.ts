@@ -49,6 +49,8 @@ export const anonymous: Principal = { type: 'anonymous' };
 export interface Owner {
   readonly namespace: string;
   readonly principal: Principal;
+  /** The id that the client gave to the opening call, by which it can abandon that call. */
+  readonly callId?: string | undefined;
 }
 
 /** Returns a string that identifies the principal, regardless of the credential it used. */

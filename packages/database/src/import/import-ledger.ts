@@ -16,7 +16,8 @@
 
 import { assert } from '@themisdb/base';
 import { themisError, type ErrorBody } from '@themisdb/protocol';
-import type { Store, Transaction } from '@themisdb/storage';
+import { tokenText } from '@themisdb/sharding';
+import { idempotencyToken, type Store, type Transaction } from '@themisdb/storage';
 import { placedRecordKey } from '../idempotency/idempotency.ts';
 
 export interface ImportCounts {
@@ -90,7 +91,9 @@ export class ImportLedger {
     });
   }
 
+  /** All records are stored at the ring token of the key, so the ledger depends on one shard only. */
   #name(firstLine: number): string {
-    return placedRecordKey(`${this.#key}/line/${firstLine}`, this.#colocatedIn);
+    const token = tokenText(idempotencyToken(this.#key));
+    return placedRecordKey(`${this.#key}/line/${firstLine}@${token}`, this.#colocatedIn);
   }
 }

@@ -5,12 +5,15 @@ import type { CollectionInfo, Store } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { Importer } from './importer.ts';
 
-/** Creates an importer whose successive commits have the given outcomes. */
-function importerOn(commits: readonly (Error | undefined)[]): Importer {
+/** Creates an importer whose successive commits have the given outcomes. With `laterInserts`, only the first batch can be prepared. */
+function importerOn(commits: readonly (Error | undefined)[], laterInserts?: Error): Importer {
   let next = 0;
+  let inserts = 0;
   const transaction = {
     insertMany: (_: unknown, documents: readonly unknown[]) =>
-      Promise.resolve(documents.map(() => ({}))),
+      laterInserts !== undefined && inserts++ > 0
+        ? Promise.reject(laterInserts)
+        : Promise.resolve(documents.map(() => ({}))),
     commit: () => {
       const error = commits[next++];
       return error === undefined ? Promise.resolve() : Promise.reject(error);
@@ -59,4 +62,12 @@ test('an import that fails before its first commit is retryable', async () => {
   const error = (await importLines(importerOn([full]), 5000)) as ThemisError;
   expect(error).toBe(full);
   expect(error.retryable).toBe(true);
+});
+
+test('the failure of a later batch does not hide the unknown outcome of an earlier one', async () => {
+  const unknown = themisError('UNKNOWN_OUTCOME', { message: 'm' });
+  const importer = importerOn([unknown], full);
+  for (let line = 1; line <= 6000; line++) importer.add({ line, value: { line } });
+  await expect(importer.ready()).rejects.toBe(unknown);
+  await expect(importer.finish()).rejects.toBe(unknown);
 });

@@ -311,7 +311,12 @@ export class Importer implements NdjsonSink {
   }
 
   async #writeAfter(previous: Promise<void> | undefined, batch: ImportBatch): Promise<void> {
-    const ready = await this.#prepare(batch);
+    // The error of an earlier batch takes precedence, because that batch may have committed.
+    const ready = await this.#prepare(batch).catch(async (error: unknown) => {
+      await previous;
+      throw error;
+    });
+
     try {
       await previous;
     } catch (error) {

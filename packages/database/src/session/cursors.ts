@@ -60,7 +60,11 @@ export class Cursors {
    *
    * @param inputBytes The memory of the query's text and parameters, which an open cursor retains.
    */
-  async start(run: QueryRun, { namespace, principal }: Owner, inputBytes = 0): Promise<Page> {
+  async start(
+    run: QueryRun,
+    { namespace, principal, callId }: Owner,
+    inputBytes = 0,
+  ): Promise<Page> {
     try {
       const batches = run.batches();
       const first = await batches.next();
@@ -80,7 +84,7 @@ export class Cursors {
       input.add(inputBytes);
       const cursor: Cursor = {
         id: this.#options.makeId(),
-        owner: { namespace, principal },
+        owner: { namespace, principal, callId },
         leases: [slot, input],
         run,
         batches,

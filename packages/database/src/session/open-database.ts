@@ -7,6 +7,7 @@ import { isAllowed, type Authorizer } from '../access/permission.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
 import { checkColumnExpressions } from '../lookup/check-expressions.ts';
+import { AbandonedCalls } from './abandoned-calls.ts';
 import { Cursors } from './cursors.ts';
 import { KeyedLock } from './keyed-lock.ts';
 import { OpenTransactions } from './open-transactions.ts';
@@ -34,6 +35,8 @@ export interface DatabaseOptions {
   readonly limits: DatabaseLimits;
   /** Generates transaction and cursor ids, which must be unique and unguessable. */
   readonly makeId: () => string;
+  /** Replaces `makeId` for transactions. */
+  readonly makeTransactionId?: (() => string) | undefined;
   /** Called with an error for which no caller is waiting. */
   readonly onFailure: (error: unknown) => void;
   /** Decides what a principal may do. Default: only the unrestricted principal has access. */
@@ -60,6 +63,10 @@ export class OpenDatabase {
   readonly limits: DatabaseLimits;
   readonly transactions: OpenTransactions;
   readonly cursors: Cursors;
+  readonly calls: Readonly<Record<'cursor' | 'transaction', AbandonedCalls>> = {
+    cursor: new AbandonedCalls((matches) => this.cursors.closeOf(matches)),
+    transaction: new AbandonedCalls((matches) => this.transactions.rollbackOf(matches)),
+  };
   readonly idempotency: Idempotency;
   readonly isAllowed: Authorizer;
   /** Serialises writes to the same entity, which would otherwise conflict. */
@@ -87,7 +94,7 @@ export class OpenDatabase {
       idleMs: limits.transactionIdleMs,
       lifeMs: limits.transactionLifeMs,
       mayTakeOver,
-      makeId,
+      makeId: options.makeTransactionId ?? makeId,
     });
     this.cursors = new Cursors({
       env,

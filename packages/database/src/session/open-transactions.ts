@@ -36,7 +36,10 @@ export interface OpenTransactionsOptions {
 type EndedState = 'committed' | 'rolled-back' | 'expired' | 'lost' | 'unknown';
 
 /** The part of a caller that a transaction needs. */
-export type TransactionUser = Pick<Caller, 'namespace' | 'principal' | 'wait' | 'signal'>;
+export type TransactionUser = Pick<
+  Caller,
+  'namespace' | 'principal' | 'callId' | 'wait' | 'signal'
+>;
 
 /** A transaction that several requests share by its id, and its state. */
 export interface OpenTransaction {
@@ -130,7 +133,7 @@ export class OpenTransactions {
   }
 
   async begin(
-    { namespace, principal }: Owner,
+    { namespace, principal, callId }: Owner,
     options: TransactionOptions,
     idleMs: number | undefined,
     turn?: PriorityLock,
@@ -158,7 +161,7 @@ export class OpenTransactions {
     const now = env.clock.monotonicMs();
     const entry: Entry = {
       id: makeId(),
-      owner: { namespace, principal },
+      owner: { namespace, principal, callId },
       transaction,
       live: transaction,
       slot,

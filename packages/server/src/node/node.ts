@@ -50,6 +50,7 @@ import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
 import { brokenInvariant } from '../http/routing/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
+import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../http/routing/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
@@ -433,9 +434,12 @@ function makeServices(
 ): NodeServices {
   const { env } = data;
   const { limits } = config;
+  const makeId = (): string => cluster.ids.make(randomId(env, 18));
   const database = new OpenDatabase(data, {
     limits,
-    makeId: () => cluster.ids.make(randomId(env, 18)),
+    makeId,
+    makeTransactionId: () => withAvailableToken(makeId(), cluster, data.shardMap),
+
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
   });

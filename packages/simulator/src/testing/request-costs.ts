@@ -164,6 +164,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           const people = await client.createCollection({ name: 'people' });
           const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
           await client.createCollection({ name: 'lines', shardKey: 'tenant' });
+
           await client.createCollection({
             name: 'next',
             type: 'edge',
@@ -173,6 +174,24 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           await people.createIndex({ fields: ['email'], unique: true });
           await people.createIndex({ fields: ['code'] });
           await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
+          await client.createCollection({
+            name: 'payments',
+            model: 'relational',
+            shardKey: 'tenant',
+            columns: [
+              { name: 'tenant', type: 'string', notNull: true },
+              { name: 'number', type: 'int' },
+              { name: 'order', type: 'string' },
+            ],
+            foreignKeys: [
+              {
+                column: 'number',
+                references: { collection: 'orders', column: 'number' },
+                includesShardKey: true,
+              },
+              { column: 'order', references: { collection: 'orders' }, includesShardKey: true },
+            ],
+          });
           const parcels = await client.createCollection({ name: 'parcels' });
           await parcels.createIndex({ fields: ['code'], global: true });
           await aql('FOR n IN 0..39 INSERT { code: n % 20, n } INTO parcels');
@@ -313,8 +332,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       });
     });
 
-    test('a transaction within one shard key value is one log entry, with its unique values', () =>
-      expectCost({ ...oneWrite, checks: 4 }, (n) => {
+    test('a transaction within one shard key value is one log entry, with its unique and foreign keys', () =>
+      expectCost({ ...oneWrite, checks: 5 }, (n) => {
         const tenant = tenantOf(n);
         return client.transaction(
           async (transaction) => {
@@ -322,6 +341,9 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
             await transaction.query(join(n)).all();
             await transaction.collection('orders').insert({ tenant, number: 100 + n });
             await transaction.put(`lines/${tenant}:new${n}`, { tenant, order: 100 + n });
+            await transaction
+              .collection('payments')
+              .insert({ tenant, number: 2, order: `${tenant}:3` });
           },
           { shardKey: tenant },
         );
@@ -389,6 +411,31 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       await expectCost({ ...nothing, syncs: 0 }, () => aql('RETURN 1'));
       await expectCost(nothing, () => cluster.sleep(10_000));
     });
+
+    if (!isWhole)
+      test('writes that name no shard key are served, once each, if their data is available', () =>
+        cluster.run(async () => {
+          const tenant = await availableTenant();
+          const insert = 'INSERT { tenant: @tenant, order: -1 } INTO lines';
+          const line = `${JSON.stringify({ tenant, order: -1 })}\n`;
+          const rounds = 30;
+          for (let n = 0; n < rounds; n++) {
+            await client.query(insert, { tenant });
+            await client.collection('lines').import(line, { timeoutMs: 500 });
+            await client.transaction((each) => each.query(insert, { tenant }).all());
+          }
+          // An import of several batches has a record for each.
+          await client.collection('lines').import(line.repeat(8001), { timeoutMs: 5000 });
+          const count = `FOR l IN lines FILTER l.tenant == "${tenant}" AND l.order == -1 COLLECT WITH COUNT INTO n RETURN n`;
+          expect(await aql(count)).toEqual([3 * rounds + 8001]);
+        }));
+
+    async function availableTenant(): Promise<string> {
+      for (let n = 0; ; n++) {
+        const found = await client.get(`orders/spare${n}:1`).catch(errorOfLostShard);
+        if (typeof found !== 'string') return `spare${n}`;
+      }
+    }
 
     test('every running node is ready', () =>
       cluster.run(async () => {

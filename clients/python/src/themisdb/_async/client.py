@@ -328,17 +328,14 @@ class AsyncThemisClient(AsyncScope):
             repeatable=True,
             write=True,
             placement=routes.placement_of_value(shard_key),
+            opens="transaction",
         )
-
-        async def start() -> AsyncTransaction:
-            id = cast("dict[str, Any]", await self._session.call(call))["id"]
-            has_priority = retry_of is not None
-            home = routes.placement_of_value(shard_key)
-            return AsyncTransaction(
-                replace(self._session, transaction=id, has_priority=has_priority, home=home), id
-            )
-
-        return await finish(start, AsyncTransaction._rollback_quietly)
+        id = cast("dict[str, Any]", await self._session.call(call))["id"]
+        has_priority = retry_of is not None
+        home = routes.placement_of_value(shard_key)
+        return AsyncTransaction(
+            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
+        )
 
     async def transaction(
         self,

@@ -162,6 +162,8 @@ class AsyncCursor(Startable, ListLike):
             placement=self._session.caller.routes.placement_of_value(options.shard_key),
             consistency=options.consistency,
             timeout=options.timeout,
+            # Inside a transaction the response has all rows.
+            opens="cursor" if self._session.transaction is None else None,
         )
         return await self._session.write(call)
 

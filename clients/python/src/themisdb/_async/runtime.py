@@ -21,26 +21,18 @@ T = TypeVar("T")
 _background: set["asyncio.Future[Any]"] = set()
 
 
-async def finish(
-    work: Callable[[], Awaitable[T]], undo: Callable[[T], Awaitable[object]] | None = None
-) -> T:
+async def finish(work: Callable[[], Awaitable[T]]) -> T:
     """Runs work to its end, even if the caller is cancelled.
 
-    With asyncio the cancellation is immediate: the work continues in the background, and `undo`
-    then receives its result. With Trio the cancellation takes effect after the work.
+    With asyncio the cancellation is immediate, and the work continues in the background. With
+    Trio the cancellation takes effect after the work.
     """
     try:
         asyncio.get_running_loop()
     except RuntimeError:
         with anyio.CancelScope(shield=True):
             return await work()
-    task = _in_background(work())
-    try:
-        return await asyncio.shield(task)
-    except asyncio.CancelledError:
-        if undo is not None:
-            _in_background(_then(task, undo))
-        raise
+    return await asyncio.shield(_in_background(work()))
 
 
 def detach(work: Callable[[], Awaitable[None]]) -> None:
@@ -57,10 +49,6 @@ def detach(work: Callable[[], Awaitable[None]]) -> None:
         sys.modules["trio"].lowlevel.spawn_system_task(quietly)
     else:
         _in_background(quietly())
-
-
-async def _then(task: Awaitable[T], undo: Callable[[T], Awaitable[object]]) -> None:
-    await undo(await task)
 
 
 def _in_background(work: Awaitable[T]) -> "asyncio.Future[T]":

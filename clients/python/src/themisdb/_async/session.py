@@ -60,4 +60,8 @@ class AsyncSession:
             f"@{call.placement}" if call.placement else ""
         )
         headers = {**call.headers, "idempotency-key": key}
-        return await self.call(replace(call, headers=headers, repeatable=True))
+        is_free = call.write and not idempotency_key and not call.placement
+        movable = is_free and self.caller.routes.may_be_sharded
+        return await self.call(
+            replace(call, headers=headers, repeatable=True, has_movable_key=movable)
+        )

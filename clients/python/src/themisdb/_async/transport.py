@@ -59,12 +59,8 @@ class AsyncTransport:
         is_own = self._owner == connection_owner()
         everything = [*self._pools.values(), *self._framed] if is_own else []
         self._forget_connections()
-
-        async def close_all() -> None:
-            for each in everything:
-                await each.aclose()
-
-        await finish(close_all)
+        for each in everything:
+            await each.aclose()
 
     def _forget_connections(self) -> None:
         self._owner = connection_owner()

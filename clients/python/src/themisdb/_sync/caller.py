@@ -1,6 +1,7 @@
 # Made from _async by tools/make_sync.py.
 from __future__ import annotations
 
+import uuid
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
@@ -12,11 +13,11 @@ from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._json import encode
 from .._responses import decode_response, error_from_response
-from .._retry import RetryPolicy
+from .._retry import RetryPolicy, was_never_started
 from .._routes import ShardRoutes
 from .._signing import RequestSigner
 from ..errors import BadRequest, InvalidField
-from .runtime import Lock, detach, sleep
+from .runtime import Lock, detach, finish, sleep
 from .transport import Transport
 
 if TYPE_CHECKING:
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
 
 #: The timeout for fetching the shard map, in seconds.
 _MAP_TIMEOUT = 2
+#: In seconds: the timeout for abandoning a call, and how long closing the client waits for that.
+_ABANDON_TIMEOUT, _CLOSE_WAIT = 10, 1
 #: The maximum number of signatures for one call. A leader that steps down forwards the request
 #: to its successor, which rejects the used signature as a replay.
 _SIGNATURES_MAX = 4
@@ -62,9 +65,46 @@ class Caller:
         #: The newest commit token seen in any response. Commit tokens sort as strings.
         self._seen = ""
         self._closed = False
+        #: The ids of the cancelled calls that the server is being told about.
+        self._abandoning: set[str] = set()
         self.routes = ShardRoutes()
 
     def call(self, call: Call) -> Any:
+        if call.opens is None:
+            return self._traced(call)
+        id = str(uuid.uuid4())
+        try:
+            return self._traced(replace(call, headers={**call.headers, "x-themis-call": id}))
+        except BaseException as error:
+            is_timeout = isinstance(error, ThemisError) and error.code == "REQUEST_TIMEOUT"
+            # Cancellations and KeyboardInterrupt do not derive from Exception.
+            if is_timeout or not isinstance(error, Exception):
+                self._abandon(call, id)
+            raise
+
+    def _abandon(self, call: Call, id: str) -> None:
+        """Runs in the background. Failures are ignored, because the server expires idle cursors
+        and transactions anyway.
+        """
+        request = Call(
+            method="DELETE",
+            path=f"/calls/{id}/{call.opens}",
+            namespace=call.namespace,
+            repeatable=True,
+            timeout=_ABANDON_TIMEOUT,
+        )
+
+        def send() -> None:
+            try:
+                with suppress(ThemisError):
+                    self._attempts(request)
+            finally:
+                self._abandoning.discard(id)
+
+        self._abandoning.add(id)
+        detach(send)
+
+    def _traced(self, call: Call) -> Any:
         if self._tracer is None:
             return self._attempts(call)
         from .._tracing import traced
@@ -110,6 +150,12 @@ class Caller:
                 ):
                     signatures += 1
                     continue
+                if call.has_movable_key and not was_never_started(error):
+                    call = replace(call, has_movable_key=False)
+                    if error.code == "IDEMPOTENCY_SHARD_DOWN":
+                        key = f"{call.headers['idempotency-key']}@{error.details['ring_token']}"
+                        call = replace(call, headers={**call.headers, "idempotency-key": key})
+                        continue
                 delay = self._delay(call, attempt, error)
                 if delay is None or delay >= deadline.remaining:
                     raise
@@ -117,8 +163,14 @@ class Caller:
             attempt += 1
 
     def close(self) -> None:
-        self._closed = True
-        self._transport.close()
+        def close() -> None:
+            deadline = Deadline(_CLOSE_WAIT)
+            while self._abandoning and deadline.remaining > 0:
+                sleep(0.005)
+            self._closed = True
+            self._transport.close()
+
+        finish(close)
 
     def _refresh_routes(self, waiting: Call, deadline: Deadline) -> None:
         """Refreshes the shard map. Keeps the cached map if the request fails or times out."""
@@ -188,6 +240,8 @@ class Caller:
             headers["x-themis-namespace"] = call.namespace
         if call.transaction is not None:
             headers["x-themis-transaction"] = call.transaction
+        if call.has_movable_key:
+            headers["x-themis-first-attempt"] = "true"
         # Each shard has its own clock, so the commit token is needed to order this client's writes.
         if call.write and self.routes.is_sharded and self._seen:
             headers["x-themis-commit-token"] = self._seen

@@ -329,17 +329,14 @@ class ThemisClient(Scope):
             repeatable=True,
             write=True,
             placement=routes.placement_of_value(shard_key),
+            opens="transaction",
         )
-
-        def start() -> Transaction:
-            id = cast("dict[str, Any]", self._session.call(call))["id"]
-            has_priority = retry_of is not None
-            home = routes.placement_of_value(shard_key)
-            return Transaction(
-                replace(self._session, transaction=id, has_priority=has_priority, home=home), id
-            )
-
-        return finish(start, Transaction._rollback_quietly)
+        id = cast("dict[str, Any]", self._session.call(call))["id"]
+        has_priority = retry_of is not None
+        home = routes.placement_of_value(shard_key)
+        return Transaction(
+            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
+        )
 
     def transaction(
         self,

@@ -163,6 +163,8 @@ class Cursor(Startable, ListLike):
             placement=self._session.caller.routes.placement_of_value(options.shard_key),
             consistency=options.consistency,
             timeout=options.timeout,
+            # Inside a transaction the response has all rows.
+            opens="cursor" if self._session.transaction is None else None,
         )
         return self._session.write(call)
 

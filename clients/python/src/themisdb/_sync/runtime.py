@@ -20,7 +20,7 @@ connection_owner = os.getpid
 T = TypeVar("T")
 
 
-def finish(work: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
+def finish(work: Callable[[], T]) -> T:
     """Runs work to its end. No protection is needed, because blocking calls cannot be cancelled."""
     return work()
 

@@ -60,12 +60,8 @@ class Transport:
         is_own = self._owner == connection_owner()
         everything = [*self._pools.values(), *self._framed] if is_own else []
         self._forget_connections()
-
-        def close_all() -> None:
-            for each in everything:
-                each.close()
-
-        finish(close_all)
+        for each in everything:
+            each.close()
 
     def _forget_connections(self) -> None:
         self._owner = connection_owner()

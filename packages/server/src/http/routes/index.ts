@@ -26,6 +26,7 @@ import { loginRoutes } from './auth/login.ts';
 import { signedRequestRoutes } from './admin/signed-requests.ts';
 import { metricsHistoryRoutes } from './admin/metrics-history.ts';
 import { permissionRoutes } from './auth/permissions.ts';
+import { callRoutes } from './query/calls.ts';
 import { queryRoutes } from './query/query.ts';
 import { revocationRoutes } from './auth/revocations.ts';
 import { roleRoutes } from './auth/roles.ts';
@@ -54,6 +55,8 @@ export const routes: readonly Route[] = [
   ...hybridRoutes,
   ...importRoutes,
   ...transactionRoutes,
+  ...callRoutes,
+
   ...changefeedRoutes,
   ...loginRoutes,
   ...permissionRoutes,

@@ -64,7 +64,7 @@ export async function forwardRequest(
     deadlineMs: remainingMs === undefined ? undefined : remainingMs + graceMs,
     signal: ctx.presence,
   });
-  return read(response.head, response.chunks);
+  return read(response.head, response.chunks, ctx.isFirstAttempt);
 }
 
 function headersFor(ctx: RequestContext, remainingMs: number | undefined): IncomingHttpHeaders {
@@ -82,6 +82,7 @@ function headersFor(ctx: RequestContext, remainingMs: number | undefined): Incom
 async function read(
   bytes: Uint8Array,
   chunks: AsyncIterable<Uint8Array>,
+  isFirstAttempt: boolean,
 ): Promise<Forwarded<HttpResponse>> {
   const { head, body } = decodeHead<ResponseHead>(bytes);
   const facts = factsOf(head);
@@ -89,7 +90,9 @@ async function read(
   const parts = [body];
   for await (const chunk of chunks) parts.push(chunk);
   const whole = parts.length === 1 ? body : Buffer.concat(parts);
-  const isRefusal = head.status === 503 || head.status === 408;
+  // The router must see IDEMPOTENCY_SHARD_DOWN, which is wrong after an attempt with an unknown outcome.
+  const isRefusal =
+    head.status === 503 || head.status === 408 || (head.status === 409 && isFirstAttempt);
   const refusal =
     isRefusal && facts.contentType === problemType
       ? errorFromProblem(JSON.parse(Buffer.from(whole).toString()) as Problem, head.status)

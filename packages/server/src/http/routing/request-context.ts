@@ -183,6 +183,15 @@ export class RequestContext implements Caller {
     return this.header('x-themis-transaction');
   }
 
+  get callId(): string | undefined {
+    return this.header('x-themis-call');
+  }
+
+  /** Whether the client declares that no server has started a request with this idempotency key. */
+  get isFirstAttempt(): boolean {
+    return this.header('x-themis-first-attempt') === 'true';
+  }
+
   /**
    * The idempotency key of the request. Throws BAD_REQUEST if it is malformed. Only valid once the body
    * was read.

@@ -8,6 +8,7 @@ import { replayedResponse } from '../transport/write-response.ts';
 import { audited } from './audited.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
 import { isColocated, nearNamespace, type Placement } from './placement.ts';
+import { mustReachRecord } from './record-placement.ts';
 import type { RequestContext } from './request-context.ts';
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
 import type { Route, RouteInput } from './route.ts';
@@ -87,11 +88,15 @@ export async function runRoute(
         ctx.transport.forwardedBy === undefined;
       return await (mayForward ? nearFirstRead(ctx, read) : read());
     }
-    case 'write':
+    case 'write': {
+      const { shard, recordToken } = targetOfWrite(ctx, placement, path);
+      if (recordToken !== undefined && ctx.isFirstAttempt) await mustReachRecord(ctx, recordToken);
       return await cluster.requests.nearShard(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError)),
-        shardOfWrite(ctx, placement, path),
+        shard,
       );
+    }
+
     case 'manager':
     case 'leader':
       return await cluster.requests.atLeader(
@@ -166,26 +171,33 @@ function setConsistency(ctx: RequestContext, placement: Placement): Promise<void
   });
 }
 
-/** Returns the shard on whose leader a write should run; undefined if no shard is better than another. */
-function shardOfWrite(
+interface WriteTarget {
+  /** The shard on whose leader the write should run; undefined if no shard is better than another. */
+  readonly shard?: number | undefined;
+  /** The ring token of the idempotency record, if nothing else determined the shard. */
+  readonly recordToken?: bigint;
+}
+
+function targetOfWrite(
   ctx: RequestContext,
   { ringToken }: Extract<Placement, { type: 'write' }>,
   path: PathValues,
-): number | undefined {
+): WriteTarget {
   const map = ctx.services.data.shardMap;
-  if (map.shards.length === 1) return map.shards[0];
-  if (ctx.transport.forwardedBy !== undefined) return undefined;
+  if (map.shards.length === 1) return { shard: map.shards[0] };
+  // The forwarding node may not know yet that the shard of the record has lost its leader.
+  if (ctx.transport.forwardedBy !== undefined && !ctx.isFirstAttempt) return {};
   try {
-    const key = ctx.isKeyed ? ctx.header('idempotency-key') : undefined;
-    const token =
-      ringToken?.(ctx, decodeParams(path.names, path.values)) ??
-      (key === undefined ? undefined : idempotencyToken(idempotencyRecordKey(ctx, key)));
-    return token === undefined ? undefined : map.shardOf(token);
+    const token = ringToken?.(ctx, decodeParams(path.names, path.values));
+    if (token !== undefined) return { shard: map.shardOf(token) };
+    if (!ctx.isKeyed) return {};
+    const recordToken = idempotencyToken(idempotencyRecordKey(ctx, ctx.header('idempotency-key')!));
+    return { shard: map.shardOf(recordToken), recordToken };
   } catch (error) {
     if (!isThemisError(error)) throw error;
     // The handler will report an invalid name. An unknown collection may have to be created, so such a
     // write goes to the leader of the shard that holds the catalog.
-    return isUnknownName(error) ? map.shards[0] : undefined;
+    return isUnknownName(error) ? { shard: map.shards[0] } : {};
   }
 }
 

@@ -167,6 +167,7 @@ function expectation(issue: Issue): string {
 /** Returns the field names of the object schema at a path. */
 function namesAt(schema: z.ZodType, path: readonly (string | number)[]): string[] {
   const inner = unwrap(schema);
+  if (inner instanceof z.ZodPipe) return namesAt(inner.in as z.ZodType, path);
   if (inner instanceof z.ZodUnion) {
     return inner.options.flatMap((option) => namesAt(option as z.ZodType, path));
   }

@@ -39,6 +39,10 @@ const headerTexts: Readonly<Record<string, string>> = {
   'X-Request-Timeout': 'Milliseconds the client is willing to wait.',
   'Idempotency-Key':
     'Makes the request safe to retry: a repeat with the same key has no further effect and returns the original response.',
+  'X-Themis-First-Attempt':
+    '`true` declares that no server has started a request with this `Idempotency-Key`. The request then fails at once with IDEMPOTENCY_SHARD_DOWN if the shard of its idempotency record has no leader.',
+  'X-Themis-Call':
+    'A unique id of at most 128 characters, such as a UUID. If the response is not received, `DELETE /calls/{id}/cursor` or `DELETE /calls/{id}/transaction` closes the resource that the request has opened.',
   'If-Match':
     'ETags (`"_rev"`), one of which must match the current version. `*` requires only that the entity exists.',
   'If-None-Match':

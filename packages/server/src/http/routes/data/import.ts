@@ -46,12 +46,18 @@ export const importRoutes: readonly Route[] = [
       'Lines are committed in batches as they arrive, so an interrupted import keeps the earlier batches. Failed lines are counted and listed, and do not stop the import. If you resend the same lines with the same Idempotency-Key, the import resumes after the last committed line. There is no overall time limit unless X-Request-Timeout sets one, but the import fails with UNKNOWN_OUTCOME if a single commit takes too long.',
     params: { name: 'Name of the collection.' },
     query,
-    headers: ['Idempotency-Key'],
+    headers: ['Idempotency-Key', 'X-Themis-First-Attempt'],
     body: { schema: anyJson, mediaTypes: [ndjsonType, 'application/jsonl'], kind: 'stream' },
     responses: {
       200: { description: 'The numbers of imported and failed lines.', schema: importResponse },
     },
-    errors: ['COLLECTION_NOT_FOUND', 'LIMIT_EXCEEDED', 'WRITE_CONFLICT', 'DISK_FULL'],
+    errors: [
+      'COLLECTION_NOT_FOUND',
+      'LIMIT_EXCEEDED',
+      'WRITE_CONFLICT',
+      'DISK_FULL',
+      'IDEMPOTENCY_SHARD_DOWN',
+    ],
     async handle(ctx, input) {
       const { config, jsonLimits: limits } = ctx.services;
       const { on_duplicate: onDuplicate = 'error', key: keyFrom } = input.query;

@@ -73,9 +73,10 @@ export const transactionRoutes: readonly Route[] = [
     summary: 'Open a transaction.',
     description:
       'Requests that carry the returned id in X-Themis-Transaction run in the transaction, one at a time. Its writes are invisible to other transactions until it commits. In a cluster, a transaction lives on one node, and other nodes forward its requests there. If the node that received this request holds the transaction, the response has the header X-Themis-Owner, whose value is the part of the id before the hyphen.',
+    headers: ['X-Themis-Call'],
     body: { schema: begin, isOptional: true },
     responses: { 201: { description: 'Open.', schema: response } },
-    errors: ['TOO_MANY_REQUESTS'],
+    errors: ['TOO_MANY_REQUESTS', 'REQUEST_CANCELLED'],
     async handle(ctx, { body }) {
       const open = await beginTransaction(ctx.session, {
         isolation: body.isolation,
@@ -83,6 +84,7 @@ export const transactionRoutes: readonly Route[] = [
         idleMs: body.timeout_ms,
         retryOf: body.retry_of,
       });
+      await ctx.services.database.calls.transaction.mustNotBeAbandoned(ctx);
       return withOwner(ctx, open.id, transactionResponse(ctx, open, 201));
     },
   }),

@@ -15,10 +15,11 @@ export function pagesOrStream(ctx: RequestContext): ResultFormat<HttpResponse> {
 }
 
 function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
-  const { cursors } = ctx.services.database;
+  const { cursors, calls } = ctx.services.database;
   return {
     async begin(run) {
       const page = await cursors.start(run, ctx, ctx.memory.used);
+      if (page.cursor !== undefined) await calls.cursor.mustNotBeAbandoned(ctx);
       return withOwner(ctx, page.cursor, pageResponse(page));
     },
     whole: async (run) => pageText({ run, rows: await run.all(), cursor: undefined }),

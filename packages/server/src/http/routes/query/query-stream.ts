@@ -11,7 +11,18 @@ const pieceLength = 64 * 1024;
  * The results of a query as NDJSON: `{"row": …}` lines, then `{"end": …}` or `{"error": …}`. The next
  * batch is computed when the client has received the last piece. Stopping early closes the run.
  */
-export async function* streamRun(ctx: RequestContext, run: QueryRun): AsyncGenerator<string> {
+export function streamRun(ctx: RequestContext, run: QueryRun): AsyncIterable<string> {
+  const pieces = piecesOf(ctx, run);
+  const stop = async (): Promise<IteratorResult<string>> => {
+    // A generator that has not started does not run its `finally` block.
+    await pieces.return(undefined);
+    await run.close();
+    return { done: true, value: undefined };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next: () => pieces.next(), return: stop }) };
+}
+
+async function* piecesOf(ctx: RequestContext, run: QueryRun): AsyncGenerator<string> {
   let piece = '';
   try {
     for await (const batch of run.batches()) {

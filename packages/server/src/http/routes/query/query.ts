@@ -53,7 +53,13 @@ export const queryRoutes: readonly Route[] = [
       summary: 'Run AQL.',
       description:
         'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
-      headers: ['Accept', 'Idempotency-Key', 'X-Themis-Transaction'],
+      headers: [
+        'Accept',
+        'Idempotency-Key',
+        'X-Themis-First-Attempt',
+        'X-Themis-Transaction',
+        'X-Themis-Call',
+      ],
       body: { schema: queryRequest, heapBytes: planBytes },
       responses: {
         200: {
@@ -62,7 +68,12 @@ export const queryRoutes: readonly Route[] = [
           mediaTypes: [jsonType, ndjsonType],
         },
       },
-      errors: [...queryErrors, 'IDEMPOTENCY_MISMATCH'],
+      errors: [
+        ...queryErrors,
+        'IDEMPOTENCY_MISMATCH',
+        'IDEMPOTENCY_SHARD_DOWN',
+        'REQUEST_CANCELLED',
+      ],
       handle: (ctx, { body }) => run(ctx, body, {}),
     }),
   ),

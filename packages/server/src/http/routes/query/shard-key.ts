@@ -10,14 +10,7 @@ import { responseToWrite } from '../../transport/write-response.ts';
 import { refreshShardMapIfMoved } from '../admin/topology.ts';
 import { wholeFormat } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
-import {
-  queryErrors,
-  queryOptions,
-  queryText,
-  requestOf,
-  planBytes,
-  type QueryBody,
-} from './query-request.ts';
+import { queryErrors, queryOptions, queryText, requestOf, planBytes } from './query-request.ts';
 import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
 import { shardOfKey } from './shards.ts';
@@ -49,18 +42,14 @@ const request = z
       .omit({ batchSize: true, consistency: true, fullCount: true, profile: true, shardKey: true })
       .nullish(),
   })
-  .meta({ id: 'ExecuteRequest' });
-
-/**
- * Converts positional bind parameters to named ones, and drops the nulls that Go clients send for empty
- * fields.
- */
-function queryBodyOf({ params, options, ...rest }: z.infer<typeof request>): QueryBody {
-  const named = Array.isArray(params)
-    ? Object.fromEntries(params.map((value, i) => [i + 1, value]))
-    : params;
-  return { ...rest, params: named ?? undefined, options: options ?? undefined };
-}
+  .meta({ id: 'ExecuteRequest' })
+  // Converts positional bind parameters to named ones, and drops the nulls that Go clients send for empty fields.
+  .transform(({ params, options, ...rest }) => {
+    const named = Array.isArray(params)
+      ? Object.fromEntries(params.map((value, i) => [i + 1, value]))
+      : params;
+    return { ...rest, params: named ?? undefined, options: options ?? undefined };
+  });
 
 const keyErrors = [
   'INVALID_KEY',
@@ -77,7 +66,7 @@ export const shardKeyRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/v1/execute',
-    runs: (ctx, input) => placementOfQuery(ctx, { ...input, body: queryBodyOf(input.body) }),
+    runs: placementOfQuery,
     summary: 'Run AQL on the shard that owns a key.',
     description:
       'Returns all rows in one response. It runs on the leader of the shard that owns the key, which the response names, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
@@ -109,7 +98,7 @@ export const shardKeyRoutes: readonly Route[] = [
         const { warnings } = run;
         return textOrTooLong(run, { shard_id, rows, row_count: rows.length, latency_ms, warnings });
       });
-      const written = await runQuery(ctx.session, requestOf(queryBodyOf(body)), form);
+      const written = await runQuery(ctx.session, requestOf(body), form);
       return responseToWrite(written, (response) => response);
     },
   }),

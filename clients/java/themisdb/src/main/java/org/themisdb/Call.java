@@ -25,10 +25,13 @@ final class Call {
   String signFor;
 
   /**
-   * Whether an interrupt may abandon the call. It may not if the response identifies a resource
-   * that the caller must release.
+   * The resource that the call may open: {@code cursor}, {@code transaction} or null. The server is
+   * told to close it if the call is cancelled or times out.
    */
-  boolean isInterruptible = true;
+  String opens;
+
+  /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
+  boolean hasMovableKey;
 
   Duration timeout;
   String consistency;

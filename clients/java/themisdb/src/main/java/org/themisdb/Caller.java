@@ -8,6 +8,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -15,6 +19,11 @@ import java.util.function.Supplier;
 /** Executes calls: picks a node, enforces the deadline, and retries when that is safe. */
 final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration ABANDON_TIMEOUT = Duration.ofSeconds(10);
+
+  /** How long {@link #close} waits for the server to learn of abandoned calls. */
+  private static final long CLOSE_WAIT_MS = 1000;
+
   private static final String CURSORS = "/cursor/";
 
   /**
@@ -29,6 +38,7 @@ final class Caller {
   private final RetryPolicy retry;
   private final Transport transport;
   private final Object renewing = new Object();
+  private final Set<CompletableFuture<?>> abandoning = ConcurrentHashMap.newKeySet();
   private volatile Supplier<String> token;
   private volatile boolean isClosed;
 
@@ -50,11 +60,40 @@ final class Caller {
   }
 
   void close() {
+    CompletableFuture.allOf(abandoning.toArray(CompletableFuture<?>[]::new))
+        .exceptionally(error -> null)
+        .completeOnTimeout(null, CLOSE_WAIT_MS, TimeUnit.MILLISECONDS)
+        .join();
+
     isClosed = true;
     transport.close();
   }
 
   JsonNode call(Call call, Session session) {
+    if (call.opens == null) return traced(call, session);
+    String id = UUID.randomUUID().toString();
+    try {
+      return traced(call.header("x-themis-call", id), session);
+    } catch (ThemisException error) {
+      if (error.is(ErrorCode.REQUEST_CANCELLED, ErrorCode.REQUEST_TIMEOUT)) {
+        abandon(Call.read("DELETE", "/calls/" + id + "/" + call.opens), session);
+      }
+      throw error;
+    }
+  }
+
+  /**
+   * Runs in the background. Failures are ignored, because the server expires idle cursors and
+   * transactions anyway.
+   */
+  private void abandon(Call call, Session session) {
+    CompletableFuture<?> done = Threads.run(() -> attempts(call.timeout(ABANDON_TIMEOUT), session));
+    abandoning.add(done);
+    done.whenComplete((response, error) -> abandoning.remove(done));
+  }
+
+  private JsonNode traced(Call call, Session session) {
+
     if (options.tracing == null) return attempts(call, session);
     return options.tracing.around(call, session.namespace(), () -> attempts(call, session));
   }
@@ -93,6 +132,14 @@ final class Caller {
         }
         boolean isReplayed = call.signFor != null && error.is(ErrorCode.REQUEST_REPLAYED);
         if (isReplayed && signatures++ < SIGNATURES_MAX) continue;
+        if (call.hasMovableKey && !RetryPolicy.wasNeverStarted(error)) {
+          call.hasMovableKey = false;
+          if (error.is(ErrorCode.IDEMPOTENCY_SHARD_DOWN)) {
+            String suffix = "@" + error.details().path("ring_token").asText();
+            call.headers.merge("idempotency-key", suffix, String::concat);
+            continue;
+          }
+        }
         Optional<Duration> delay = delayAfter(error, attempt++, call, session);
         if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
         pause(delay.get());
@@ -149,8 +196,7 @@ final class Caller {
     Transport.Response response;
     try {
       var request = new Transport.Request(origin, call.method, call.path, headers, call.body);
-      response =
-          transport.send(request, call.isInterruptible ? deadline : deadline.uninterruptible());
+      response = transport.send(request, deadline);
     } catch (ThemisException error) {
       if (!error.is(ErrorCode.REQUEST_CANCELLED)) endpoints.failed(origin);
       throw error;
@@ -176,6 +222,7 @@ final class Caller {
     if (token != null) headers.put("authorization", "Bearer " + token.get());
     headers.put("x-themis-namespace", session.namespace());
     if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
+    if (call.hasMovableKey) headers.put("x-themis-first-attempt", "true");
     // Each shard has its own clock, so the commit token is needed to order this client's writes.
     String newest = call.isWrite && routes.isSharded() ? seen() : "";
     if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);

@@ -7,20 +7,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** The deadline of a call, including retries and backoff delays. */
-record Deadline(Duration timeout, long endNanos, boolean isInterruptible) {
+record Deadline(Duration timeout, long endNanos) {
   private static final Duration MAX = Duration.ofDays(24);
 
   static Deadline after(Duration wanted) {
     Duration timeout = wanted.compareTo(MAX) > 0 ? MAX : wanted;
-    return new Deadline(timeout, System.nanoTime() + timeout.toNanos(), true);
-  }
-
-  /**
-   * Returns a copy of this deadline whose waits ignore interrupts and restore the thread's
-   * interrupt flag afterwards.
-   */
-  Deadline uninterruptible() {
-    return new Deadline(timeout, endNanos, false);
+    return new Deadline(timeout, System.nanoTime() + timeout.toNanos());
   }
 
   long remainingNanos() {
@@ -44,13 +36,6 @@ record Deadline(Duration timeout, long endNanos, boolean isInterruptible) {
           ErrorCode.REQUEST_TIMEOUT,
           "no response within the deadline of " + timeout.toMillis() + " ms");
     } catch (InterruptedException error) {
-      if (!isInterruptible) {
-        try {
-          return await(work);
-        } finally {
-          Thread.currentThread().interrupt();
-        }
-      }
       work.cancel(true);
       throw Caller.interrupted();
     }

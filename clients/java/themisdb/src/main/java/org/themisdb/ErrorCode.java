@@ -248,6 +248,13 @@ public enum ErrorCode {
   /** The idempotency key was already used with a different request. */
   IDEMPOTENCY_MISMATCH(ErrorKind.CONFLICT, false),
 
+  /**
+   * The shard that would store the idempotency record has no leader, and the request was not
+   * started. Append `@` and `details.ring_token` to the key, and send the request again. Only
+   * a request with `X-Themis-First-Attempt` gets this error, and the SDKs handle it.
+   */
+  IDEMPOTENCY_SHARD_DOWN(ErrorKind.CONFLICT, false),
+
   /** The read timestamp is older than the retained history. */
   SNAPSHOT_TOO_OLD(ErrorKind.INVALID, false),
 

@@ -90,6 +90,8 @@ final class Pages {
     body.set("options", options.body());
     Call call = isWrite ? Call.write("POST", "/query/aql") : Call.read("POST", "/query/aql");
     call.about(session.caller().routes.placementOfValue(options.body().path("shardKey")));
+    // Inside a transaction the response has all rows.
+    if (session.transaction() == null) call.opens = "cursor";
     return session.write(
         call.json(body).consistency(options.consistency).timeout(options.timeout), null);
   }

@@ -49,6 +49,13 @@ final class RetryPolicy {
         || (error.is(ErrorCode.CONNECTION_FAILED) && !error.details().has("status"));
   }
 
+  /** Whether the attempt failed before any server began to execute it. */
+  static boolean wasNeverStarted(ThemisException error) {
+    if (!error.is(ErrorCode.SHUTTING_DOWN, ErrorCode.CONNECTION_FAILED)) return false;
+    String flag = error.is(ErrorCode.SHUTTING_DOWN) ? "started" : "sent";
+    return !error.details().path(flag).asBoolean(true) && !error.details().has("committed");
+  }
+
   /** Whether the call was interrupted and may have taken effect. */
   static boolean isInDoubt(ThemisException error) {
     return mayRetry(error, true) && !mayRetry(error, false);

@@ -49,6 +49,8 @@ record Session(
     // entity being written.
     String suffix = call.placement == null ? "" : "@" + call.placement;
     String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
+    boolean isFree = call.isWrite && idempotencyKey == null && call.placement == null;
+    call.hasMovableKey = isFree && caller.routes.mayBeSharded();
     return call(call.header("idempotency-key", key).repeatable());
   }
 }

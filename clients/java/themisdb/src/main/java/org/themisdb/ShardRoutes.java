@@ -45,6 +45,11 @@ final class ShardRoutes {
     return isSharded;
   }
 
+  /** True until a response shows that there is only one shard. */
+  boolean mayBeSharded() {
+    return !hasResponse || isSharded;
+  }
+
   synchronized boolean hasMap() {
     return version != null;
   }
@@ -123,7 +128,7 @@ final class ShardRoutes {
    * response has shown that there is only one shard, or the reference is malformed.
    */
   String placementOf(String namespace, String reference) {
-    if (hasResponse && !isSharded) return null;
+    if (!mayBeSharded()) return null;
     Matcher parts = urn.matcher(reference);
     boolean isUrn = parts.matches();
     if (!isUrn) parts = id.matcher(reference);

@@ -283,7 +283,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
     JsonNode body = Json.tree(options);
     Call call = Call.write("POST", "/transaction/begin").json(body).repeatable();
-    call.isInterruptible = false;
+    call.opens = "transaction";
     ShardRoutes routes = session.caller().routes;
     JsonNode shardKey = body.path("shard_key");
     String id = session.call(call.about(routes.placementOfValue(shardKey))).path("id").asText();

@@ -37,7 +37,8 @@ final class Threads {
         executor.submit(
             () -> {
               try {
-                result.complete(work.get());
+                R value = work.get();
+                if (!result.complete(value)) discard(value);
               } catch (Throwable error) {
                 result.completeExceptionally(error);
               }
@@ -47,6 +48,12 @@ final class Threads {
           if (result.isCancelled()) thread.cancel(true);
         });
     return result;
+  }
+
+  /** Closes a result that arrived after its future was cancelled. */
+  private static void discard(Object value) {
+    if (value instanceof Cursor<?> cursor) cursor.close();
+    if (value instanceof Transaction transaction) transaction.close();
   }
 
   private static ExecutorService make() {

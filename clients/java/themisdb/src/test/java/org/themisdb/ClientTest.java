@@ -93,7 +93,9 @@ class ClientTest {
           new Thread(
               () -> {
                 try (rows) {
+                  client.query("FOR i IN 1..5000 RETURN i").first();
                   client.transaction(tx -> tx.query("RETURN 1").list());
+
                 } catch (ThemisException error) {
                   // The interrupt is expected to end the call with this exception.
                 }
@@ -104,6 +106,26 @@ class ClientTest {
       thread.join();
     }
     for (int n = 0; n < 200 && openOnServer() > before; n++) Thread.sleep(50);
+    assertTrue(openOnServer() <= before);
+  }
+
+  @Test
+  void aTransactionThatArrivesAfterItsFutureWasCancelledIsRolledBack() throws Exception {
+    long before = openOnServer();
+    var begun = new CompletableFuture<Void>();
+    var cancelled = new CompletableFuture<Void>();
+    CompletableFuture<Transaction> result =
+        client.async(
+            c -> {
+              Transaction transaction = c.begin();
+              begun.complete(null);
+              cancelled.join();
+              return transaction;
+            });
+    begun.join();
+    result.cancel(true);
+    cancelled.complete(null);
+    for (int n = 0; n < 400 && openOnServer() > before; n++) Thread.sleep(50);
     assertTrue(openOnServer() <= before);
   }
 

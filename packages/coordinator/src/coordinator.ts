@@ -32,6 +32,7 @@ import {
 } from '@themisdb/storage';
 import {
   buildIndex,
+  checkInsert,
   claimOf,
   isFarAhead,
   KeyFilters,
@@ -270,8 +271,12 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#first.acquirePriority(conflicted, before, signal);
   }
 
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
-    return this.#change((schema) => schema.createCollection(namespace, spec));
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo> {
+    return this.#change((schema) => schema.createCollection(namespace, spec, firstDocument));
   }
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {
@@ -556,6 +561,7 @@ export class Coordinator implements Store, ChangeFeed {
       catalog: () => this.catalog(),
       isLeading: () => context.pipeline.isLeading,
       commit: (step) => committer.commit(step),
+      checkInsert: (collection, document) => checkInsert(context, collection, document),
       fillIndex: (index, onProgress) =>
         buildIndex({ context: this.#context, count }, index, onProgress),
       indexLoaded: async (index) => {

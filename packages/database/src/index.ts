@@ -84,3 +84,5 @@ export {
 export { KeyManager } from './encryption/key-rotation.ts';
 
 export { idempotencyRecordKey } from './idempotency/idempotency.ts';
+
+export { TimeSlice } from './session/time-slice.ts';

@@ -242,3 +242,14 @@ describe('a long text in steps', () => {
     expect(() => parseJson(broken)).toThrow(message);
   });
 });
+
+test('a string with very many escapes has the same value and errors as a short one', () => {
+  const many = String.raw`\n\"\\`.repeat(10_000);
+  expect(parseJson(`["${many}\\ud83d\\ude00", 1]`)).toEqual([`${'\n"\\'.repeat(10_000)}😀`, 1]);
+  for (const [end, code] of [
+    [String.raw`\ud83d"`, 'BAD_UTF8'],
+    [String.raw`\x"`, 'BAD_JSON'],
+    ['\\', 'BAD_JSON'],
+  ])
+    expect(() => parseJson(`"${many}${end}`)).toThrow(expect.objectContaining({ code }));
+});

@@ -410,6 +410,8 @@ export class JsonParser {
       out += text.slice(from, this.#at) + this.#escape();
       from = this.#at;
       if (++escapeCount % ropePiecesMax > 0) continue;
+      const whole = done === undefined ? this.#tryNativeString(start) : undefined;
+      if (whole !== undefined) return whole;
       (done ??= []).push(flatCopy(out));
       out = '';
     }
@@ -417,6 +419,27 @@ export class JsonParser {
     this.#at++;
     if (done !== undefined) return done.join('') + flatCopy(out);
     return this.#charge === undefined ? out : flatCopy(out);
+  }
+
+  /**
+   * Reads a string with many escapes by JSON.parse, which is much faster. Returns undefined if the
+   * string is invalid, so that the caller finds the position of the error.
+   */
+  #tryNativeString(start: number): string | undefined {
+    const text = this.#text;
+    let at = this.#at;
+    while (at < this.#end && text.charCodeAt(at) !== 0x22)
+      at += text.charCodeAt(at) === 0x5c ? 2 : 1;
+    if (at >= this.#end) return undefined;
+    let value: string;
+    try {
+      value = JSON.parse(text.slice(start - 1, at + 1)) as string;
+    } catch {
+      return undefined;
+    }
+    if (firstLoneSurrogate(value) !== undefined) return undefined;
+    this.#at = at + 1;
+    return value;
   }
 
   #own(slice: string): string {

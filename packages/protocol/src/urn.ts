@@ -24,7 +24,7 @@ const form = 'urn:themis:{model}:{namespace}:{collection}:{uuid}';
  * parseUrn('urn:themis:document:default:users:550e8400-e29b-41d4-a716-446655440000').collection; // 'users'
  */
 export function parseUrn(text: string): Urn {
-  const parts = text.split(':');
+  const parts = text.split(':', 7);
   const offsetOf = (index: number): number =>
     parts.slice(0, index).reduce((sum, part) => sum + part.length + 1, 0);
   const fault = (index: number, why: string): never => {

@@ -9,6 +9,7 @@ import { engineValue } from './params.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
 import { bindQuery, type BoundQuery } from './aql/bind.ts';
 import { checkCopies } from './aql/copies.ts';
+import { checkSize } from './aql/size.ts';
 import { withFullCount } from './plan/full-count.ts';
 import type { Plan } from './plan/node.ts';
 import { optimize } from './optimizer/optimize.ts';
@@ -118,7 +119,9 @@ export class Planner {
     params: Params,
   ): Generator<void, CachedPlan, void> {
     const { text, namespace, options } = request;
+    checkSize(ast, text);
     checkCopies(ast, text);
+    yield;
     const bound = bindQuery(ast, { text, namespace, catalog, params });
     const { literals: found } = bound.context;
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);

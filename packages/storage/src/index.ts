@@ -75,6 +75,5 @@ export { columnIndexes } from './catalog/definition.ts';
 export { isKnownToHold, withRenamedTarget } from './catalog/migrations.ts';
 export { hasTarget, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
-export { mustEnd } from './transaction/document.ts';
-
+export { publicVersionOf } from './catalog/schema-version.ts';
 export { readsGlobalEntries } from './index/range.ts';

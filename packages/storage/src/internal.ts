@@ -86,3 +86,5 @@ export { buildIndex } from './transaction/index-build.ts';
 export { ReadSet } from './transaction/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
+
+export { checkInsert } from './transaction/check-insert.ts';

@@ -44,6 +44,7 @@ import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
 import { TransactionProposal } from './transaction/commit.ts';
 import { BodyArena } from './transaction/document.ts';
+import { checkInsert } from './transaction/check-insert.ts';
 import { buildIndex } from './transaction/index-build.ts';
 import { KeyMaker } from './transaction/key-maker.ts';
 import { RetryPriority } from './transaction/retry-priority.ts';
@@ -127,6 +128,7 @@ export async function openMachine(
     catalog: () => context.views.current.catalog,
     isLeading: () => pipeline.isLeading,
     commit: (step) => writer.commit(step),
+    checkInsert: (collection, document) => checkInsert(context, collection, document),
     fillIndex: (index, onProgress) => buildIndex({ context, count }, index, onProgress),
     indexLoaded: (index) => context.inMemoryIndexes.loaded(index),
   });

@@ -123,8 +123,12 @@ export class ShardStore implements Store {
     clock.observe(readTimestamp);
   }
 
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
-    return this.schema.createCollection(namespace, spec);
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo> {
+    return this.schema.createCollection(namespace, spec, firstDocument);
   }
 
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo> {

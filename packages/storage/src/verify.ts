@@ -193,6 +193,7 @@ class Verifier {
       for (const index of indexes) {
         const document = decodeValue(record.value, envelopeBytes);
         const encoder = context.encoderOf(index);
+        for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
         const entries = encoder.entriesOf(document, ownerOfEntry(record.key));
         expected.set(index.id, expected.get(index.id)! + entries.length);
         for (const entry of entries) {

@@ -15,7 +15,13 @@ interface Flags {
 }
 
 interface Topology {
-  readonly nodes: readonly { readonly id: number; readonly url?: string }[];
+  /** The node that responded. */
+  readonly node: number;
+  readonly nodes: readonly {
+    readonly id: number;
+    readonly url?: string;
+    readonly members?: readonly { readonly id: number }[];
+  }[];
 }
 
 type Heads = readonly (AuditHead & { readonly node: number })[];
@@ -60,7 +66,7 @@ Examples:
     });
 };
 
-/** Opens the logs of all nodes. Connections are added to `clients`, which the caller must close. */
+/** Opens the logs of all members. Connections are added to `clients`, which the caller must close. */
 async function logsOfNodes(
   flags: Flags,
   terminal: Terminal,
@@ -72,7 +78,12 @@ async function logsOfNodes(
     return client;
   };
   const any = open(flags.url);
-  const { nodes } = await any.request<Topology>('GET', '/api/admin/cluster');
+  const topology = await any.request<Topology>('GET', '/api/admin/cluster');
+  // A node that waits to join, or was removed, serves no requests.
+  const { members } = topology.nodes.find(({ id }) => id === topology.node)!;
+  const nodes = topology.nodes.filter(
+    ({ id }) => id === topology.node || members?.some((member) => member.id === id),
+  );
   const { heads } = await any.request<{ heads: Heads }>('GET', '/api/admin/audit/heads');
   return nodes.map(({ id, url }) => ({
     name: `node ${id}`,

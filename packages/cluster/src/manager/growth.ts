@@ -171,7 +171,7 @@ export async function mustBeFit(
   const status = await until(context, timeout, () => greet(context, id));
   if (status === undefined)
     throw memberRefused(
-      `no node ${id} of this cluster responds at ${address}: start it first, with cluster.join and the same cluster.id`,
+      `no node ${id} of this cluster responds at ${address}: start it first, with cluster.join and the same cluster.id${nodes.isSecured ? ', and with a running member in cluster.peers' : ''}`,
     );
   const why = whyUnfit(context, status);
   if (why !== undefined) throw memberRefused(`node ${id} ${why}`);

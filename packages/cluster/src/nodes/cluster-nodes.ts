@@ -104,9 +104,10 @@ const forMembersOnly: ReadonlySet<string> = new Set([
  *
  * A valid certificate alone does not grant access. Only admitted nodes are served: the members of shard 1
  * according to the local replica and, while that replica is out of date, the nodes that another member has
- * reported (see `PeerLookup`). There is one exception: any node with a certificate can introduce itself to
- * a node that is waiting to join or was removed. Such a non-member therefore accepts only status requests
- * and replication, and discards the introduction when it joins.
+ * reported (see `PeerLookup`). A node that is waiting to join or was removed does not know the members. It
+ * admits the nodes in its `cluster.peers` or its last cluster state, and the members that those report, but
+ * serves no data even to them. Other nodes get only its status. It believes the introduction of an unknown
+ * node only in a cluster without certificates.
  */
 export class ClusterNodes {
   readonly nodeId: number;
@@ -328,7 +329,8 @@ export class ClusterNodes {
 
   /**
    * Sends the members' addresses to a node that is waiting to join, so that it can receive shard 1.
-   * @throws MEMBER_CHANGE_REFUSED if the node already holds a separate database.
+   * @throws MEMBER_CHANGE_REFUSED if the node already holds a separate database, or cannot verify that this
+   * node is a member.
    */
   async introduce(node: number, members: readonly NodeAddress[]): Promise<void> {
     await this.#ask(node, 'introduce', members);
@@ -384,12 +386,22 @@ export class ClusterNodes {
 
   #takeIntroduction(body: Uint8Array, { peer }: CallContext): Uint8Array {
     this.#mustServe();
-    if (this.#members === undefined) this.setHints(parsed(body));
-    else if (this.#members.size === 1 && !this.isAdmitted(peer.nodeId))
+    if (this.#members === undefined) {
+      if (!this.isSecured || this.isAdmitted(peer.nodeId)) this.setHints(parsed(body));
+      else this.#mustKnowMember(peer.nodeId);
+    } else if (this.#members.size === 1 && !this.isAdmitted(peer.nodeId))
       throw memberRefused(
         `node ${this.nodeId} is a database of its own: start it in an empty folder, with cluster.join`,
       );
     return jsonOf(undefined);
+  }
+
+  /** An unknown manager is admitted once a known node has named it, so this node must be able to ask one. */
+  #mustKnowMember(manager: number): void {
+    if (this.peersUp > 0) return;
+    const message = `node ${this.nodeId} cannot verify that node ${manager} is a member: list a running member in cluster.peers of node ${this.nodeId}, and try again`;
+    // The manager retries after CONNECTION_FAILED, because this node may still be connecting.
+    throw this.hasOthers ? themisError('CONNECTION_FAILED', { message }) : memberRefused(message);
   }
 
   async #status(body: Uint8Array): Promise<Uint8Array> {
@@ -407,6 +419,8 @@ export class ClusterNodes {
     } else if (role === 'node') {
       if (this.#isOutside && forMembersOnly.has(operation)) return false;
       if (this.isAdmitted(nodeId) || operation === 'introduce') return true;
+      // The manager asks a new node for its status before that node can learn who the manager is.
+      if (operation === 'status' && this.#isOutside) return true;
       // An evicted node may still ask for the member list, because it must find the current manager to
       // rejoin.
       if (operation === 'peers' && this.#addresses.has(nodeId)) return true;
@@ -426,6 +440,16 @@ export class ClusterNodes {
   /** The ids of all nodes, including this one, in ascending order. */
   get ids(): readonly number[] {
     return [...new Set([this.nodeId, ...this.#byId.keys()])].sort((a, b) => a - b);
+  }
+
+  /** Like `ids`, but without the nodes that are only listed in the configuration, such as a replaced one. */
+  get memberIds(): readonly number[] {
+    return this.ids.filter((id) => id === this.nodeId || this.isAdmitted(id));
+  }
+
+  /** Whether nodes prove their identity with certificates. */
+  get isSecured(): boolean {
+    return this.#options.limitsOf !== undefined;
   }
 
   get hasOthers(): boolean {

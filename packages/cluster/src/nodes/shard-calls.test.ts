@@ -2,13 +2,14 @@ import { utf8Decode, utf8Encode } from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type SimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
-import { ClusterNodes, type NodeService } from './cluster-nodes.ts';
+import { ClusterNodes, type ClusterNodesOptions, type NodeService } from './cluster-nodes.ts';
 import type { ShardService } from './shard-calls.ts';
 
 /** Two nodes that reach each other; the second one serves `shard`. */
 async function withPair(
   shard: ShardService | undefined,
   body: (first: ClusterNodes, second: ClusterNodes, env: SimEnv) => Promise<void>,
+  options: Partial<ClusterNodesOptions> = {},
 ): Promise<void> {
   const env = makeSimEnv(1);
   const network = new SimNetwork(env.scheduler, env.prng.fork(), env.trace);
@@ -24,6 +25,7 @@ async function withPair(
           listen: address,
           nodes: addresses,
           onBug: (error) => expect.unreachable(String(error)),
+          ...options,
         }),
       ),
     );
@@ -90,4 +92,30 @@ test('a certificate that introduces itself to a joining or removed node gets no 
 
     joining.setMembers([2, 3]);
     await expect(intruder.callShard(2, 1, hello)).rejects.toMatchObject(refused);
+  }));
+
+test('with certificates, a node that waits to join believes only the nodes that it was told about', () =>
+  withPair(
+    echo,
+    async (stranger, joining) => {
+      const itself = [{ id: 1, address: 'a:1', url: '' }];
+      joining.setMembers(undefined);
+      joining.setNodes([{ id: 3, address: 'c:1', url: '' }]);
+      await expect(stranger.introduce(2, itself)).rejects.toThrow(
+        /list a running member in cluster.peers of node 2/,
+      );
+      expect(joining.isAdmitted(1)).toBe(false);
+      await expect(stranger.peersAt(2)).rejects.toMatchObject({ details: { isNotAdmitted: true } });
+
+      joining.setNodes(itself);
+      await stranger.introduce(2, [...itself, { id: 4, address: 'd:1', url: '' }]);
+      expect(joining.isAdmitted(4)).toBe(true);
+    },
+    { limitsOf: () => undefined },
+  ));
+
+test('a node that is only listed in the configuration is not a member', () =>
+  withPair(echo, async (first) => {
+    first.setMembers([1]);
+    expect([first.ids, first.memberIds]).toEqual([[1, 2], [1]]);
   }));

@@ -182,10 +182,13 @@ function replicaBody(status: ReplicaStatus): ReplicaBody {
 /** A node that does not respond within this time is reported as unreachable. */
 const timeoutMs = 300;
 
-/** The status of this node and, as reported by each of them, of all other nodes. */
+/** The status of this node and, as reported by each of them, of all other nodes. A node that is not a member is
+ * listed only if it responds.
+ */
 export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<readonly NodeBody[]> {
+  const { ids, memberIds } = nodes;
   const responses = await Promise.all(
-    nodes.ids.map(async (id) => (id === own.id ? own : statusOfNode(nodes, id))),
+    ids.map(async (id) => (id === own.id ? own : statusOfNode(nodes, id))),
   );
   const known = responses.filter((response) => response !== undefined);
   const commits = new Map<string, number>();
@@ -194,11 +197,12 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
       commits.set(shard_id, Math.max(commit_index, commits.get(shard_id) ?? 0));
   const commit = Math.max(...known.map((response) => response.commit_index));
   const newestMs = Math.max(...known.map(({ token }) => millisOf(token)));
-  return nodes.ids.map((id, i) => {
+  return ids.flatMap((id, i): NodeBody | [] => {
     const url = nodes.urlOf(id);
     const address = { ...nodes.addressOf(id), id, ...(url === undefined ? {} : { url }) };
     const response = responses[i];
-    if (response === undefined) return { ...address, is_reachable: false };
+    if (response === undefined)
+      return memberIds.includes(id) ? { ...address, is_reachable: false } : [];
     const lag_entries = Math.max(0, commit - response.applied_index);
     const lag_ms = lag_entries === 0 ? 0 : newestMs - millisOf(response.token);
     // Nodes running an older version do not report their shards.
@@ -219,7 +223,7 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
 
 /** The status of the nodes that respond, without their lists of replicas, which can be long. */
 export async function briefStatuses(nodes: ClusterNodes): Promise<readonly NodeStatus[]> {
-  const asked = nodes.ids.map(async (id) => {
+  const asked = nodes.memberIds.map(async (id) => {
     const status = await statusOfNode(nodes, id, timeoutMs, { shardsVersion: anyVersion });
     return status === undefined ? [] : [{ ...status, id }];
   });

@@ -57,7 +57,7 @@ export interface MoveStep {
 export interface RangeMoverDeps {
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
-  readonly context: Pick<TransactionContext, 'encoderOf'>;
+  readonly context: Pick<TransactionContext, 'encoderOf' | 'env'>;
   readonly commit: (
     parts: ReadonlyMap<number, ShardWriteSet>,
     primaryShard: number,
@@ -193,7 +193,7 @@ export class RangeMover {
             continue;
           }
           content.deletes.push({ type: 'delete', key });
-          if (spaceOf(key) === space.record) this.#addEntries(content, { key, value }, scope);
+          if (spaceOf(key) === space.record) await this.#addEntries(content, { key, value }, scope);
           if (spaceOf(key) === space.dedup) addExpiry(content, { key, value }, scope);
         }
         if (isTooMuch()) return;
@@ -215,7 +215,11 @@ export class RangeMover {
     return isTooMuch() ? 'too much' : content;
   }
 
-  #addEntries(content: Content, record: Entry, { from, to, catalog }: StepScope): void {
+  async #addEntries(
+    content: Content,
+    record: Entry,
+    { from, to, catalog }: StepScope,
+  ): Promise<void> {
     const { key, value } = record;
     checkEnvelope(value);
     const id = ownerOf(key);
@@ -224,13 +228,15 @@ export class RangeMover {
     const indexes = catalog.byId(id)?.indexes ?? [];
     if (indexes.length === 0) return;
     const document = decodeValue(value, envelopeBytes);
-    for (const index of indexes)
-      for (const entry of this.#deps.context
-        .encoderOf(index)
-        .entriesOf(document, ownerOfEntry(key))) {
+    const { context } = this.#deps;
+    for (const index of indexes) {
+      const encoder = context.encoderOf(index);
+      for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
+      for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
         content.deletes.push({ type: 'delete', key: onShard(entry.key, from) });
         content.puts.push({ type: 'put', key: onShard(entry.key, to), value: entry.value });
       }
+    }
   }
 }
 

@@ -64,7 +64,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
   ] as const)('%j is refused with the key of a row, and changes nothing', (change, code) =>
     withDatabase({ shards }, async ({ database, open }) => {
       const table = await people(database, 2);
-      const { schemaVersion: _, ...before } = table.info();
+      const { schemaVersion: _, publicVersion: __, ...before } = table.info();
       await expect(table.alter(change)).rejects.toMatchObject(failure(code, 'the key "k'));
       expect(table.info()).toMatchObject({ ...before, state: undefined });
       expect(open.store.catalog().byId(before.id + 1)).toBeUndefined();

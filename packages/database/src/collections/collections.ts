@@ -2,7 +2,6 @@ import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
-  mustEnd,
   type CollectionInfo,
   type CollectionSpec,
   type IndexInfo,
@@ -104,11 +103,11 @@ export class Collections {
     // Validate the document first, so that a write that is bound to fail does not create a collection.
     const uuidNamespace = collectionUuidNamespace(namespace, spec.name);
     checkKeyOf({ collection: { name: spec.name, uuidNamespace }, uuid: urn.uuid }, document);
-    if (spec.type === 'edge') for (const end of ['_from', '_to'] as const) mustEnd(document, end);
+
     try {
       const { database } = this.#beginChange();
       database.checkSpec(namespace, spec);
-      await database.store.createCollection(namespace, spec);
+      await database.store.createCollection(namespace, spec, { _key: urn.uuid, ...document });
     } catch (error) {
       if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
     }

@@ -15,6 +15,7 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
     indexes: _indexes,
     uuidNamespace: _uuidNamespace,
     schemaVersion: _schemaVersion,
+    publicVersion: _publicVersion,
     state: _state,
     ...declared
   } = collection;

@@ -1,6 +1,7 @@
 import type { CollectionBody, IndexBody } from '@themisdb/protocol';
 import {
   declaredFields,
+  publicVersionOf,
   vectorSpecOf,
   type Catalog,
   type CollectionInfo,
@@ -41,7 +42,7 @@ export function describeCollection(
     ...(disjoint === undefined ? {} : { disjoint }),
     indexes: collection.indexes.map((index) => describeIndex(store, collection, index)),
     count: store.approximateCount(collection),
-    schemaVersion: collection.schemaVersion,
+    schemaVersion: publicVersionOf(collection),
   } as CollectionBody;
 }
 

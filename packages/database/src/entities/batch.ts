@@ -14,6 +14,7 @@ import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
 import type { ResultForRev, Session, Written } from '../session/session.ts';
+import { TimeSlice } from '../session/time-slice.ts';
 import { entityNotFound } from './entities.ts';
 import { versionOf, writeIn } from './write-entity.ts';
 import { metaOfRecord, writtenEntity } from './written-entity.ts';
@@ -21,22 +22,61 @@ import { metaOfRecord, writtenEntity } from './written-entity.ts';
 /**
  * Reads many entities from one snapshot. The result has an entity or an error for each reference, in
  * the same order.
+ *
+ * @param onRead Receives the encoded size of the entities that have been read so far, and may throw to end the batch.
  */
 export function getEntities(
   session: Session,
   references: readonly string[],
+  onRead: (bytes: number) => void,
 ): Promise<readonly (StoredRecord | FailedItem)[]> {
   return session.read(async (transaction) => {
-    const targets = references.map((reference) =>
-      attempt(() => resolveReference(transaction.catalog, session.namespace, reference)),
-    );
-    if (targets.some(isUnknownName)) await session.mustHaveCurrentCatalog(transaction);
-    const records = await readTargets(transaction, targets);
-    return targets.map((target, i) => {
-      if ('error' in target) return target;
-      return records[i] ?? { error: itemErrorToBody(entityNotFound(target)) };
-    });
+    const slice = new TimeSlice(session);
+    const results: (StoredRecord | FailedItem)[] = [];
+    let bytes = 0;
+    let isCatalogChecked = false;
+    while (results.length < references.length) {
+      if (results.length > 0 && slice.isOver) await slice.next();
+      const targets = nextTargets(references, results.length, slice, (reference) =>
+        resolveReference(transaction.catalog, session.namespace, reference),
+      );
+      if (!isCatalogChecked && targets.some(isUnknownName)) {
+        await session.mustHaveCurrentCatalog(transaction);
+        isCatalogChecked = true;
+      }
+      const records = await readTargets(transaction, targets);
+      for (const [i, target] of targets.entries()) {
+        bytes += records[i]?.byteLength ?? 0;
+        if ('error' in target) results.push(target);
+        else results.push(records[i] ?? { error: itemErrorToBody(entityNotFound(target)) });
+      }
+      onRead(bytes);
+    }
+    return results;
   });
+}
+
+/**
+ * Resolves the items from `start` on that are to be read together. The size of a record is unknown until it is in
+ * memory, so their number follows the sizes that were last seen in their collections.
+ */
+function nextTargets<Item, Found extends Pick<Target, 'collection'>>(
+  items: readonly Item[],
+  start: number,
+  slice: TimeSlice,
+  resolve: (item: Item) => Found,
+): (Found | FailedItem)[] {
+  const targets: (Found | FailedItem)[] = [];
+  const end = Math.min(items.length, start + readItemsMax);
+  for (let i = start, bytes = 0; i < end && bytes < readBytesMax; i++) {
+    const target = attempt(() => resolve(items[i]!));
+    targets.push(target);
+    // Only errors are slow, because they look for a similar name.
+    if ('error' in target) {
+      if (slice.isOver) break;
+    } else if ('uuid' in target) bytes += recordBytes.get(target.collection) ?? recordBytesAtFirst;
+  }
+  return targets;
 }
 
 /** Writes many entities in one transaction. */
@@ -44,9 +84,20 @@ export function writeEntities(
   session: Session,
   { items, atomic }: BatchPutRequest,
 ): Promise<Written<BatchWriteResponse>> {
+  let readEnd = 0;
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
-    if (i % readAheadItems === 0)
-      await readAhead(transaction, session, items.slice(i, i + readAheadItems));
+    if (i === 0 || i === readEnd) {
+      const targets = nextTargets(items, i, new TimeSlice(session), (each) =>
+        putTarget(transaction.catalog, session.namespace, each),
+      );
+      readEnd = i + targets.length;
+      // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.
+      // No permission is checked: the caller may have write access only, and these records are not returned.
+      await readTargets(
+        withoutAuthorization(transaction),
+        targets.filter((target) => 'uuid' in target),
+      );
+    }
     const target = putTarget(transaction.catalog, session.namespace, item);
     const ifVersion = versionOf(item.if_match, 'if_match');
     const result =
@@ -59,30 +110,12 @@ export function writeEntities(
   });
 }
 
-const readAheadItems = 1000;
+const readItemsMax = 1000;
+const readBytesMax = 16 * 1024 * 1024;
+/** The expected size of the records of each collection: the largest of the last read, or a fraction of earlier ones. */
+const recordBytes = new WeakMap<CollectionInfo, number>();
+const recordBytesAtFirst = 1024 * 1024;
 const fewTargets = 8;
-/** How long a batch may run before it yields to the event loop. */
-const sliceMs = 20;
-
-/**
- * Prefetches the targets. Each write starts with a read, and the transaction caches recent reads, so one
- * round trip serves many items.
- */
-async function readAhead(
-  transaction: Transaction,
-  { namespace }: Session,
-  items: readonly PutItem[],
-): Promise<void> {
-  const targets = items.map((item) =>
-    attempt(() => putTarget(transaction.catalog, namespace, item)),
-  );
-  // No permission check: the caller may have write access only, and the prefetched records are not
-  // returned.
-  await readTargets(
-    withoutAuthorization(transaction),
-    targets.filter((target) => 'uuid' in target),
-  );
-}
 
 /** Removes many entities in one transaction; each result describes the removed version. */
 export function removeEntities(
@@ -136,6 +169,9 @@ async function readTargets(
     // A repeated reference is read once, so that a short request cannot read gigabytes.
     const distinct = uuids.length <= fewTargets ? uuids : [...new Set(uuids)];
     const records = await transaction.getMany(collection, distinct);
+    let largest = (recordBytes.get(collection) ?? recordBytesAtFirst) >> 3;
+    for (const record of records) largest = Math.max(largest, record?.byteLength ?? 0);
+    recordBytes.set(collection, largest);
     if (distinct.length === uuids.length)
       records.forEach((record, i) => (out[places[i]!] = record));
     else {
@@ -191,13 +227,9 @@ function writeBatch<Item>(
     const results: ResultForRev<BatchWriteResult>[] = [];
     let failed = 0;
     let isCatalogChecked = false;
-    const { clock, timers } = session.database.env;
-    let sliceEndMs = clock.monotonicMs() + sliceMs;
+    const slice = new TimeSlice(session);
     for (const [i, item] of items.entries()) {
-      if (clock.monotonicMs() > sliceEndMs) {
-        await session.caller.wait(timers.yield());
-        sliceEndMs = clock.monotonicMs() + sliceMs;
-      }
+      if (slice.isOver) await slice.next();
       try {
         results.push(await writeItem(transaction, item, i));
       } catch (error) {

@@ -173,23 +173,21 @@ async function readPoints(
   const reverse = keep === 'last';
   const times: number[] = [];
   const values: number[] = [];
+  let has_more = false;
   for await (const piece of reader.read(series, { ...range, reverse })) {
-    if (reverse) {
-      times.unshift(...piece.times);
-      values.unshift(...piece.values);
-    } else {
-      times.push(...piece.times);
-      values.push(...piece.values);
+    const { length } = piece.times;
+    const taken = Math.min(length, limit - times.length);
+    for (let i = 0; i < taken; i++) {
+      const at = reverse ? length - 1 - i : i;
+      times.push(piece.times[at]!);
+      values.push(piece.values[at]!);
     }
-    if (times.length > limit) break;
+    has_more = taken < length;
+    if (has_more) break;
   }
-  const has_more = times.length > limit;
-  const start = reverse ? Math.max(0, times.length - limit) : 0;
-  return {
-    times: times.slice(start, start + limit),
-    values: values.slice(start, start + limit),
-    has_more,
-  };
+  return reverse
+    ? { times: times.reverse(), values: values.reverse(), has_more }
+    : { times, values, has_more };
 }
 
 function resultTooLarge(what: 'points' | 'buckets'): Error {

@@ -23,6 +23,18 @@ export function runToCompletion<T>(steps: Iterator<unknown, T, void>): T {
   }
 }
 
+/** The work of about ten milliseconds. */
+const sliceUnits = 500_000;
+
+/** Runs a computation outside of a query. It yields after each time slice, and its memory is not charged. */
+export function* inTimeSlices(compute: (meter: Meter) => Steps<unknown>): Steps<void> {
+  let left = sliceUnits;
+  for (const _ of compute({ ...unmetered, work: (units) => (left -= units) <= 0 })) {
+    yield;
+    left = sliceUnits;
+  }
+}
+
 /** Like `Array.map`, but yields between time slices. Each item costs the given units of work. */
 export function* mapInSteps<T, U>(
   items: readonly T[],

@@ -20,7 +20,7 @@ test.each([1, 2, 3])('no place is missed (seed %i)', (seed) => {
   const prng = new Prng(seed);
   const shapes = Array.from({ length: 150 }, () => {
     const shape = randomShape(prng);
-    return { shape, numbers: numbersOf(shape) };
+    return { shape, numbers: runToCompletion(numbersOf(shape, unmetered)) };
   });
   let found = 0;
   for (let i = 0; i < 40; i++) {
@@ -55,9 +55,12 @@ test('the rim of a circle is within its ranges, anywhere on earth', () => {
     ];
     const centre = tryShape([x, y])!;
     const rim = tryShape([x + size * (prng.float() - 0.5), y + size * (prng.float() - 0.5)])!;
-    expect(isIn(numbersOf(rim), rangesAround(centre.centroid, centroidDistance(centre, rim)))).toBe(
-      true,
-    );
+    expect(
+      isIn(
+        runToCompletion(numbersOf(rim, unmetered)),
+        rangesAround(centre.centroid, centroidDistance(centre, rim)),
+      ),
+    ).toBe(true);
   }
 });
 

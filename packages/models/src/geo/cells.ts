@@ -1,4 +1,4 @@
-import { runToCompletion, unmetered, type Meter, type Steps } from '../contract/meter.ts';
+import type { Meter, Steps } from '../contract/meter.ts';
 import { narrowestGap, treeOfPoint } from './arc-tree.ts';
 import { tolerance } from './arc.ts';
 import { s2 } from './s2.ts';
@@ -24,10 +24,7 @@ const unusedBits = 12n;
 const coveringCells = 8;
 /** The maximum number of cells in the covering of a search region. */
 const regionCells = 16;
-/**
- * The work limit for refining a covering. It is needed because an index computes coverings without
- * yielding.
- */
+/** The work limit for refining a covering. Index entries depend on it, so it must not change. */
 const coverUnitsMax = 2_000_000;
 
 function numberOf(cell: bigint): number {
@@ -42,10 +39,10 @@ function cellOf([x, y, z]: Vector): bigint {
  * Returns the index keys of a shape: the cell of its centroid and, unless it is a point, its negated
  * covering cells.
  */
-export function numbersOf(shape: GeoShape): number[] {
+export function* numbersOf(shape: GeoShape, meter: Meter): Steps<number[]> {
   const own = numberAt(shape.centroid);
   if (shape.type === 'Point') return [own];
-  const cells = runToCompletion(coverOf(shape, 0, coveringCells, unmetered));
+  const cells = yield* coverOf(shape, 0, coveringCells, meter);
   return [own, ...cells.map((cell) => -numberOf(cell))];
 }
 

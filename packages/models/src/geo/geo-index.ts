@@ -1,10 +1,17 @@
-import { isObject, objectFrom, type Value } from '@themisdb/base';
+import { isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
-import { numbersOf } from './cells.ts';
+import {
+  inTimeSlices,
+  runToCompletion,
+  unmetered,
+  type Meter,
+  type Steps,
+} from '../contract/meter.ts';
+import { numberAt, numbersOf } from './cells.ts';
 import { geoPlanner } from './geo-planner.ts';
-import { shapeOf, tryShape } from './geo-shape.ts';
+import { isCompound, shapeInSteps, shapeOf, type GeoShape } from './geo-shape.ts';
 import { NotAShape } from './not-a-shape.ts';
 
 /**
@@ -31,23 +38,58 @@ export const geoIndex: PlannedIndexKind = {
     const plain = { unique: false, sparse: false, deduplicate: true, storedValues: [] };
     return { fields, ...plain, params: objectFrom({ geoJson }) };
   },
+  precompute: (index) => (document) => {
+    const place = locationOf(index, document);
+    return isCompound(place) ? inTimeSlices((meter) => cellsInSteps(place, meter)) : undefined;
+  },
   tuplesOf: (index) => (document) => {
-    const shape = tryShape(locationOf(index, document));
-    return shape === undefined ? [[null]] : numbersOf(shape).map((number) => [number]);
+    const place = locationOf(index, document);
+    const cells = place === null ? undefined : cellsOf(place);
+    return Array.isArray(cells) ? cells.map((number) => [number]) : [[null]];
   },
   check: (index) => (document) => {
     const place = locationOf(index, document);
-    try {
-      if (place !== null) shapeOf(place);
-    } catch (error) {
-      if (!(error instanceof NotAShape)) throw error;
+    const fault = place === null ? undefined : isCompound(place) ? cellsOf(place) : tryPoint(place);
+    if (fault instanceof NotAShape)
       throw themisError('INVALID_FIELD', {
-        message: `geo index "${index.name}" needs a location or null in ${index.fields.join(' and ')}: ${error.message}`,
+        message: `geo index "${index.name}" needs a location or null in ${index.fields.join(' and ')}: ${fault.message}`,
         details: { index: index.name, fields: index.fields },
       });
-    }
   },
 };
+
+/** The numbers under which a location is indexed, or the reason why it is invalid. */
+type Cells = number[] | NotAShape;
+
+/** The results of `precompute`, by the identity of the location. */
+const computed = new WeakMap<ValueObject, Cells>();
+
+function cellsOf(place: Value): Cells {
+  if (isCompound(place)) return runToCompletion(cellsInSteps(place, unmetered));
+  const point = tryPoint(place);
+  return point instanceof NotAShape ? point : [numberAt(point.centroid)];
+}
+
+function tryPoint(place: Value): GeoShape | NotAShape {
+  try {
+    return shapeOf(place);
+  } catch (error) {
+    if (error instanceof NotAShape) return error;
+    throw error;
+  }
+}
+
+function* cellsInSteps(place: ValueObject, meter: Meter): Steps<Cells> {
+  let cells = computed.get(place);
+  try {
+    cells ??= yield* numbersOf(yield* shapeInSteps(place, meter), meter);
+  } catch (error) {
+    if (!(error instanceof NotAShape)) throw error;
+    cells = error;
+  }
+  computed.set(place, cells);
+  return cells;
+}
 
 /** Returns the location of a document, or null if it has none. */
 function locationOf({ paths }: IndexInfo, document: Value): Value {

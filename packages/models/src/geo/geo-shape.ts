@@ -113,7 +113,7 @@ function* cached(key: object, reading: Value, prepare: () => Steps<GeoShape>): S
   return shape;
 }
 
-/** Limits the size of a shape, because an index parses it without yielding, at about 5 µs per position. */
+/** Limits the memory of a prepared shape, and the steps that cannot yield. */
 const positionsMax = 100_000;
 const tooLarge = `a shape may have ${positionsMax} positions; simplify or split it`;
 const bytesPerPosition = 200;

@@ -1,13 +1,19 @@
 import {
   attribute,
   equalValues,
+  isArray,
   makeObject,
   suggest,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
-import type { CollectionInfo, CollectionRules, ColumnSpec } from '@themisdb/storage';
+import {
+  encryptionOf,
+  type CollectionInfo,
+  type CollectionRules,
+  type ColumnSpec,
+} from '@themisdb/storage';
 import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
@@ -71,7 +77,18 @@ function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): V
   if (value === null && column.notNull) throw columnError(collection, column, 'must not be null');
   const form = tryStored(value, column);
   if (form !== undefined) return form;
-  throw columnError(collection, column, `must be ${columnTypes[column.type].requirement(column)}`);
+  const requirement = `must be ${columnTypes[column.type].requirement(column)}`;
+  // The value of an encrypted column must not reach a caller who may not decrypt it.
+  const given = encryptionOf(collection, column.name) ? '' : `; the value was ${shownValue(value)}`;
+  throw columnError(collection, column, requirement + given);
+}
+
+const shownUnitsMax = 60;
+
+function shownValue(value: Value): string {
+  if (typeof value === 'object') return isArray(value) ? 'an array' : 'an object';
+  if (typeof value !== 'string') return String(value);
+  return JSON.stringify(value.slice(0, shownUnitsMax)) + (value.length > shownUnitsMax ? '…' : '');
 }
 
 /**

@@ -219,7 +219,7 @@ function hasFixedOperand(operator: string): boolean {
 }
 
 // Longer arrays are not embedded: the plan would be as large as the array, and valid for only one value.
-const foldedLengthMax = 100;
+export const foldedLengthMax = 100;
 
 /** Like `bindExpression`, but replaces a parameter with its value unless that would make the plan large. */
 function bindFixed(node: Expression, site: BindSite): Expression {

@@ -211,21 +211,24 @@ function bindParts({ parts }: Pattern, whole: Expression, site: BindSite): void 
 /** Binds a FILTER. A subquery in its condition runs only for rows that pass the preceding conjuncts. */
 function bindFilter(clause: Filter, site: BindSite): void {
   const { context, emit } = site;
-  let condition: Expression | undefined;
+  const tests: Expression[] = [];
+  const emitTests = (): void =>
+    emit({ type: 'filter', id: context.id(), condition: allOf(tests.splice(0), clause.condition) });
   for (const part of conjuncts(clause.condition)) {
     const { value, hoisted } = bindBranch(part, site, bindTest);
-    if (condition !== undefined && hoisted.some(canWait)) {
-      emit({ type: 'filter', id: context.id(), condition });
-      condition = undefined;
-    }
+    if (tests.length > 0 && hoisted.some(canWait)) emitTests();
     hoisted.forEach(emit);
-    const { span } = clause.condition;
-    condition =
-      condition === undefined
-        ? value
-        : { type: 'Binary', span, operator: '&&', left: condition, right: value };
+    tests.push(value);
   }
-  emit({ type: 'filter', id: context.id(), condition: condition! });
+  emitTests();
+}
+
+/** Joins tests with `&&`. Many tests form a balanced tree, because later phases recurse into it. */
+function allOf(tests: readonly Expression[], whole: Expression): Expression {
+  if (tests.length === 1) return tests[0]!;
+  const at = tests.length > 100 ? tests.length >> 1 : tests.length - 1;
+  const [left, right] = [allOf(tests.slice(0, at), whole), allOf(tests.slice(at), whole)];
+  return { type: 'Binary', span: whole.span, operator: '&&', left, right };
 }
 
 /** Returns the collection that the source of a FOR names, or undefined if the source is an expression. */

@@ -70,7 +70,7 @@ function push(values: readonly Value[], context: Context): Value {
   if (!isArray(list)) return wrongType(context, 'PUSH');
   if (flag(unique) && includesValue(list, value!, context)) return list;
   chargeElements(list.length, context);
-  return [...list, value!];
+  return list.concat([value!]);
 }
 
 function unshift(values: readonly Value[], context: Context): Value {
@@ -79,7 +79,7 @@ function unshift(values: readonly Value[], context: Context): Value {
   if (!isArray(list)) return wrongType(context, 'UNSHIFT');
   if (flag(unique) && includesValue(list, value!, context)) return list;
   chargeElements(list.length, context);
-  return [value!, ...list];
+  return [value!].concat(list);
 }
 
 function pop(list: Value, context: Context): Value {
@@ -100,11 +100,13 @@ function* removeValue(values: readonly Value[], context: Context): Steps {
   let left = limited ? toInteger(limitValue) : Infinity;
   const [removed] = yield* keysOf([value!], context);
   const keys = yield* keysOf(list, context);
-  return list.filter((_, i) => {
-    if (left === 0 || keys[i] !== removed) return true;
-    left--;
-    return false;
-  });
+  const out: Value[] = [];
+  for (let i = 0; i < list.length; i++) {
+    if (left !== 0 && keys[i] === removed) left--;
+    else out.push(list[i]!);
+    if (context.work(1)) yield;
+  }
+  return out;
 }
 
 function removeNth(list: Value, positionValue: Value, context: Context): Value {
@@ -125,7 +127,7 @@ function* replaceNth(values: readonly Value[], context: Context): Steps {
     throw badPosition('is past the end: pass a padding value');
   checkRangeLength(at, context);
   chargeElements(list.length - at, context);
-  const out = [...list];
+  const out = list.slice();
   while (out.length < at) {
     out.push(padding!);
     if (context.work(1)) yield;

@@ -57,3 +57,13 @@ test('strings that do not occur are not searched for repeatedly', () => {
   expect(call('SUBSTITUTE', [longText, searches, 'x'])).toBe('x'.repeat(1_000_000));
   expect(call('SPLIT', [longText, searches])).toHaveLength(1_000_001);
 });
+
+test.each([
+  ['L2_DISTANCE', [million, million]],
+  ['APPROX_NEAR_L2', [million, million]],
+  ['UNION', Array.from({ length: 11 }, () => million)],
+])('%s refuses arrays that it could not process within a time slice', (name, values) => {
+  expect(() => functionTable.get(name)!.call(values, testContext())).toThrow(
+    expect.objectContaining({ code: 'LIMIT_EXCEEDED' }),
+  );
+});

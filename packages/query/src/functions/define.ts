@@ -2,6 +2,7 @@ import { fromDouble, type Numeric, type Value, type ValueObject } from '@themisd
 import type { ErrorCode } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { countCast, textTooLong, textUnitsMax, toText } from '../runtime/convert.ts';
+import { checkArrayLength } from '../runtime/range.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import { convertInPieces } from './characters.ts';
 import type { AqlFunction } from './contract.ts';
@@ -142,9 +143,11 @@ export function chargeGrowth(total: number, added: number, context: Context): vo
 // The overhead per piece of a concatenated string, which V8 stores as a rope.
 const pieceBytes = 32;
 
-/** Charges memory for an array before it is built. Throws QUERY_MEMORY. */
+/** Charges memory for an array before it is built. Throws QUERY_MEMORY or LIMIT_EXCEEDED. */
 export function chargeElements(count: number, context: Context): void {
-  if (count * 8 > uncountedMax) context.charge(count * 8);
+  if (count * 8 <= uncountedMax) return;
+  context.charge(count * 8);
+  checkArrayLength(count);
 }
 
 /** Returns the attribute names of an object, and counts the work of listing them. */

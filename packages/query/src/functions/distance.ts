@@ -1,8 +1,10 @@
-import { isArray, isNumber, type Value } from '@themisdb/base';
+import { isArray, isNumber, type Numeric, type Value } from '@themisdb/base';
 import { cosine, l1Distance, l2Distance, type Measure } from '@themisdb/models';
+import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
+import { settle, type Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
-import { define, define2, finite, warned, wrongType } from './define.ts';
+import { chargeElements, define, define2, finite, warned, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 
@@ -15,28 +17,45 @@ function vectorFunction(name: string, summary: string, measure: Measure): AqlFun
     if (!isArray(first) || !isArray(second) || first.length === 0 || second.length === 0) {
       return wrongType(context, name);
     }
-    if (isArray(first[0])) return ofRows(first, second, context);
-    return isArray(second[0]) ? ofRows(second, first, context) : ofVectors(first, second, context);
+    if (isArray(first[0])) return settle(ofRows(first, second, context), context);
+    if (isArray(second[0])) return settle(ofRows(second, first, context), context);
+    return ofVectors(first, second, context);
   });
 
   function ofVectors(a: readonly Value[], b: readonly Value[], context: Context): Value {
+    if (a.length !== b.length) return wrongType(context, name);
+    countVector(name, a, context);
     const [first, second] = [doublesOf(a), doublesOf(b)];
-    if (first?.length !== second?.length || first === undefined || second === undefined)
-      return wrongType(context, name);
+    if (first === undefined || second === undefined) return wrongType(context, name);
     const result = measure(first, second);
     if (!Number.isNaN(result)) return finite(result);
     return warned(context, name, 'AQL_INVALID_ARITHMETIC', 'a vector has zero magnitude.');
   }
 
-  function ofRows(matrix: readonly Value[], vector: readonly Value[], context: Context): Value {
+  function* ofRows(matrix: readonly Value[], vector: readonly Value[], context: Context): Steps {
+    chargeElements(matrix.length, context);
     const out: Value[] = [];
     for (const row of matrix) {
       const result = isArray(row) ? ofVectors(row, vector, context) : wrongType(context, name);
       if (result === null) return null;
       out.push(result);
+      if (context.work(10)) yield;
     }
     return out;
   }
+}
+
+/** Two vectors are compared without yielding. */
+const vectorLengthMax = 100_000;
+
+/** Counts the work of comparing a vector with another. @throws LIMIT_EXCEEDED */
+export function countVector(name: string, { length }: readonly Value[], context: Context): void {
+  context.work(3 * length);
+  if (length <= vectorLengthMax) return;
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `${name}(): a vector has ${length} elements, more than the ${vectorLengthMax} allowed.`,
+    details: { elements: length, limit: vectorLengthMax },
+  });
 }
 
 /** The numbers of a list as doubles; undefined when it holds anything else. */
@@ -61,10 +80,11 @@ function decayFunction(
     `${name}(value, origin, scale, offset, decay) → number`,
     summary,
     (values, context) => {
-      const [value, ...rest] = values;
-      const list = doublesOf(isArray(value) ? value : [value!]);
+      const [value = null, ...rest] = values;
+
       const numbers = doublesOf(rest);
-      if (numbers === undefined || list === undefined) return wrongType(context, name);
+      if (numbers === undefined || !(isArray(value) || isNumber(value)))
+        return wrongType(context, name);
       const [origin, scale, offset, decay] = numbers as [number, number, number, number];
       if (scale <= 0 || offset < 0 || decay <= 0 || decay >= 1) {
         return warned(
@@ -75,12 +95,26 @@ function decayFunction(
         );
       }
       const parameters = { origin, scale, offset, decay };
-      const results = list.map((item) =>
-        finite(shape(Math.max(0, Math.abs(item - origin) - offset), parameters)),
-      );
-      return isArray(value) ? results : results[0]!;
+      const score = (item: Numeric): Value =>
+        finite(shape(Math.max(0, Math.abs(Number(item) - origin) - offset), parameters));
+      return isArray(value) ? settle(scoresOf(value, score, context), context) : score(value);
     },
   );
+
+  function* scoresOf(
+    list: readonly Value[],
+    score: (item: Numeric) => Value,
+    context: Context,
+  ): Steps {
+    chargeElements(list.length, context);
+    const out: Value[] = [];
+    for (const item of list) {
+      if (!isNumber(item)) return wrongType(context, name);
+      out.push(score(item));
+      if (context.work(3)) yield;
+    }
+    return out;
+  }
 }
 
 export const distanceFunctions: readonly AqlFunction[] = [

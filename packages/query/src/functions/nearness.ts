@@ -3,6 +3,7 @@ import { metrics, mustVector, searchOptionsOf, type Metric } from '@themisdb/mod
 import type { EvaluationContext } from '../runtime/contract.ts';
 import type { AqlFunction } from './contract.ts';
 import { alias, define, finite, wrongType } from './define.ts';
+import { countVector } from './distance.ts';
 
 /** The metric of each function. A vector index can only serve a function with the same metric. */
 export const nearnessMetrics: ReadonlyMap<string, Metric> = new Map([
@@ -26,6 +27,7 @@ function nearness(name: string, summary: string): AqlFunction {
     `${name}(stored, vector, options?) → number`,
     summary,
     ([stored, vector, options], context) => {
+      if (isArray(vector)) countVector(name, vector, context);
       const target = mustVector(vector!, `the second argument of ${name}()`);
       if (options !== undefined) searchOptionsOf(options);
       if (stored === null) return null;

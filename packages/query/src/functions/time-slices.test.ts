@@ -127,9 +127,11 @@ const names = [...functionTable.keys()].filter((name) => !/^(FAIL|ASSERT)$/.test
 
 test.each(names)('%s yields to the event loop', async (name) => {
   const { argumentsMin, argumentsMax } = functionTable.get(name)!;
-  const lists = /^GEO_|^ST_|POLYGON/.test(name)
-    ? [...argumentLists, ...polygonLists]
-    : argumentLists;
+  const lists = [
+    ...argumentLists,
+    ...(/^GEO_|^ST_|POLYGON/.test(name) ? polygonLists : []),
+    ...(/^L\d_|^COSINE/.test(name) ? [[numbers.map(() => numbers), numbers]] : []),
+  ];
   const calls = lists.map((list) => {
     const count = Math.max(argumentsMin, Math.min(list.length, argumentsMax));
     return [...list.slice(0, count), ...fillers].slice(0, count);

@@ -37,13 +37,35 @@ export class Usage {
 /** Removes duplicate paths, and paths that extend another path. */
 export function shortestPaths(paths: readonly (readonly string[])[]): (readonly string[])[] {
   const sorted = [...paths].sort((a, b) => a.length - b.length);
-  const out: (readonly string[])[] = [];
-  for (const path of sorted) if (!hasPrefix(out, path)) out.push(path);
-  return out;
+  const kept = new PathSet([]);
+  return sorted.filter((path) => {
+    if (kept.hasPrefixOf(path)) return false;
+    kept.add(path);
+    return true;
+  });
 }
 
-export function hasPrefix(paths: readonly (readonly string[])[], path: readonly string[]): boolean {
-  return paths.some(
-    (other) => other.length <= path.length && other.every((step, i) => step === path[i]),
-  );
+/** A set of attribute paths, stored as a trie. */
+export class PathSet {
+  #isMember = false;
+  readonly #below = new Map<string, PathSet>();
+
+  constructor(paths: readonly (readonly string[])[]) {
+    for (const path of paths) this.add(path);
+  }
+
+  add(path: readonly string[], depth = 0): void {
+    const step = path[depth];
+    if (step === undefined) this.#isMember = true;
+    else {
+      if (!this.#below.has(step)) this.#below.set(step, new PathSet([]));
+      this.#below.get(step)!.add(path, depth + 1);
+    }
+  }
+
+  /** Whether the set contains `path` or a prefix of it. */
+  hasPrefixOf(path: readonly string[], depth = 0): boolean {
+    if (this.#isMember || depth === path.length) return this.#isMember;
+    return this.#below.get(path[depth]!)?.hasPrefixOf(path, depth + 1) ?? false;
+  }
 }

@@ -1,5 +1,6 @@
 import { isArray, type Value } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
+import { checkArrayLength } from './range.ts';
 import { settle, type Steps } from './steps.ts';
 
 /** FLATTEN(): removes `depth` levels of nesting. */
@@ -19,7 +20,10 @@ function* flattenInto(
 ): Steps<readonly Value[]> {
   for (const item of items) {
     if (depth > 0 && isArray(item)) yield* flattenInto(out, item, depth - 1, context);
-    else if ((out.push(item) & 0x7f) === 0) context.charge(0x80 * 8);
+    else if ((out.push(item) & 0x7f) === 0) {
+      context.charge(0x80 * 8);
+      checkArrayLength(out.length);
+    }
     if (context.work(1)) yield;
   }
   return out;

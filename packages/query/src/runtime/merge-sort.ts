@@ -75,8 +75,10 @@ function* merge<T>(
     // Equal items keep their order.
     out.push(order(left[l]!, right[r]!) <= 0 ? left[l++]! : right[r++]!);
   }
-  while (l < left.length) out.push(left[l++]!);
-  while (r < right.length) out.push(right[r++]!);
+  while (l < left.length || r < right.length) {
+    out.push(l < left.length ? left[l++]! : right[r++]!);
+    if ((out.length & 0xff) === 0 && context.work(0x100)) yield;
+  }
   return out;
 }
 

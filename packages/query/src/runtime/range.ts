@@ -5,7 +5,7 @@ import { countedNumeric, toInteger, toNumeric } from './convert.ts';
 import { add, subtract } from './exact.ts';
 import { settle, type Steps } from './steps.ts';
 
-/** The largest range that is materialized as an array, as in ArangoDB. */
+/** The largest array that a range or a function builds. ArangoDB has the same limit for ranges. */
 export const rangeElementsMax = 10_000_000;
 
 /** The bounds of `from..to`, cast to integers. */
@@ -73,11 +73,15 @@ function exactInteger(value: Value): Numeric {
 
 /** Checks the length limit and charges memory before a range is materialized. */
 export function checkRangeLength(length: number, context: EvaluationContext): void {
-  if (length > rangeElementsMax) {
-    throw themisError('LIMIT_EXCEEDED', {
-      message: `A range of ${String(length)} elements is larger than the ${String(rangeElementsMax)} allowed.`,
-      details: { elements: length, limit: rangeElementsMax },
-    });
-  }
+  checkArrayLength(length, 'A range');
   context.charge(length * 8);
+}
+
+/** Limits the length of an array, which is copied without yielding whenever it grows. @throws LIMIT_EXCEEDED */
+export function checkArrayLength(length: number, kind = 'An array'): void {
+  if (length <= rangeElementsMax) return;
+  throw themisError('LIMIT_EXCEEDED', {
+    message: `${kind} of ${String(length)} elements is larger than the ${String(rangeElementsMax)} allowed.`,
+    details: { elements: length, limit: rangeElementsMax },
+  });
 }

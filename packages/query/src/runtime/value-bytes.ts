@@ -43,7 +43,11 @@ function bytesOf(value: Value): number {
 function containerBytes(value: readonly Value[] | ValueObject): number {
   let bytes = 0;
   if (isArray(value)) {
-    for (const item of value) bytes += bytesOf(item);
+    for (let i = 0; i < value.length; i++) {
+      const item = value[i]!;
+      if (typeof item !== 'number') bytes += bytesOf(item);
+      else if ((item | 0) !== item) bytes += boxedNumber;
+    }
     bytes += arrayHeader + value.length * pointer;
   } else {
     let indexed = 0;

@@ -234,7 +234,11 @@ test('a certificate that was never admitted gets nothing, and a member is named 
     expect(status, text).toBe(200);
   };
   await must('/api/admin/shards', { shard_id: 'shard-003' });
-  const third = await cluster.startUnlisted();
+  // The new node knows only one member, which vouches for the manager.
+  const known = cluster.nodes[follower - 1]!;
+  const third = await cluster.startUnlisted({
+    'cluster-peers': `${known.id}=${cluster.addressOf(known)}=${known.url}`,
+  });
   await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
   await must('/api/admin/members', { type: 'add', id: 3 });
   await until(first, '/api/admin/cluster', ({ nodes }) => nodes[2].shards?.length === 3);

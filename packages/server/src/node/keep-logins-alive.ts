@@ -25,7 +25,9 @@ async function storeUses({
 }: Services): Promise<void> {
   if (!leadership.isLeading || access.snapshot.tokens('login').length === 0) return;
   // An unreachable node reports its activity in a later round.
-  const reported = await Promise.all(nodes.ids.map((id) => nodes.loginsAt(id).catch(() => [])));
+  const reported = await Promise.all(
+    nodes.memberIds.map((id) => nodes.loginsAt(id).catch(() => [])),
+  );
   const newest = new Map(reported.flat().sort(([, a], [, b]) => a - b));
   if (newest.size > 0) await users.noteUses(newest);
 }

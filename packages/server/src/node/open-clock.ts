@@ -14,7 +14,7 @@ export async function openClock(
 ): Promise<ClusterClock> {
   const servers = (): number[][] => {
     const byServer = new Map<number, number[]>();
-    for (const id of nodes.ids) {
+    for (const id of nodes.memberIds) {
       const server = nodeOfProcess(id, processes);
       byServer.set(server, [...(byServer.get(server) ?? []), id]);
     }

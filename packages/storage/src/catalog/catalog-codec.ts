@@ -25,6 +25,7 @@ export function encodeEntry({
   stored['historyStart'] = formatTimestamp(historyStart);
   stored['isDropped'] = isDropped;
   if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
+  if (info.publicVersion !== undefined) stored['publicVersion'] = info.publicVersion;
   if (info.state !== undefined) stored['state'] = info.state;
   stored['indexes'] = indexes.map(indexToValue);
   if (info.schema) stored['schema'] = plain(info.schema);
@@ -65,6 +66,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     ),
     uuidNamespace: collectionUuidNamespace(namespace, name),
     schemaVersion: stored['schemaVersion'] as number,
+    publicVersion: stored['publicVersion'] as number | undefined,
     state: stored['state'] as CollectionInfo['state'],
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);

@@ -33,6 +33,7 @@ import { checkIndexCount, defineCollection, defineIndex, isSameIndex } from './d
 import type { IndexKinds } from './index-kinds.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
+import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
 
 export interface MigrationsDeps {
   readonly indexKinds: IndexKinds;
@@ -151,7 +152,8 @@ export class Migrations {
     const { ids, indexKinds: kinds } = this.#deps;
     const copy = await defineCollection(collection, spec, { ids, kinds });
     const indexes = await this.#indexesOf(copy, wanted);
-    return { ...copy, indexes: indexes.map(asReady), state: 'hidden' };
+    const publicVersion = publicVersionOf(collection);
+    return { ...copy, indexes: indexes.map(asReady), state: 'hidden', publicVersion };
   }
 
   async #defineInPlace(
@@ -216,7 +218,7 @@ export class Migrations {
       !rewrites && JSON.stringify(old.foreignKeys) === JSON.stringify(target.foreignKeys);
     for (const parent of this.#targetsOf(old, keys))
       if (!isSame || held.has(parent.id))
-        related.set(parent.id, this.#next(parent, { state: undefined }));
+        related.set(parent.id, this.#next(parent, { state: undefined }, afterChange));
     for (const reference of rewrites ? referencesTo(catalog, old) : []) {
       const { from, key } = reference;
       const { column = '_key' } = key.references;
@@ -225,14 +227,13 @@ export class Migrations {
       const foreignKeys = from.foreignKeys!.map((each) =>
         withRenamedTarget(each, old.name, target.name, keptColumns),
       );
-      related.set(from.id, this.#next(from, { foreignKeys, state: undefined }));
+      related.set(from.id, this.#next(from, { foreignKeys, state: undefined }, afterChange));
     }
-    const { schemaVersion: _, ...published } = {
-      ...target,
-      indexes: target.indexes.map(asReady),
-      state: undefined,
-    };
-    const entry = this.#next(target, published);
+    const entry = this.#next(
+      target,
+      { ...target, indexes: target.indexes.map(asReady), state: undefined },
+      afterChange,
+    );
     const clear = old.indexes
       .filter((index) => !target.indexes.includes(index))
       .map(({ id }) => id);
@@ -262,13 +263,17 @@ export class Migrations {
   }
 
   /** Returns the next version of a catalog entry, or the first if the collection is new. */
-  #next(collection: CollectionInfo, change: Partial<CollectionInfo> = {}): CatalogEntry {
+  #next(
+    collection: CollectionInfo,
+    change: Partial<CollectionInfo> = {},
+    versionsAfter = afterInternalStep,
+  ): CatalogEntry {
     const entry = this.#deps.catalog().entry(collection.id);
     if (entry === undefined)
       return { info: { ...collection, ...change }, historyStart: 0n, isDropped: false };
     return {
       ...entry,
-      info: { ...entry.info, ...change, schemaVersion: entry.info.schemaVersion + 1 },
+      info: { ...entry.info, ...change, ...versionsAfter(entry.info) },
     };
   }
 

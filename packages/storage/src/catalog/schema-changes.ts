@@ -29,6 +29,7 @@ import { Migrations, mustNotBeMigrating } from './migrations.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { hasPlacedEntries } from './persistent-index.ts';
+import { afterChange, afterInternalStep } from './schema-version.ts';
 
 /** The writes of a schema change in addition to the catalog entry. */
 export type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
@@ -45,6 +46,8 @@ export interface SchemaChangesDeps {
   isLeading(): boolean;
   /** Commits a step, atomically on all shards. */
   commit(step: SchemaStep): Promise<unknown>;
+  /** Throws if an empty collection would refuse the document. */
+  checkInsert(collection: CollectionInfo, document: ValueObject): void;
   /** Writes the entries of a new index for the existing records. */
   fillIndex(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void>;
   /** Resolves when a new in-memory index can be searched. @throws INDEX_MEMORY_EXCEEDED */
@@ -76,7 +79,11 @@ export class SchemaChanges {
     await Promise.allSettled(this.#builds.values());
   }
 
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo> {
     return this.#exclusive(async () => {
       if (this.#catalog.find(namespace, spec.name) !== undefined)
         throw themisError('COLLECTION_EXISTS', {
@@ -85,6 +92,7 @@ export class SchemaChanges {
       const { ids, indexKinds: kinds } = this.#deps;
       const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
       const info = await defineCollection({ namespace, colocatedIn }, spec, { ids, kinds });
+      if (firstDocument !== undefined) this.#deps.checkInsert(info, firstDocument);
       await this.#put({ info, historyStart: 0n, isDropped: false });
       return info;
     });
@@ -431,6 +439,12 @@ function mustHave({ info }: CatalogEntry, index: IndexInfo): void {
   });
 }
 
-function nextVersion(entry: CatalogEntry, before: CatalogEntry): CatalogEntry {
-  return { ...entry, info: { ...entry.info, schemaVersion: before.info.schemaVersion + 1 } };
+/** Adding or removing an unfinished index is not a change that users see. */
+function nextVersion(entry: CatalogEntry, { info: before }: CatalogEntry): CatalogEntry {
+  const { info } = entry;
+  const readyIn = ({ indexes }: CollectionInfo): number =>
+    indexes.filter(({ state }) => state === 'ready').length;
+  const isInternal =
+    info.indexes.length !== before.indexes.length && readyIn(info) === readyIn(before);
+  return { ...entry, info: { ...info, ...(isInternal ? afterInternalStep : afterChange)(before) } };
 }

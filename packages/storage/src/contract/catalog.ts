@@ -162,6 +162,11 @@ export interface CollectionInfo {
   /** Incremented by every change to this entry. Part of the plan cache key. */
   readonly schemaVersion: number;
   /**
+   * The version that users see, if it differs from `schemaVersion`. It counts only the changes that took effect, and not
+   * the steps that prepare or undo one. See `publicVersionOf`.
+   */
+  readonly publicVersion?: number | undefined;
+  /**
    * Set during a migration. Writers wait for a `locked` collection. A `hidden` one receives the rewritten
    * rows, and can be found only by its id.
    */

@@ -33,6 +33,12 @@ export interface IndexKind {
    * most one value per field, and equal tuples produce one entry.
    */
   tuplesOf?(index: IndexInfo): (document: Value) => readonly (readonly Value[])[];
+  /**
+   * For a kind whose `check` and `tuplesOf` can be slow. The returned function is called before them, and returns
+   * steps after which both are quick for that document, or undefined if they already are. Storage yields to the event
+   * loop between the steps.
+   */
+  precompute?(index: IndexInfo): (document: Value) => Iterable<void> | undefined;
   /** Creates an empty in-memory index. */
   open?(index: IndexInfo): InMemoryIndex;
   /**

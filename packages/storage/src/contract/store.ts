@@ -58,8 +58,15 @@ export interface Store {
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock>;
 
-  /** @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_FIELD */
-  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
+  /**
+   * @param firstDocument If the new collection would refuse this document, nothing is created. It is not written.
+   * @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_FIELD, or the error for `firstDocument`.
+   */
+  createCollection(
+    namespace: string,
+    spec: CollectionSpec,
+    firstDocument?: ValueObject,
+  ): Promise<CollectionInfo>;
   /** Replaces parts of a definition without looking at rows or indexes. See `migrateCollection`. */
   alterCollection(collection: CollectionInfo, change: AlterableSpec): Promise<CollectionInfo>;
   /**

@@ -2,6 +2,8 @@
 export interface StoreLimits {
   /** Encoded document, in bytes. */
   readonly documentBytesMax: number;
+  /** Array elements and attributes of one document, at all levels. A document is decoded without yielding. */
+  readonly documentValuesMax: number;
   /** Nesting of arrays and objects; the document itself is level 1. */
   readonly depthMax: number;
   /** Attributes of one object. */
@@ -12,6 +14,7 @@ export interface StoreLimits {
 
 export const defaultLimits: StoreLimits = {
   documentBytesMax: 16 * 1024 * 1024,
+  documentValuesMax: 500_000,
   depthMax: 128,
   attributesMax: 10_000,
   transactionWritesMax: 1_000_000,

@@ -38,6 +38,8 @@ export class EntryEncoder {
   readonly index: IndexInfo;
   /** See `IndexKind.check`. */
   readonly check: ((document: Value) => void) | undefined;
+  /** See `IndexKind.precompute`. */
+  readonly precompute: ((document: Value) => Iterable<void> | undefined) | undefined;
   readonly #keys: KeySpace;
   readonly #writer = new TupleWriter();
   readonly #tuplesOf: (document: Value) => readonly (readonly Value[])[];
@@ -48,6 +50,7 @@ export class EntryEncoder {
     this.index = index;
     this.#tuplesOf = kind.tuplesOf?.(index) ?? (() => []);
     this.check = kind.check?.(index);
+    this.precompute = kind.precompute?.(index);
   }
 
   /** `owner` is the token and uuid from the record key. */

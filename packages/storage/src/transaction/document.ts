@@ -12,7 +12,7 @@ import { isName, keyBytesMax, splitEntityId, themisError } from '@themisdb/proto
 import type { CollectionInfo } from '../contract/catalog.ts';
 import {
   encodeAttribute,
-  encodeMapHeader,
+  encodeDocumentHeader,
   encodeString,
   refuseSize,
 } from '../format/codec/encode.ts';
@@ -157,7 +157,7 @@ function mustBeOwnUrn(urn: Value): void {
 }
 
 /** Returns the `collection/key` at one end of an edge. @throws INVALID_EDGE */
-export function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
+function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
   const value = Object.hasOwn(document, name) ? document[name]! : null;
   if (typeof value === 'string') {
     const id = splitEntityId(value);
@@ -203,7 +203,7 @@ export class BodyArena {
       throw themisError('LIMIT_EXCEEDED', {
         message: `the document has ${count} attributes with its key; ${this.#limits.attributesMax} are allowed`,
       });
-    encodeMapHeader(this.#writer, count);
+    encodeDocumentHeader(this.#writer, count, this.#limits);
     // JavaScript objects list integer-like names first, but the encoding must start with the system
     // attributes.
     encodeString(this.#writer, '_key');

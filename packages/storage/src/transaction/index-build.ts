@@ -149,6 +149,7 @@ async function bufferEntries(
   for (const { key, value } of records) {
     if (state.isSliceOver()) await state.pause();
     const document = decodeValue(value, envelopeBytes);
+    for (const _ of encoder.precompute?.(document) ?? []) await state.pause();
     mustFit(encoder, document);
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
       entries.push(entry);

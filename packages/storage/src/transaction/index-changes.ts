@@ -20,6 +20,35 @@ export interface EntryChange {
 
 const none: readonly RawEntry[] = [];
 
+/**
+ * Does the slow part of `entryChanges` in advance, in time slices. Returns undefined if there is none.
+ * See `IndexKind.precompute`.
+ */
+export function precomputeEntries(
+  state: TransactionState,
+  { indexes }: CollectionInfo,
+  before: Value | undefined,
+  after: Value | undefined,
+): Promise<void> | undefined {
+  let slow: Iterable<void>[] | undefined;
+  for (const index of indexes) {
+    const { precompute } = state.context.encoderOf(index);
+    if (precompute === undefined) continue;
+    for (const document of [before, after]) {
+      const steps = document === undefined ? undefined : precompute(document);
+      if (steps !== undefined) (slow ??= []).push(steps);
+    }
+  }
+  return slow && runSteps(state, slow);
+}
+
+async function runSteps(state: TransactionState, all: readonly Iterable<void>[]): Promise<void> {
+  for (const steps of all) {
+    for (const _ of steps) await state.pause();
+    if (state.isSliceOver()) await state.pause();
+  }
+}
+
 /** Returns the index changes of one write. Unchanged entries are omitted. */
 export function entryChanges(
   state: TransactionState,

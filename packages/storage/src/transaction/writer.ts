@@ -1,4 +1,11 @@
-import { assert, equalBytes, hasCode, type Value, type ValueObject } from '@themisdb/base';
+import {
+  assert,
+  equalBytes,
+  hasCode,
+  type Awaitable,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { RowBatch } from './bulk/encoded-rows.ts';
@@ -28,7 +35,13 @@ import {
   removeSeries,
   type CreateSeries,
 } from './write-points.ts';
-import { bufferChanges, checkOwners, entryChanges, type EntryChange } from './index-changes.ts';
+import {
+  bufferChanges,
+  checkOwners,
+  entryChanges,
+  precomputeEntries,
+  type EntryChange,
+} from './index-changes.ts';
 import { PendingRecord } from './write-buffer.ts';
 import { beingChanged } from '../catalog/migrations.ts';
 import { ReadSet } from './read-set.ts';
@@ -56,6 +69,20 @@ interface Draft {
   readonly mustBeNew: boolean;
   /** Whether this transaction has already read the key from its snapshot and found it absent. */
   readonly isKnown: boolean;
+}
+
+type Attempted = Draft | { readonly error: unknown };
+
+/** The inputs of a draft. */
+interface DraftParts {
+  readonly uuid: Uuid;
+  readonly key: string;
+  readonly before: AnyRecord | undefined;
+  readonly document: ValueObject | undefined;
+  readonly old: ValueObject | undefined;
+  /** Whether the key was generated, and so cannot collide. */
+  readonly isMade?: boolean;
+  readonly isKnown?: boolean;
 }
 
 /** An existing entity that is about to be changed. */
@@ -110,10 +137,15 @@ export class TransactionWriter {
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
-    const draftOf = (document: ValueObject): Draft | { readonly error: unknown } =>
-      attempt(() => this.#draftInsert(collection, rules, document, options));
+    const draftOf = (document: ValueObject): Awaitable<Attempted> => {
+      const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
+      return draft instanceof Promise ? attemptLater(() => draft) : draft;
+    };
+    const only = documents.length === 1 ? draftOf(documents[0]!) : undefined;
     const drafts =
-      documents.length === 1 ? [draftOf(documents[0]!)] : await this.#draftAll(documents, draftOf);
+      only === undefined
+        ? await this.#draftAll(documents, draftOf)
+        : [only instanceof Promise ? await only : only];
     if (this.#mustPause(collection, rules)) await this.#state.pause();
     const stored = await this.#readStored(drafts);
     const results: (WriteResult | { readonly error: unknown })[] = [];
@@ -134,14 +166,15 @@ export class TransactionWriter {
    */
   async #draftAll(
     documents: readonly ValueObject[],
-    draftOf: (document: ValueObject) => Draft | { readonly error: unknown },
-  ): Promise<(Draft | { readonly error: unknown })[]> {
+    draftOf: (document: ValueObject) => Awaitable<Attempted>,
+  ): Promise<Attempted[]> {
     const state = this.#state;
-    const drafts: (Draft | { readonly error: unknown })[] = [];
+    const drafts: Attempted[] = [];
     let bytes = 0;
     let entries = 0;
     for (const document of documents) {
-      const draft = draftOf(document);
+      const drafting = draftOf(document);
+      const draft = drafting instanceof Promise ? await drafting : drafting;
       drafts.push(draft);
       if (!('error' in draft)) {
         bytes += draft.body!.length;
@@ -263,7 +296,8 @@ export class TransactionWriter {
   }
 
   /** Performs the reads that a draft's index entries require, and then buffers the draft. */
-  async #finish(draft: Draft): Promise<WriteResult> {
+  async #finish(drafting: Awaitable<Draft>): Promise<WriteResult> {
+    const draft = drafting instanceof Promise ? await drafting : drafting;
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
     if (this.#mustPause(draft.collection, rules)) await this.#state.pause();
     const stored = await this.#readStored([draft]);
@@ -328,7 +362,7 @@ export class TransactionWriter {
     rules: CollectionRules | undefined,
     given: ValueObject,
     options: DraftOptions,
-  ): Draft {
+  ): Awaitable<Draft> {
     const prepared = rules?.prepare?.(given, { operation: 'insert' }) ?? given;
     const { key, isMade } = keyOfNew(
       () => generateKey(this.#state, collection),
@@ -343,20 +377,14 @@ export class TransactionWriter {
     return this.#draft('insert', collection, { ...parts, isMade, isKnown });
   }
 
-  #draft(
-    operation: Operation,
-    collection: CollectionInfo,
-    parts: {
-      readonly uuid: Uuid;
-      readonly key: string;
-      readonly before: AnyRecord | undefined;
-      readonly document: ValueObject | undefined;
-      readonly old: ValueObject | undefined;
-      /** Whether the key was generated, and so cannot collide. */
-      readonly isMade?: boolean;
-      readonly isKnown?: boolean;
-    },
-  ): Draft {
+  /** Returns a promise only if an index needs time slices for the old or the new document. */
+  #draft(operation: Operation, collection: CollectionInfo, parts: DraftParts): Awaitable<Draft> {
+    const precomputing = precomputeEntries(this.#state, collection, parts.old, parts.document);
+    if (precomputing === undefined) return this.#encode(operation, collection, parts);
+    return precomputing.then(() => this.#encode(operation, collection, parts));
+  }
+
+  #encode(operation: Operation, collection: CollectionInfo, parts: DraftParts): Draft {
     const { uuid, key, before, document, old } = parts;
     const recordKey = this.#state.recordKey(collection, uuid);
     const owner = recordKey.subarray(recordKey.length - ownerBytes);
@@ -379,7 +407,7 @@ export class TransactionWriter {
 
   /** Reads all keys that the drafts must check against the snapshot, in one round trip. */
   async #readStored(
-    drafts: readonly (Draft | { readonly error: unknown })[],
+    drafts: readonly Attempted[],
   ): Promise<ReadonlyMap<KeyText, Uint8Array | undefined>> {
     const texts: KeyText[] = [];
     const keys: Uint8Array[] = [];
@@ -417,7 +445,7 @@ export class TransactionWriter {
 
   /** Also reads the records that own conflicting unique values, so that the error can name their keys. */
   async #readHolders(
-    drafts: readonly (Draft | { readonly error: unknown })[],
+    drafts: readonly Attempted[],
     found: Map<KeyText, Uint8Array | undefined>,
   ): Promise<void> {
     if (found.size === 0) return;

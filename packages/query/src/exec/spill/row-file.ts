@@ -25,6 +25,7 @@ const sameAsFirst = 0xc1;
 
 const unlimited: StoreLimits = {
   documentBytesMax: Infinity,
+  documentValuesMax: Infinity,
   depthMax: Infinity,
   attributesMax: Infinity,
   transactionWritesMax: Infinity,

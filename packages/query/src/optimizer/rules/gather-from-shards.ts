@@ -4,7 +4,7 @@ import { isMovable } from '../../expression/movable.ts';
 import type { CollectNode, GatherNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { reference } from '../../plan/build.ts';
 import type { Rule, RuleContext } from '../rule.ts';
-import { hasPrefix, Usage } from '../../plan/usage.ts';
+import { Usage } from '../../plan/usage.ts';
 import { definitionsOf, expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
 import { usesGlobalIndex } from '../../plan/route.ts';
 
@@ -74,7 +74,7 @@ function gather({ body, rest }: Split, scan: ScanNode, context: RuleContext): Ga
   const { document, projections } = scan.output;
   if (isGrouped || document === 'none') variables.delete(scan.variable);
   const isUsed = (steps: readonly string[]): boolean =>
-    usage.paths.some((path) => hasPrefix([steps], path));
+    usage.paths.some((path) => steps.every((step, i) => step === path[i]));
   return {
     type: 'gather',
     id: context.id(),

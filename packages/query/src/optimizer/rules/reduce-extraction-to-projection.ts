@@ -1,6 +1,6 @@
 import type { Pipeline, Projection, ScanNode, ScanOutput } from '../../plan/node.ts';
 import type { Rule } from '../rule.ts';
-import { hasPrefix, shortestPaths, Usage } from '../../plan/usage.ts';
+import { PathSet, shortestPaths, Usage } from '../../plan/usage.ts';
 
 /**
  * Projection pushdown: a scan decodes only the attributes that the query uses. It decodes the whole document only if
@@ -42,7 +42,8 @@ export function projections(
   early: readonly (readonly string[])[],
   late: readonly (readonly string[])[],
 ): Projection[] {
-  const others = shortestPaths(late).filter((path) => !hasPrefix(early, path));
+  const known = new PathSet(early);
+  const others = shortestPaths(late).filter((path) => !known.hasPrefixOf(path));
   return [
     ...early.map((steps): Projection => ({ steps, early: true })),
     ...others.map((steps): Projection => ({ steps, early: false })),

@@ -315,6 +315,7 @@ describe('fields', () => {
       'allowed: serializable, snapshot',
     ],
     ['POST', '/batch/get', { items: [1] }, 'INVALID_FIELD', 'items[0]'],
+    ['POST', '/batch/get', { items: ['k'.repeat(2001)] }, 'INVALID_FIELD', 'items[0]'],
     ['POST', '/batch/get', { item: [] }, 'UNKNOWN_FIELD', 'did you mean items?'],
     [
       'POST',

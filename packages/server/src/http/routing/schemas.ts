@@ -27,10 +27,12 @@ export const anyJson: z.ZodType<Value> = z
     description: 'Any JSON value.',
   });
 
+export const referenceLengthMax = 2000;
+
 export const reference: z.ZodString = z
   .string()
   .min(1)
-  .max(2000)
+  .max(referenceLengthMax)
   .meta({
     description: 'An entity: a URN, or `collection/key`.',
     examples: [

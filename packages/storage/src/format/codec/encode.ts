@@ -11,11 +11,20 @@ const encoder = new TextEncoder();
  * UTF-8, arrays, maps with string names in attribute order. No extension types.
  */
 export function encodeValue(writer: ByteWriter, value: Value, limits: StoreLimits): void {
+  valuesLeft = Infinity;
   write(writer, value, limits, 1);
 }
 
-/** Starts a map of `count` attributes; `encodeAttribute` then writes each. */
-export function encodeMapHeader(writer: ByteWriter, count: number): void {
+/** The number of values that the document being encoded may still have. */
+let valuesLeft = Infinity;
+
+/** Starts a document of `count` attributes; `encodeAttribute` then writes each. */
+export function encodeDocumentHeader(writer: ByteWriter, count: number, limits: StoreLimits): void {
+  valuesLeft = limits.documentValuesMax - count;
+  encodeMapHeader(writer, count);
+}
+
+function encodeMapHeader(writer: ByteWriter, count: number): void {
   writer.reserve(5);
   if (count < 16) writer.bytes[writer.length++] = 0x80 | count;
   else if (count < 0x10000) short(writer, 0xde, count);
@@ -84,6 +93,7 @@ function writeNested(
   if (writer.length > limits.documentBytesMax * 2) refuseSize(limits);
   if (Array.isArray(value)) {
     const items = value as readonly Value[];
+    if ((valuesLeft -= items.length) < 0) refuseValues(limits);
     encodeArrayHeader(writer, items.length);
     for (let i = 0; i < items.length; i++) write(writer, items[i]!, limits, depth + 1);
     return;
@@ -91,6 +101,7 @@ function writeNested(
   const names = Object.keys(value);
   if (names.length > limits.attributesMax)
     refuse(`has an object of ${names.length} attributes; ${limits.attributesMax} are allowed`);
+  if ((valuesLeft -= names.length) < 0) refuseValues(limits);
   encodeMapHeader(writer, names.length);
   for (const name of names) {
     encodeName(writer, name);
@@ -100,6 +111,12 @@ function writeNested(
 
 function refuse(what: string): never {
   throw themisError('LIMIT_EXCEEDED', { message: `the document ${what}` });
+}
+
+function refuseValues({ documentValuesMax }: StoreLimits): never {
+  refuse(
+    `has more than ${documentValuesMax} array elements and attributes in total; split it into several documents`,
+  );
 }
 
 export function refuseSize(limits: StoreLimits): never {

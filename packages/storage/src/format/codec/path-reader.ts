@@ -68,13 +68,13 @@ function buildTree(paths: readonly AttributePath[]): Node {
 }
 
 function buildNode(pending: readonly Pending[], depth: number): Node {
-  const names = [...new Set(pending.map(({ path }) => path.steps[depth]!))];
-  return {
-    wanted: names.map((name) => {
-      const here = pending.filter(({ path }) => path.steps[depth] === name);
-      return buildWanted(name, here, depth);
-    }),
-  };
+  const byName = new Map<string, Pending[]>();
+  for (const each of pending) {
+    const name = each.path.steps[depth]!;
+    if (!byName.has(name)) byName.set(name, []);
+    byName.get(name)!.push(each);
+  }
+  return { wanted: [...byName].map(([name, here]) => buildWanted(name, here, depth)) };
 }
 
 function buildWanted(name: string, here: readonly Pending[], depth: number): Wanted {

@@ -71,6 +71,8 @@ class CollectionRowEncoder implements RowEncoder {
   }
 
   tryAddJson(text: Uint8Array, start: number, end: number): boolean {
+    // A value takes at least two characters, so only a long text can have too many. The general path counts them.
+    if (end - start > 2 * this.#context.limits.documentValuesMax) return false;
     const at = this.#out.length;
     const json = this.#json;
     if (!json.write(text, start, end)) return false;

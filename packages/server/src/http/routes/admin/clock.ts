@@ -75,7 +75,7 @@ async function clocksOf({ cluster: { nodes } }: Services, confirm: boolean): Pro
       return { id, error: error.message };
     }
   };
-  return json(200, { nodes: await Promise.all(nodes.ids.map(clockOf)) });
+  return json(200, { nodes: await Promise.all(nodes.memberIds.map(clockOf)) });
 }
 
 function isoOf(ms: number): string {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { isObject, type Value, type ValueObject } from '@themisdb/base';
-import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
+import { getEntities, removeEntities, TimeSlice, writeEntities } from '@themisdb/database';
 import {
   stringifyJson,
   themisError,
@@ -17,6 +17,7 @@ import {
   errorBody,
   jsonObject,
   reference,
+  referenceLengthMax,
   rev,
 } from '../../routing/schemas.ts';
 import { validateLong } from '../../routing/validate.ts';
@@ -164,7 +165,7 @@ function mustItems(ctx: RequestContext, body: Value): readonly string[] {
   const items = isObject(body) ? body['items'] : undefined;
   const isGood =
     Array.isArray(items) &&
-    items.every((item) => typeof item === 'string') &&
+    items.every((item) => typeof item === 'string' && item.length <= referenceLengthMax) &&
     Object.keys(body as ValueObject).length === 1;
   if (!isGood) getRequestFault(body);
   checkCount(ctx, (items as string[]).length);
@@ -186,34 +187,49 @@ function checkCount(ctx: RequestContext, count: number): void {
   });
 }
 
-/**
- * Charges the request's memory lease for decoding and serializing the records. Throws if they do not
- * fit.
- */
-function mustFitResponse(
-  { memory }: RequestContext,
-  results: Awaited<ReturnType<typeof getEntities>>,
-): void {
-  let bytes = 0;
-  for (const result of results) if (!('error' in result)) bytes += 4 * result.byteLength;
-  if (memory.tryAdd(bytes)) return;
-  if (memory.used + bytes <= memory.quota.leaseMax) throw memoryExhausted(memory);
-  throw themisError('LIMIT_EXCEEDED', {
-    message: `the entities of this batch have ${bytes / 4} bytes, which is too much for one response; ask for fewer at a time`,
-    details: { limit: 'response' },
-  });
+/** The response is joined and encoded without yielding. */
+const responseBytesMax = 64 * 1024 * 1024;
+
+/** Returns a function that raises the charge for a response to the given size of its entities. */
+function responseCharge({ memory }: RequestContext): (bytes: number) => void {
+  let charged = 0;
+  return (bytes) => {
+    // The entities are held as records, as pieces of text, as the joined text, and as its bytes.
+    const more = Math.max(0, 4 * bytes - charged);
+    const isPossible = bytes <= responseBytesMax && memory.used + more <= memory.quota.leaseMax;
+    if (!isPossible)
+      throw themisError('LIMIT_EXCEEDED', {
+        message: `the entities of this batch have at least ${bytes} bytes, which is too much for one response; ask for fewer at a time`,
+        details: { limit: 'response' },
+      });
+    if (!memory.tryAdd(more)) throw memoryExhausted(memory);
+    charged += more;
+  };
 }
 
+/** The length of text after which the response checks its size and its time slice. */
+const checkedUnits = 64 * 1024;
+
 async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<HttpResponse> {
-  const results = await getEntities(ctx.session, items);
-  mustFitResponse(ctx, results);
-  let found = 0;
-  const parts = results.map((result, i) => {
-    const head = `{"ref":${JSON.stringify(items[i])},`;
-    if ('error' in result) return `${head}"error":${JSON.stringify(result.error)}}`;
-    found++;
-    return `${head}"entity":${stringifyJson(result.document())}}`;
-  });
+  const charge = responseCharge(ctx);
+  const results = await getEntities(ctx.session, items, charge);
+  const slice = new TimeSlice(ctx.session);
+  const parts: string[] = [];
+  let [found, units, checked] = [0, 0, 0];
+  for (const result of results) {
+    const head = `{"ref":${JSON.stringify(items[parts.length])},`;
+    const isFound = !('error' in result);
+    const part = isFound
+      ? `${head}"entity":${stringifyJson(result.document())}}`
+      : `${head}"error":${JSON.stringify(result.error)}}`;
+    parts.push(part);
+    if (isFound) found++;
+    units += part.length;
+    if (units - checked < checkedUnits) continue;
+    // JSON can be six times as long as the stored form.
+    charge((checked = units));
+    if (slice.isOver) await slice.next();
+  }
   const body = `{"results":[${parts.join(',')}],"found":${found},"failed":${items.length - found}}\n`;
   return { status: 200, body };
 }

@@ -198,3 +198,38 @@ describe('import', () => {
     await small.stop();
   });
 });
+
+test('a refused change is visible neither in the collections nor in the change feed', async () => {
+  const columns = [
+    { name: 'n', type: 'int' },
+    { name: 'price', type: 'decimal' },
+  ];
+  const get = async (path: string): Promise<unknown> => (await server.send('GET', path)).json;
+  const alter = (json: object) => server.send('PATCH', '/collections/child', { json });
+  for (const name of ['parent', 'child'])
+    await server.send('POST', '/collections', { json: { name, model: 'relational', columns } });
+  await server.aql('FOR i IN 1..2 INSERT {n: 1} INTO child');
+  const observe = (): Promise<unknown[]> =>
+    Promise.all(['/collections/parent', '/collections/child', '/changefeed?limit=1000'].map(get));
+  const before = await observe();
+  const refused = [
+    await alter({ alterColumns: [{ name: 'price', notNull: true }] }),
+    await alter({ alterColumns: [{ name: 'n', type: 'uuid' }] }),
+    await alter({ addColumns: [{ name: 'z', type: 'int', unique: true, default: 1 }] }),
+    await alter({ addForeignKeys: [{ column: 'n', references: { collection: 'parent' } }] }),
+    await server.send('POST', '/collections/child/indexes', {
+      json: { fields: ['n'], unique: true },
+    }),
+    await server.send('PUT', '/entity/child/k', { json: { price: '1,5' } }),
+  ];
+  expect(refused.map(({ status }) => status >= 400)).not.toContain(false);
+  expect(refused.at(-1)!.json.error.message).toMatch(/column price .* the value was "1,5"$/);
+  expect(await observe()).toEqual(before);
+
+  expect((await alter({ alterColumns: [{ name: 'n', notNull: true }] })).json.schemaVersion).toBe(
+    2,
+  );
+  expect((await alter({ dropColumns: ['price'] })).json.schemaVersion).toBe(3);
+  await server.send('POST', '/collections/child/indexes', { json: { fields: ['n'] } });
+  expect(await get('/collections/child')).toMatchObject({ schemaVersion: 4 });
+});

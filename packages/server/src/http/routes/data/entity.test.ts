@@ -336,12 +336,31 @@ describe('batches', () => {
   });
 });
 
-test('a PUT with a wrong _key or half an edge does not create its collection', async () => {
-  for (const json of [{ _key: 5 }, { _key: 'other' }, { _from: 'users/a' }]) {
-    const put = await server.send('PUT', `/entity/urn:themis:graph:default:roads:${uuid}`, {
-      json,
+test.each([
+  ['graph', { _key: 5 }, {}],
+  ['graph', { _key: 'other' }, {}],
+  ['graph', { _from: 'users/a' }, {}],
+  ['document', { _id: 17 }, {}],
+  ['document', { _urn: 'other' }, {}],
+  ['document', { a: Array.from({ length: 500_001 }, () => 0) }, {}],
+  ['document', {}, { 'if-none-match': 'no tag' }],
+  ['vector', { embedding: [0, 0] }, {}],
+])('refused PUT %# does not create its %s collection', async (model, json, headers) => {
+  const path = `/entity/urn:themis:${model}:default:roads:${uuid}`;
+  expect((await server.send('PUT', path, { json, headers })).status).toBe(400);
+  expect((await server.send('GET', '/collections/roads')).status).toBe(404);
+});
+
+test('a batch get ends as soon as its entities are too large for one response', async () => {
+  await server.send('POST', '/collections', { json: { name: 'large' } });
+  await server.aql('INSERT {_key: "k", text: REPEAT("\\u0001", 1000000)} INTO large');
+  const get = (count: number) =>
+    server.send('POST', '/batch/get', {
+      json: { items: Array.from({ length: count }, () => 'large/k') },
     });
-    expect(put.status).toBe(400);
-    expect((await server.send('GET', '/collections/roads')).status).toBe(404);
-  }
+  expect((await get(2)).json.found).toBe(2);
+  // The stored form of twenty would fit, but their JSON does not.
+  expect((await get(20)).code).toBe('LIMIT_EXCEEDED');
+  const { message } = (await get(10_000)).json.error;
+  expect(Number(/at least (\d+) bytes/.exec(message)![1])).toBeLessThan(100_000_000);
 });

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { isObject, type ValueObject } from '@themisdb/base';
+import { hasCode, isObject, type ValueObject } from '@themisdb/base';
 import {
   Collections,
   getEntity,
@@ -159,7 +159,12 @@ function putRoute(path: string): Route {
       const [reference, document] = [params['urn']!, mustDocument(body)];
       const put = (): Promise<HttpResponse> => write(ctx, reference, document, 'put', query);
       if (!looksLikeUrn(reference) || !mayCreateCollection(ctx)) return put();
-      return new Collections(ctx.session).createImplied(reference, document).then(put);
+      // The first attempt reports all errors that do not depend on the collection.
+      return put().catch(async (error: unknown) => {
+        if (!hasCode(error, 'COLLECTION_NOT_FOUND', 'NAMESPACE_NOT_FOUND')) throw error;
+        await new Collections(ctx.session).createImplied(reference, document);
+        return put();
+      });
     },
   });
 }

@@ -383,3 +383,14 @@ test('a tag of more than 53 bits is refused', async () => {
   const { body } = await post('/ts/put', { collection: 'cpu', points });
   expect(body.error.code).toBe('INVALID_POINT');
 });
+
+test('the points of one very large write can be read', async () => {
+  await post('/collections', { name: 'dense', model: 'timeseries' });
+  const times = Array.from({ length: 200_000 }, (_, i) => start + ((i * 7919) % 200_000));
+  await post('/ts/put', { collection: 'dense', series: [{ tags: {}, times, values: times }] });
+  const { json } = await server.send('POST', '/ts/query', {
+    json: { collection: 'dense', limit: 2, keep: 'last' },
+  });
+  const values = [start + 199_998, start + 199_999];
+  expect(json.series).toMatchObject([{ values, has_more: true }]);
+});

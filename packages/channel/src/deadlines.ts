@@ -11,7 +11,7 @@ export interface Expiring {
 export class Deadlines {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #sets = new Map<number, Set<Expiring>>();
-  /** The keys of `#sets`, ascending. */
+  /** The times at which deadlines are due, in ascending order. They are the keys of `#sets`. */
   readonly #steps: number[] = [];
   #timer: TimerHandle | undefined;
   #timerStep = Infinity;

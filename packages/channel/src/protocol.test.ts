@@ -392,7 +392,8 @@ describe('a peer that overloads this side', () => {
         expect(about(3)).toEqual([frameTypes.error]);
         const refusal = raw.frames.find(({ callId }) => callId === 3)!;
         expect(new TextDecoder().decode(refusal.body)).toContain('TOO_MANY_REQUESTS');
-        // A handler that ignores its signal keeps its slot; a stream releases it.
+        // A handler that ignores its abort signal still counts towards the limit on concurrent calls. A
+        // cancelled stream does not.
         await say(cancel(2), request(4, 0, 1));
         expect(about(4)).toEqual([frameTypes.error]);
         await say(cancel(1), request(5, 0, 1), request(6, 0, 1));

@@ -22,10 +22,13 @@ export interface ClusterOptions {
   readonly nodes: ClusterNodes;
   /** The leadership of each shard, by shard number. */
   readonly shards: ReadonlyMap<number, Leadership>;
-  /** Four characters that identify this run of the node. They are generated anew at every start. */
+  /**
+   * Four random characters, generated at every start, that distinguish this process from earlier ones on the
+   * same node.
+   */
   readonly run: string;
   readonly leaderWaitMs: number;
-  /** Whether the node was started to join an existing cluster, whose shards it has to learn. */
+  /** Whether the node was started to join an existing cluster. Such a node does not know the shards yet. */
   readonly joins?: boolean | undefined;
 }
 
@@ -155,10 +158,13 @@ export class Cluster {
   }
 
   /**
-   * Whether this node is ready to serve requests, and if not, why. A ready node has the catalog, knows
-   * the shards, and can reach the leader of at least one. In every shard where it votes and can reach the
-   * leader, it must also have caught up once since startup. A shard without a leader affects all nodes
-   * equally, so it does not make any of them unready.
+   * Whether this node is ready to serve requests, and if not, why. A node is ready when:
+   *
+   * - it has the catalog and knows which shards exist;
+   * - it can reach the leader of at least one shard; and
+   * - each of its voting replicas that can reach a leader has caught up at least once since startup.
+   *
+   * A shard without a leader affects all nodes equally, so it does not make any of them unready.
    */
   get readiness(): Readiness {
     if (this.#isDraining) return 'stopping';

@@ -226,8 +226,9 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   /**
-   * How long the oldest range-reading transaction has been retrying; see `RetryPriority`. Range moves
-   * consult this, because each of their steps forces such a transaction to restart.
+   * For how long the oldest transaction that scans a key range has been retrying; see `RetryPriority`. Each
+   * step of a range move forces such a transaction to restart, so moves use this value to decide when to
+   * pause.
    */
   get repeatedScanMs(): number | undefined {
     return this.#context.retryPriority.repeatedScanMs;
@@ -364,7 +365,7 @@ export class Coordinator implements Store, ChangeFeed {
       try {
         return await readDistributedChanges(this.#context, view, request);
       } catch (error) {
-        // A conflict here means that a pinned state was lost in a leader change, so retry.
+        // A conflict here means that a shard's snapshot was lost when its leader changed, so retry.
         if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
       } finally {
         view.release();
@@ -452,14 +453,18 @@ export class Coordinator implements Store, ChangeFeed {
     }
   }
 
-  /** Returns a view of the shard of a co-located namespace, or else of a snapshot of all shards. */
+  /**
+   * Returns a view for reading a namespace. A co-located namespace lives on one shard, so the view covers
+   * only that shard. Otherwise it is a snapshot of all shards.
+   */
   async #namespaceView(options: TransactionOptions): Promise<DistributedView> {
     const { namespace, asOf } = options;
     const catalog = this.catalog();
     if (namespace === undefined || asOf !== undefined || !catalog.isColocated(namespace))
       return this.#snapshotView(options);
     const view = new DistributedView(this.#viewDeps, options, catalog);
-    // The shard checks all definitions now, so that no later read finds this node's catalog outdated.
+    // Have the shard verify all of the namespace's collection definitions up front. Otherwise a later read
+    // could fail on finding that this node's catalog is out of date.
     for (const { id } of catalog.collections(namespace)) view.use(id);
     try {
       await view.pin([ringRangeOfPrefix(namespace)]);

@@ -102,7 +102,7 @@ class Follower {
   async read(store: ChangeFeed, limit: number): Promise<boolean> {
     const after = this.#after;
     const { changes, next, hasMore } = await store.readChanges({ after, limit });
-    // A node that has died can still finish a read from the states that it had pinned.
+    // A node that has died can still finish a read from the snapshots that it had opened.
     if (after !== this.#after) return true;
     this.changes.push(...changes);
     this.#after = next;

@@ -176,8 +176,8 @@ test.each(['dropIndex', 'truncateCollection', 'dropCollection'] as const)(
       const goOnChanging = await held;
       let goOn: (() => void) | undefined;
       void hold('commitPrepared').then((given) => (goOn = given));
-      // Insert until a unique value's claim lands on a different shard from its entity, which needs
-      // two-phase commit.
+      // Insert until the entry that reserves a unique value lands on a different shard from its entity, so
+      // that the insert needs two-phase commit.
       for (let isbn = 0; ; isbn++) {
         await runTransaction(store, {}, (t) => t.insert(books, doc({ isbn })));
         if (goOn !== undefined) break;

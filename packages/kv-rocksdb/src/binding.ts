@@ -133,7 +133,7 @@ export class Cursor {
   readonly #iterator: NativeIterator;
   readonly #keysOnly: boolean;
   #entries: KvEntry[] = [];
-  /** The last call on the iterator, settled or not. */
+  /** The promise of the most recent call on the iterator, which may still be pending. */
   #last: Promise<void>;
   #closed: Promise<void> | undefined;
 

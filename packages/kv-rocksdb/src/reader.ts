@@ -17,7 +17,10 @@ interface Turn {
   readonly requests: Request[];
 }
 
-/** The minimum number of keys for which a native call is split: about half a millisecond of reading. */
+/**
+ * A batch of reads is split into several native calls only if it has at least this many keys, which take
+ * about half a millisecond to read.
+ */
 const splitKeysMin = 128;
 /** The maximum number of native calls per turn, which is the default size of the thread pool. */
 const splitMax = 4;
@@ -35,7 +38,10 @@ export class Reader {
     this.#live = live;
   }
 
-  /** Returns the values in the order of the keys. `session` may be closed after `send(session)`. */
+  /**
+   * Returns the values in the order of the keys. The read is queued, so call `send(session)` before closing
+   * the session.
+   */
   read(session: NativeSession, keys: readonly Uint8Array[]): Promise<Values> {
     return new Promise((resolve, reject) => {
       const turn = this.#turn(session);

@@ -9,7 +9,7 @@ export interface MapEntry<V> {
 }
 
 interface Chunk<V> {
-  /** The generation that may modify this chunk in place. Any other must copy it first. */
+  /** Identifies the map that may modify this chunk in place. Any other map must copy the chunk first. */
   readonly owner: Generation;
   readonly entries: MapEntry<V>[];
   /** A search structure over the entries. It is discarded when they change. */

@@ -192,7 +192,7 @@ export class TupleWriter {
     }
   }
 
-  /** Writes the prefix that the encodings of all strings beginning with `text` share, and no others have. */
+  /** Writes a key prefix that matches exactly the encoded strings that begin with `text`. */
   stringPrefix(text: string): this {
     this.#string(text);
     this.#at--;

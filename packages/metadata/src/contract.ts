@@ -9,8 +9,9 @@ export interface MetadataEntry {
  * A linearizable key-value store for strings. Keys and values are well-formed Unicode without U+0000.
  * Keys are not empty, and values are smaller than 1 MiB.
  *
- * Every call rejects with METADATA_UNAVAILABLE on a failure or timeout. A `put` that fails in this way
- * may have taken effect, or may still do so while `expected` matches. A refused `put` has no effect.
+ * Every call rejects with METADATA_UNAVAILABLE on a failure or timeout. A `put` that fails in this way may
+ * have taken effect, or may still take effect later as long as the key has the `expected` revision. A `put`
+ * that is refused because the revision differs has no effect.
  *
  * @example
  * const entry = await store.get('shards');

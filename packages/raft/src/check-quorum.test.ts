@@ -175,7 +175,7 @@ describe('a group that checks its quorum', () => {
     expect(network.terms).toEqual([1, 1, 3]);
     network.heal();
     network.tick(1);
-    // Its response to the heartbeat carries its term, and makes the leader step down.
+    // The node's response to the heartbeat carries its higher term, which makes the leader step down.
     expect([network.at(1).role, network.at(1).term]).toEqual(['follower', 3]);
     // Without a leader, node 1 holds no lease any more.
     network.campaign(3);

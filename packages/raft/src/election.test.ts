@@ -119,7 +119,7 @@ describe('requests for votes', () => {
     expect([core.state, core.term, core.vote, core.lead]).toEqual(before);
   });
 
-  // The voter holds entries of terms 2 and 2; the terms of both nodes are equal.
+  // The voter's log has two entries, both of term 2. The voter and the candidate are in the same term.
   test.each<[number, number, boolean]>([
     [0, 1, false],
     [0, 2, false],

@@ -75,8 +75,8 @@ function reset(raft: RaftState, term: number): void {
 }
 
 /**
- * The context of a vote request during a leadership transfer. It overrides the leader lease on other
- * nodes.
+ * Marks a vote request as part of a leadership transfer. Nodes consider such a request even if they have
+ * recently heard from the leader.
  */
 export const CAMPAIGN_TRANSFER: Uint8Array = utf8Encode('CampaignTransfer');
 

@@ -60,9 +60,9 @@ export function handleAppend(raft: RaftState, message: Message): void {
 }
 
 /**
- * Rejects an append, with a hint of where the logs may match. The hint is our last entry, at or before the
- * rejected index, whose term does not exceed the leader's term at that index. Our entries with higher
- * terms cannot be in the leader's log (Raft paper, end of section 5.3).
+ * Rejects an append, and tells the leader where the two logs may match. Starting at the rejected index, the
+ * hint moves back past every local entry whose term is higher than the leader's term at that index. Such
+ * entries cannot be in the leader's log (Raft paper, end of section 5.3).
  */
 function rejectAppend(raft: RaftState, { from: to, index, logTerm }: Message): void {
   const { log } = raft;

@@ -112,9 +112,9 @@ function handleAppendResp(raft: RaftState, message: Message, progress: Progress)
 }
 
 /**
- * Handles a rejected append: the follower lacks the preceding entry. Its hint is the last index and term
- * at which the logs may match. Backing up to our last entry with at most that term skips whole terms in
- * one round trip (Raft paper, end of section 5.3).
+ * Handles an append that the follower rejected because it lacks the preceding entry. The follower sends a
+ * hint: the last index and term at which the logs may match. The leader goes back to its own last entry whose
+ * term is no higher, which skips whole terms in one round trip (Raft paper, end of section 5.3).
  */
 function handleRejection(raft: RaftState, message: Message, progress: Progress): void {
   const { type, from, index, rejectHint, logTerm } = message;

@@ -293,7 +293,10 @@ describe('applying', () => {
 });
 
 describe('positions of applying, in a log after entry 3 with entry 4 stable and entry 5 committed', () => {
-  /** A log with entries 4 to 6, which are applied up to `applied` and handed out up to `applying`. */
+  /**
+   * Returns a log with entries 4 to 6. Entries up to `applying` were handed to the application, and those up
+   * to `applied` are applied.
+   */
   function makeMidway(applied: number, applying: number, allowUnstable: boolean): RaftLog {
     const storage = new MemoryStorage();
     storage.applySnapshot(EMPTY_AT_3);

@@ -177,7 +177,10 @@ export class RaftLog {
     return { index: 0, term: 0 };
   }
 
-  /** May a candidate with this last entry be voted for (Raft paper section 5.4.1)? */
+  /**
+   * Whether a candidate's log, given by its last entry, is at least as up to date as ours. Only such a
+   * candidate may get our vote (Raft paper section 5.4.1).
+   */
   isUpToDate({ index, term }: EntryId): boolean {
     const ours = this.lastEntryId;
     return term > ours.term || (term === ours.term && index >= ours.index);
@@ -258,8 +261,8 @@ export class RaftLog {
     assert(index <= this.committed, () => `log: applying ${index} past commit ${this.committed}`);
     this.applying = index;
     this.#applyingBytes += bytes;
-    // If entries were left out, the next one would have exceeded the limit. Pause in that case too, or
-    // entries would be delivered in ever smaller batches.
+    // Pause when the size limit is reached. Also pause if committed entries were left out because they did
+    // not fit, or they would be delivered in ever smaller batches.
     this.#applyingPaused =
       this.#applyingBytes >= this.applyingBytesMax || index < this.#appliableIndex(allowUnstable);
   }
@@ -272,7 +275,8 @@ export class RaftLog {
     );
     this.applied = index;
     this.applying = Math.max(this.applying, index);
-    // A snapshot can overtake entries being applied, so the count could otherwise become negative.
+    // Installing a snapshot can finish before earlier entries are reported as applied, so clamp the byte
+    // count at zero.
     this.#applyingBytes = Math.max(0, this.#applyingBytes - bytes);
     this.#applyingPaused = this.#applyingBytes >= this.applyingBytesMax;
   }

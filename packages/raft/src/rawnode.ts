@@ -300,8 +300,8 @@ export class RawNode {
   }
 
   /**
-   * Queues the node's own acknowledgements first, because entries are faster to look up while they are
-   * unstable.
+   * Queues the responses that `advance` will process. The node's own acknowledgements come first, because
+   * they look up entries, which is faster while those entries are still in the in-memory (unstable) log.
    */
   #planAdvance(ready: Ready): void {
     const raft = this.#raft;

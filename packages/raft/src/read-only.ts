@@ -9,10 +9,10 @@ export interface ConfirmedRead {
 }
 
 /**
- * The leader's queue of ReadIndex requests (thesis section 6.4). Each request gets the next round
- * number, and heartbeats carry the newest. A response to round n confirms the leadership for all requests
- * up to n, so the confirmed round is the quorum's minimum, computed like a commit index. Request contexts
- * are not used for this, because clients may repeat them.
+ * The leader's queue of ReadIndex requests (thesis section 6.4). Each request gets the next round number, and
+ * heartbeats carry the newest number. A response to round n counts for all requests up to n. A request is
+ * confirmed once a quorum has responded to its round or a later one. Rounds are used instead of the requests'
+ * own contexts, because clients may reuse a context.
  *
  * Invariant: the queued requests have the rounds (#confirmed, #lastRound], in order.
  */

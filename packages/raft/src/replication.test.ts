@@ -33,7 +33,7 @@ function propose(core: Raft, text = 'x'): void {
   step(core, MessageType.Prop, { from: core.id, entries: [proposed(text)] });
 }
 
-/** A leader of two whose first entry has been sent and acknowledged by node 2. */
+/** Returns the leader of a two-node group, whose first entry node 2 has acknowledged. */
 function leaderOfTwo(terms: number[] = []): Raft {
   const leader = makeLeader({
     members: { voters: [1, 2] },
@@ -243,7 +243,8 @@ describe('commit rules', () => {
 });
 
 describe('a follower’s response to an append', () => {
-  // The follower holds terms 1, 2; the columns: previous entry, entries' terms, commit; last, commit.
+  // The follower's log has the terms 1, 2. The columns give the append (preceding entry, terms of its
+  // entries, commit index), and then the expected last index and commit index.
   test.each<[string, [number, number], number[], number, number, number, boolean]>([
     ['another entry before it', [2, 3], [], 3, 2, 0, true],
     ['a hole before it', [3, 3], [], 3, 2, 0, true],
@@ -323,7 +324,8 @@ describe('a rejected append skips terms on both sides', () => {
     });
     takeMessages(leader);
     const follower = makeCore({ id: 2, terms: followerTerms, hardState: { term: leader.term } });
-    // The first probe follows the entry before the leader's empty one.
+    // The leader's first probe assumes that the follower has everything before the leader's initial empty
+    // entry.
     const probe = { from: 1, term: leader.term, index: last, logTerm: term };
     step(follower, MessageType.App, { ...probe, entries: entriesFrom(last + 1, leader.term) });
     const rejection = takeOne(follower);

@@ -5,8 +5,8 @@ import { Interaction, runInteraction } from '@themisdb/testing/raft';
 import { beforeAll, expect, test } from 'vitest';
 
 /**
- * Our own scripts, in addition to etcd's, which gate G1 runs. `THEMIS_REWRITE=1` updates the expected
- * output; review the diff before committing it.
+ * Runs this project's own test scripts; etcd's scripts are run by `npm run conformance:raft`.
+ * `THEMIS_REWRITE=1` updates the expected output; review the diff before committing it.
  */
 const FOLDER = new URL('./testdata/', import.meta.url);
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));

@@ -107,10 +107,10 @@ export function storageAppend(raft: RaftState, work: StorageWork): Message[] {
 }
 
 /**
- * Builds the completion that marks all entries so far as stable. It names the end of the log even if
- * this Ready has no entries, because an earlier completion may have been ignored after a term change
- * (see `refuseStaleAppend`). Every term change produces a Ready with a hard state, and thus a
- * completion, so entries are always released eventually.
+ * Builds the response that marks all entries so far as durable. It names the last entry of the log even if
+ * this Ready has no entries, because an earlier response may have been ignored after a term change (see
+ * `refuseStaleAppend`). Every term change produces a new Ready, and with it a new response, so all entries
+ * are eventually marked as durable.
  */
 export function appendResponse(raft: RaftState, { snapshot }: StorageWork): Message[] {
   const { log } = raft;

@@ -91,9 +91,9 @@ function refuseOlder(raft: RaftState, message: Message): false {
 }
 
 /**
- * Handles the completion of a write from an earlier term. An in-flight write may overwrite its entries,
- * even with identical ones (the ABA problem), so they stay in the unstable log. A snapshot is committed
- * state, so its completion is always accepted.
+ * Handles the completion of a disk write that began in an earlier term. Its entries are not marked as
+ * durable: even if they match the current log, another write still in flight may overwrite them (the ABA
+ * problem). A written snapshot is always accepted, because it contains only committed state.
  */
 function refuseStaleAppend(raft: RaftState, message: Message): void {
   if (message.index !== 0) {

@@ -6,7 +6,9 @@ import { Network } from './testing/network.ts';
 import { proposed, roleOf } from './testing/values.ts';
 import { ConfChangeTransition, ConfChangeType, MessageType } from './contract/types.ts';
 
-/** Three members led by 1, of which 3 is cut off: a transfer to 3 stays in progress. */
+/**
+ * Returns a group of three led by node 1. Node 3 is cut off, so a leadership transfer to it never completes.
+ */
 function withTransferUnderWay(): { network: Network; leader: Member } {
   const network = new Network(3);
   const leader = network.elect(1);

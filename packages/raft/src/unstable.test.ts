@@ -152,7 +152,10 @@ describe('first index, last index and terms', () => {
 });
 
 describe('what is in progress', () => {
-  /** Entries from 5 on, the first `count` of them handed out. */
+  /**
+   * Returns an unstable log that starts at index 5. Its first `count` entries have been handed to the host
+   * for writing.
+   */
   function inProgress(count: number, ...terms: number[]): Unstable {
     const unstable = new Unstable(5);
     if (count > 0) unstable.truncateAndAppend(entries(5, ...terms.slice(0, count)));

@@ -83,8 +83,9 @@ export class Unstable {
   }
 
   /**
-   * Marks entries up to `id` as stable. If the term shows that they have since been replaced, nothing is
-   * released, and the replacement's own acknowledgement follows later.
+   * Marks the entries up to `id` as durable. If the entry at that index now has a different term, it was
+   * replaced while being written. The call is then ignored, and the write of the new entry is acknowledged
+   * later.
    */
   stableTo(id: EntryId): void {
     const term = this.term(id.index);

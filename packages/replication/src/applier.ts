@@ -71,8 +71,8 @@ export class Applier {
   }
 
   /**
-   * Drops the start of the log from the cache. A new replica does not know the initial membership, so
-   * any leader must send it a snapshot instead of replaying the log from index 1.
+   * Drops the first entries of the log from the cache, so that a new replica is always sent a snapshot.
+   * Replaying the log from index 1 would not work, because the log does not contain the initial membership.
    */
   compactInitialEntries(): void {
     const { log, machine } = this.#context;
@@ -99,7 +99,8 @@ export class Applier {
     const placed = decodePlacements(context, added);
     const membership = changedMembership(group.membership, confState, placed);
     group.set(membership);
-    // The new membership could elect another leader.
+    // End the read lease, because a quorum of the new membership could elect another leader before it
+    // expires.
     this.#reads.endLease();
     const nodes = [...membership.nodes].map(([replica, node]) => `${replica} on ${node}`);
     env.log.write('info', 'membership changed', { shard, ...confState, nodes: nodes.join(', ') });

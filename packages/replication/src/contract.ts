@@ -11,8 +11,8 @@ export interface RaftTransport {
   listen(receiver: RaftReceiver): void;
   send(to: number, batch: RaftBatch): void;
   /**
-   * Sends a node heartbeat. It should not overtake earlier batches, because that would wake quiesced
-   * groups needlessly.
+   * Sends a node heartbeat. It should not overtake earlier batches, because the receiver would see a mismatch
+   * and needlessly wake its idle (quiesced) Raft groups.
    */
   sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void;
   /**
@@ -51,16 +51,24 @@ export interface RaftBatch {
   readonly from: number;
   /** The recipient's replica id. */
   readonly to: number;
-  /** The sender's incarnation. A replica whose incarnation has changed has lost its disk and is ignored. */
+  /**
+   * A random number that identifies the sender's disk. If it changes, the sender has lost its data, and its
+   * messages are ignored.
+   */
   readonly incarnation: number;
-  /** The recipient's incarnation as known to the sender, or 0 if unknown. */
+  /** The `incarnation` of the recipient as known to the sender, or 0 if unknown. */
   readonly toIncarnation: number;
-  /** Whether the sender is a leader that has quiesced the recipient. */
+  /**
+   * Whether the sender is a leader that has told the recipient to stop ticking, because the group is idle.
+   */
   readonly isQuiesced: boolean;
   readonly messages: readonly Message[];
 }
 
-/** Stands in for the Raft heartbeats of all quiesced groups that two nodes share. */
+/**
+ * One heartbeat between two nodes. It replaces the Raft heartbeats of all idle (quiesced) groups that they
+ * share.
+ */
 export interface NodeHeartbeat {
   /** A positive number that identifies the sender's process, and changes at every restart. */
   readonly process: number;
@@ -71,11 +79,14 @@ export interface NodeHeartbeat {
    * was none.
    */
   readonly echo: { readonly process: number; readonly sentMs: number };
-  /** The hash of the quiesced groups that the sender leads and in which the recipient follows. */
+  /**
+   * A hash over the idle groups that the sender leads and the recipient follows. The recipient compares it
+   * with its own to detect disagreement.
+   */
   readonly hash: number;
   /**
-   * Whether the sender has detected a hash mismatch, so that the recipient must wake the groups that it
-   * leads and the sender follows.
+   * Set if the `hash` that the sender last received did not match its own. The recipient must then wake the
+   * idle groups that it leads and the sender follows.
    */
   readonly asksToWake: boolean;
   /**
@@ -156,9 +167,9 @@ export interface Replica {
  * - `strong`: linearizable. Sees every write acknowledged anywhere before the call (thesis section 6.4).
  * - `bounded`: sees every write acknowledged more than `maxLagMs` ago.
  * - `atLeast`: sees the commit with this timestamp (`X-Themis-Commit-Token`), and all before it.
- * - `committed`: sees everything this replica knows to be committed. On a leader, such a read is strong if
- *   a leadership check (ReadIndex) follows it. The leader has to wait because a follower may have applied
- *   and exposed a commit before it did.
+ * - `committed`: sees everything this replica knows to be committed. Even a leader may have to wait for this,
+ *   because a follower can apply a commit first. On a leader, the read is strong if a leadership check
+ *   (ReadIndex) follows it.
  * - `eventual`: sees this replica's current state, however stale.
  */
 export type ReadMode =

@@ -80,7 +80,10 @@ export class CoreLoop {
     this.#drainReady();
   }
 
-  /** Sends empty batches so that otherwise silent members learn each other's incarnations. */
+  /**
+   * Sends an empty batch to each of the replicas, so that members that never exchange messages still learn
+   * each other's disk identity (incarnation).
+   */
   greet(replicas: readonly number[]): void {
     for (const id of replicas) this.send(id, []);
   }

@@ -43,8 +43,8 @@ export class CoreState {
   }
 
   /**
-   * The index that must be applied before a lease read, or undefined if this replica cannot hold a
-   * lease.
+   * The log index that must be applied before the leader serves a read under its lease. Undefined if this
+   * replica cannot hold a lease.
    */
   get leaseIndex(): number | undefined {
     return this.isLeading && this.term !== this.offeredTerm ? this.commitIndex : undefined;

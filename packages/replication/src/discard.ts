@@ -7,9 +7,9 @@ import { encodeMembership } from './membership.ts';
 import type { ReplicaLog } from './replica-log.ts';
 
 /**
- * Deletes the state and log of a replica that its group has removed. It leaves an empty membership
- * rather than the initial one, because removed replicas that believed they were initial voters could
- * elect a leader among themselves.
+ * Deletes the state and log of a replica that its group has removed. The replica is left with an empty
+ * membership. If it fell back to the initial membership, several removed replicas could take themselves for
+ * the initial voters and elect a leader.
  *
  * The deletion installs an empty snapshot, so it resumes at the next start after a crash.
  */

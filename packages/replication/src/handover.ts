@@ -38,8 +38,8 @@ export class Handover {
 
   /**
    * Offers leadership to the most up-to-date voter after the event loop was blocked for longer than an
-   * election timeout. Messages that arrived during the stall are read only after the tick that detects
-   * it, so peer activity is evaluated as of `sinceMs`, the start of the stall.
+   * election timeout. Messages that arrived during the stall have not been read yet, so all peers would look
+   * silent. Their activity is therefore judged as of `sinceMs`, the start of the stall.
    */
   afterStall(sinceMs: number): void {
     const { env, state, group, shard } = this.#context;

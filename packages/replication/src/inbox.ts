@@ -22,8 +22,8 @@ export class Inbox {
   readonly #context: ReplicaContext;
   readonly #deps: InboxDeps;
   /**
-   * With leases enabled, no vote is granted before this time, because a lease that this replica
-   * confirmed before it restarted may still be valid.
+   * With leases enabled, this replica grants no vote before this time. Before restarting, it may have
+   * confirmed a leader's lease that is still valid.
    */
   readonly #votesFromMs: number;
   #lastMisaddressed = 0;
@@ -59,9 +59,9 @@ export class Inbox {
   }
 
   /**
-   * Handles a batch addressed to another replica id. Ids only increase, so a batch for a lower id is
-   * stale. A higher id means that the group has added this node, for the first time or after removing
-   * it.
+   * Handles a batch that is addressed to a replica id other than this replica's. Ids only increase, so a
+   * batch for a lower id is stale. A higher id means that the group has just added this node, either for the
+   * first time or again after removing it.
    */
   #handleMisaddressed({ to, toIncarnation }: RaftBatch): void {
     const { log, env, shard } = this.#context;
@@ -80,8 +80,8 @@ export class Inbox {
   }
 
   /**
-   * Stops the replica if a peer knows it under another incarnation, because its earlier votes and
-   * acknowledgements are lost.
+   * Checks that the sender knows this replica by its current disk identity (incarnation). If not, this
+   * replica has lost its disk, and with it its earlier votes and acknowledgements, so it is stopped.
    */
   #isSameIncarnation({ from, toIncarnation }: RaftBatch): boolean {
     const { log, nodeId, group, fail } = this.#context;

@@ -3,15 +3,16 @@ import type { Wal } from '@themisdb/wal';
 import { ticksOf, type Timing } from './timing.ts';
 
 /**
- * The number of election timeouts after which the log counts as stalled. It is more than a silent peer
- * is allowed, so that a merely slow disk does not cause elections.
+ * The number of election timeouts after which the log counts as stalled. A silent peer is given only one, but
+ * the log gets more, so that a disk that is merely slow does not cause elections.
  */
 const stalledAfterElections = 2;
 
 /**
- * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. A node with
- * a stalled log cannot commit, so it stops sending both node heartbeats and its leaders' messages, which
- * makes other nodes take over. A full disk does not count as a stall, because its writes fail immediately.
+ * Detects a stalled log: writes are waiting, and none has completed for two election timeouts. A node with a
+ * stalled log cannot commit. It therefore stops sending heartbeats and Raft messages for the shards that it
+ * leads, so that other nodes take over. A full disk does not count as a stall, because writes then fail
+ * immediately.
  */
 export class LogStall {
   readonly #wal: Pick<Wal, 'stats'>;

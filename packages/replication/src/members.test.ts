@@ -170,7 +170,8 @@ test('a majority that lost its disks cannot overwrite the surviving replica', ()
     for (const id of others) group.wipe(id);
     group.crash(leader.nodeId);
     for (const id of others) await group.open(id, [1, 2, 3]);
-    // The two wiped nodes know only each other's new incarnations, so they cannot detect the data loss.
+    // The two wiped nodes have only ever seen each other's new disks, so neither can detect that the other
+    // has lost data.
     await group.open(leader.nodeId, [1, 2, 3]);
     await group.sleep(5000);
     const old = group.replica(leader.nodeId);
@@ -297,7 +298,7 @@ test.each([71, 72, 73, 74, 75, 76])(
       group.crash(other);
       group.cut(other);
       await group.open(other, [1, 2, 3]);
-      // It is alone, so no peer can tell it about the change.
+      // The replica is now the only member, so no peer can tell it about the change.
       await group.sleep(200);
       expect(votersOf(group.replica(other))).toEqual([1, 2, 3, 4]);
     }),

@@ -94,8 +94,8 @@ export class Members {
 
   async #placeReplica(node: number, endMs: number): Promise<number> {
     await this.#untilApplied(endMs);
-    // Use at least the node id. If the node was mistakenly started as an initial voter, its replica
-    // already has that id.
+    // Choose a replica id no lower than the node id. A node that was mistakenly started as an initial voter
+    // already uses its node id as its replica id, and would ignore messages for a lower one.
     const id = Math.max(this.#context.group.membership.nextReplica, node);
     const placements = encodePlacements(new Map([[id, node]]));
     this.#propose([{ type: ConfChangeType.AddLearnerNode, nodeId: id }], placements);

@@ -18,8 +18,8 @@ export interface Membership {
 }
 
 /**
- * The largest node id. In format 1, replica ids were node ids and used ids were not recorded, so only
- * ids above this are certainly unused.
+ * The largest possible node id. Format 1 used node ids as replica ids and did not record which had been used,
+ * so only replica ids above this number are certainly unused.
  */
 const nodeNumberMax = 1_000_000_000;
 const formats = { nodesAreReplicas: 1, current: 2 } as const;

@@ -2,7 +2,7 @@ import type { Env } from '@themisdb/base';
 import type { NodeHeartbeat, RaftTransport } from './contract.ts';
 import { ticksOf, type Timing } from './timing.ts';
 
-/** A quiesced replica, as seen by the node heartbeats that stand in for its Raft heartbeats. */
+/** An idle (quiesced) replica. Heartbeats between nodes take the place of its Raft heartbeats. */
 export interface Sleeper {
   /** Identifies the shard, term and last index at which the replica quiesced. See `hashOf`. */
   readonly hash: number;
@@ -11,7 +11,10 @@ export interface Sleeper {
 
 const hashModulus: number = 2 ** 52;
 
-/** Hashes a quiesced state to 52 bits. The hash of a set is the sum of these, so it is cheap to update. */
+/**
+ * Hashes the position at which a replica went idle to 52 bits. The hash of a set of replicas is the sum of
+ * their hashes, so it is cheap to update.
+ */
 export function hashOf(shard: number, term: number, index: number): number {
   const lane = (seed: number): number =>
     [shard, term, index, index / 2 ** 32].reduce((hash, value) => {
@@ -59,17 +62,14 @@ export class PeerNode {
   /** The tick at which the peer last resumed after a pause, other than a restart. */
   resumedTick: number = Number.NEGATIVE_INFINITY;
   /**
-   * The number of the peer's heartbeats whose hash matched `followed`. `matchedTick` is the tick of the
-   * latest one.
+   * The number of heartbeats from the peer that agreed with this node about the idle groups in `followed`.
+   * `matchedTick` is the tick of the latest such heartbeat.
    */
   matches = 0;
   matchedTick: number = Number.NEGATIVE_INFINITY;
-  /**
-   * A lower bound, on the local monotonic clock, for the time at which the peer sent the last matching
-   * heartbeat.
-   */
+  /** The peer sent its last matching heartbeat no earlier than this time on the local monotonic clock. */
   matchedAfterMs: number = Number.NEGATIVE_INFINITY;
-  /** Consecutive heartbeats that did not match. */
+  /** The number of consecutive heartbeats whose hash differed from that of `followed`. */
   mismatches = 0;
   /**
    * Whether the next heartbeat must ask the peer to wake the groups that it leads and this node follows.

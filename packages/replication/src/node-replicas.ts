@@ -193,8 +193,8 @@ export class NodeReplicas {
     const { heartbeats, ticking } = this.#ticker;
     if (this.#transport !== noTransport) this.#logStall.tick();
     for (const replica of ticking) replica.tick(nowMs);
-    // Tick the heartbeats after the replicas, so that a replica woken here counts this tick as missed
-    // and does not get it twice.
+    // Tick the heartbeats after the replicas. They may wake a replica, which then catches up on its missed
+    // ticks, including this one. In the other order, that replica would get this tick twice.
     heartbeats.tick();
     if (!this.#logStall.isStalled) heartbeats.sendWhenDue();
     this.#scheduleTick();

@@ -118,7 +118,7 @@ test('an idle snapshot is released', () =>
     await env.timers.sleep(idleMs - 1);
     expect(machine.held).toBe(1);
     await readAll(outgoing.serve({ id }, never));
-    // Counted from the last read.
+    // The idle timeout counts from the last read.
     await env.timers.sleep(idleMs - 1);
     expect(machine.held).toBe(1);
     await env.timers.sleep(2);

@@ -40,8 +40,9 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Reuses the latest snapshot if it reaches `firstIndex - 1` and the membership is unchanged (a replica
-   * that joined later would reject it). Otherwise takes a new snapshot of the current state.
+   * Returns a snapshot to send to a peer. The latest snapshot is reused if the retained log, which starts at
+   * `firstIndex`, continues it without a gap. The membership must also be unchanged, because a replica
+   * rejects a snapshot that does not list it. Otherwise a new snapshot is taken.
    */
   snapshot(firstIndex: number): Snapshot {
     const latest = this.#latest;
@@ -121,7 +122,10 @@ export class OutgoingSnapshots {
     for (const held of Array.from(this.#held.values())) this.#drop(held);
   }
 
-  /** The time that reading and sending a chunk has taken counts towards the rate limit. */
+  /**
+   * Pauses after a chunk to stay within the rate limit. The time spent reading and sending the chunk is
+   * deducted.
+   */
   #pause(bytes: number, tookMs: number, signal: AbortSignal): Promise<void> {
     const { env, bytesPerSecond } = this.#options;
     const pauseMs = (1000 * bytes) / bytesPerSecond - tookMs;

@@ -19,7 +19,10 @@ export class PeerActivity {
     this.#atMs.set(id, this.#clock.monotonicMs());
   }
 
-  /** While a group is quiesced, the heartbeats of these peers' nodes count as their messages. */
+  /**
+   * While the group is idle (quiesced), its replicas send no messages. A heartbeat from a peer's node then
+   * counts as activity of that peer.
+   */
   useNodeHeartbeats(nodes: ReadonlyMap<number, { readonly heardMs: number }> | undefined): void {
     for (const id of this.#nodes?.keys() ?? []) this.#atMs.set(id, this.#lastMs(id));
     this.#nodes = nodes;

@@ -2,10 +2,12 @@ import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from './contract.ts';
 
 /**
- * Detects peers that have lost their disk. The first incarnation seen for each replica id is stored
- * durably. A peer that returns with the same id but another incarnation has forgotten its votes and
- * acknowledgements and could help to elect a leader that lacks committed entries, so it is ignored. Its
- * node must rejoin under a new replica id.
+ * Detects peers that have lost their disk. Each replica has an incarnation, a random number that is chosen
+ * when its log is created. The first incarnation seen for each peer is stored durably.
+ *
+ * A peer that returns with a different incarnation has forgotten its votes and acknowledgements. It could
+ * help to elect a leader that lacks committed entries, so it is ignored, and its node must rejoin under a new
+ * replica id.
  *
  * Members that have not met yet exchange empty batches. Otherwise a follower known only to its leader
  * could return with an empty disk and be accepted by another follower.
@@ -35,7 +37,10 @@ export class Peers {
     return false;
   }
 
-  /** Returns the members whose incarnation is unknown here, or that do not know this replica's. */
+  /**
+   * Returns the members with which this replica has not yet exchanged incarnations (disk identities) in both
+   * directions.
+   */
   toGreet(): readonly number[] {
     const { group, log } = this.#context;
     const { peers } = log.state;

@@ -13,7 +13,7 @@ test('333 groups have leaders three election timeouts after their node died', ()
       expect(leadersOn(group, [2, 3])).toHaveLength(333);
       expect(leadersOn(group, [2]).length).toBeGreaterThan(100);
       expect(leadersOn(group, [3]).length).toBeGreaterThan(100);
-      // They quiesce without the dead node.
+      // The remaining replicas go idle (quiesce) even though one node is dead.
       expect(areQuiesced(group, [2, 3])).toBe(true);
     },
     { count: 333 },

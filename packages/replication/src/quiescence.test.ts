@@ -16,7 +16,7 @@ test('idle groups cost one heartbeat per pair of nodes, and no timer of their ow
       await group.sleep(10_000);
       expect(batches).toBe(0);
       expect(group.nodeHeartbeats - heartbeats).toBe((6 * 10_000) / heartbeatMs);
-      // 300 ticks and 300 deliveries.
+      // The only events should be 300 timer ticks and 300 heartbeat deliveries.
       expect(group.scheduler.events - events).toBeLessThan(610);
       const { members } = group.replica(1).status();
       expect(members.map(({ isActive }) => isActive)).toEqual([true, true, true]);

@@ -24,8 +24,8 @@ interface Sleep extends Sleeper {
    */
   readonly peers: ReadonlyMap<number, PeerNode>;
   /**
-   * Set only on a follower: the leader's node, and its count of matching heartbeats when the replica
-   * quiesced.
+   * Set only on a follower: the leader's node, and the value of its `matches` counter when this replica went
+   * idle.
    */
   readonly leader?: { readonly node: PeerNode; readonly matches: number };
 }
@@ -82,10 +82,12 @@ export class Quiescence {
   }
 
   /**
-   * A time such that every write acknowledged before it is applied on this follower, or -Infinity if none is
-   * known. A matching node heartbeat proves that the leader was still at this term and index after the time
-   * that the heartbeat echoes. If the leader and this follower together form a quorum, no other leader can
-   * have existed at that time.
+   * Returns a time such that this idle follower has applied every write acknowledged before it, or -Infinity
+   * if no such time is known.
+   *
+   * A node heartbeat with a matching hash shows that the leader had written nothing new when it sent the
+   * heartbeat. If the leader and this follower together form a quorum, no other leader can have existed at
+   * that time either.
    */
   get freshMs(): number {
     const { machine, log } = this.#context;
@@ -235,8 +237,8 @@ export class Quiescence {
   }
 
   /**
-   * If a quiesced leader has lost its quorum because followers went silent, advances its clock by the
-   * election timeout that has already passed.
+   * Handles an idle leader that wakes because too many followers have gone silent. It is given the ticks of
+   * the election timeout that has already passed, so that it steps down without waiting for another one.
    */
   #catchUpLeader({ peers }: Sleep): void {
     const { heartbeats, step } = this.#deps;
@@ -258,9 +260,10 @@ export class Quiescence {
   }
 
   /**
-   * Returns the number of ticks by which this follower delays its campaign. All followers of a failed node
-   * notice the failure at the same time, and their logs are equal. With hundreds of groups, random timeouts
-   * would split the vote in some, so the followers campaign in a fixed order that varies with the shard.
+   * Returns the number of ticks by which this follower delays its campaign. When a node fails, the followers
+   * of its idle groups all notice at the same moment. With hundreds of groups, random timeouts would split
+   * the vote in some of them. The followers therefore campaign in a fixed order, which differs from shard to
+   * shard.
    */
   #campaignDelay(): number {
     const { group, state, shard, log } = this.#context;

@@ -20,8 +20,8 @@ interface Round {
 export interface ReadsDeps {
   readonly quiescence: Pick<Quiescence, 'freshMs'>;
   /**
-   * Starts a ReadIndex round without waking the replica. A quiesced replica uses `oldestRoundMs` to
-   * notice a round that gets no response.
+   * Starts a ReadIndex round without waking an idle (quiesced) replica. Such a replica checks `oldestRoundMs`
+   * to notice when a round gets no response.
    */
   readonly readIndex: (context: Uint8Array) => void;
 }
@@ -137,7 +137,10 @@ export class Reads {
     return this.#context.machine.applied.timestamp >= timestamp;
   }
 
-  /** Checks the lease synchronously with the read, so that a clock that jumped ahead ends the lease. */
+  /**
+   * Whether the leader's lease allows a read right now. The clock is checked on every read, so that a lease
+   * that ran out during a pause is never used.
+   */
   #readsByLease(): boolean {
     const { state, machine } = this.#context;
     const index = state.leaseIndex;

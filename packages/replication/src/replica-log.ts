@@ -19,8 +19,8 @@ import { decodeState, encodeState, type KnownPeer, type ReplicaState } from './s
 /** WAL record kinds in addition to those of the store. */
 const kind = { confChange: 16, confChangeV2: 17, state: 18 } as const;
 /**
- * State records use a separate WAL group, so that WAL indexes equal Raft indexes in the shard's own
- * group.
+ * Returns the WAL group for a replica's state records (term, vote and peers). They are kept apart from the
+ * log entries, so that the WAL index of each entry equals its Raft index.
  */
 const stateGroupOf = (shard: number): number => (shard | 0x8000_0000) >>> 0;
 /** Returns the WAL groups that hold the records of a shard's replica. */
@@ -144,8 +144,8 @@ export class ReplicaLog implements Storage {
   // Called by the replica.
 
   /**
-   * Persists runs of entries and the hard state, waiting if the disk is full. A run may overwrite the
-   * tail of an earlier one.
+   * Persists the hard state and several sequences of consecutive entries, waiting if the disk is full. A
+   * later sequence may overwrite the end of an earlier one.
    */
   async append(
     runs: readonly (readonly Entry[])[],

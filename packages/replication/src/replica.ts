@@ -248,7 +248,10 @@ export class RaftReplica implements Replica {
 
   // Called by `NodeReplicas`.
 
-  /** Advances the core's logical clock by one tick. A quiesced replica only watches its ReadIndex rounds. */
+  /**
+   * Advances the Raft core's logical clock by one tick. An idle (quiesced) replica only checks whether a
+   * ReadIndex round is overdue.
+   */
   tick(nowMs: number): void {
     const { isStopped, timing } = this.#context;
     const roundMs = this.#reads.oldestRoundMs;
@@ -358,9 +361,9 @@ export class RaftReplica implements Replica {
   }
 
   /**
-   * Adopts the replica id that the group assigned when it added this node. Any existing state and log
-   * are kept, because a new replica could have received the same data. The vote is reset, because the
-   * new id has not voted.
+   * Adopts the replica id that the group assigned when it added this node. Any existing data and log entries
+   * are kept, because they came from the same group and are still valid. The vote is reset, because nothing
+   * has voted under the new id.
    */
   async #becomeReplica(id: number): Promise<void> {
     if (this.#isRenewing) return;

@@ -22,9 +22,9 @@ export interface ReplicaState {
   /** A snapshot installation in progress, which must be finished first at startup. */
   readonly installing: PendingInstall | undefined;
   /**
-   * A committed index, at or above that of the last applied membership change. A power failure can roll the
-   * engine back to before that change. Without this index, the replica would then act on an obsolete
-   * membership.
+   * A log index that is known to be committed, and is at or above the last applied membership change. A power
+   * failure can roll the engine back to before that change. This index lets the replica reapply the change at
+   * startup, instead of acting on an obsolete membership.
    */
   readonly changedAt: number;
   /** The replicas this one has heard from, by id. */
@@ -33,7 +33,7 @@ export interface ReplicaState {
 
 export interface KnownPeer {
   readonly nodeId: number;
-  /** The incarnation in the peer's first message. */
+  /** The peer's disk identity (see `ReplicaState.incarnation`), as given in its first message. */
   readonly incarnation: number;
 }
 

@@ -12,7 +12,7 @@ export function statusOf(
 ): ReplicaStatus {
   const { shard, nodeId, log, machine, group, state, core, failure } = context;
   const { hardState, softState } = core.basicStatus();
-  // An elected replica is not reported as the leader until it has applied all earlier commits.
+  // A newly elected replica is not reported as the leader until it has applied all earlier commits.
   const isElectedOnly = softState.lead === log.state.replicaId && !state.isLeading;
   return {
     shard,

@@ -7,9 +7,9 @@ export function isVoteRequest({ type }: Message): boolean {
 }
 
 /**
- * Defers a candidate's vote requests until its own vote is durable, whereas the core would send them
- * immediately. A replica that crashed in between would forget its vote, could win the same term twice,
- * and could then write different entries at indexes that it had already replicated.
+ * Holds back a candidate's vote requests until its vote for itself is durable. The Raft core would send them
+ * immediately. A candidate that crashed before the write would forget its vote, and could win the same term
+ * twice. It could then write different entries at indexes that it had already replicated.
  */
 export function deferVoteRequests(messages: readonly Message[]): readonly Message[] {
   if (!messages.some(({ type }) => type === MessageType.Vote)) return messages;

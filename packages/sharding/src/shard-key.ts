@@ -6,13 +6,14 @@ import { tokenOfText } from './token.ts';
 /**
  * The part of a collection's definition that determines where its entities lie on the token ring.
  *
- * With a shard key, it must be possible to locate an entity from either `collection/_key` or its URN,
- * without a lookup. The shard key value is therefore the **prefix** of the `_key`, and both the uuid and the
- * ring token begin with H, the upper 32 bits of xxh64(prefix). Each shard key value thus corresponds to one
- * range of 2^32 ring tokens, which is the same in every collection.
+ * Entities with the same shard key value must be stored together, and must be found from `collection/_key` or
+ * from their URN without a lookup. The shard key value is therefore the **prefix** of the `_key`, as `acme`
+ * is in `acme:42`. The entity's uuid and its ring token (its position on the ring) both begin with the upper
+ * 32 bits of xxh64(prefix). Each shard key value thus corresponds to one range of 2^32 ring tokens, which is
+ * the same in every collection.
  *
- * In a co-located namespace, H is computed from the namespace's name instead, and affects only the ring
- * token. Keys and uuids have their ordinary form.
+ * In a co-located namespace, the upper 32 bits of the ring token come from the hash of the namespace's name
+ * instead. Keys and uuids have their ordinary form.
  *
  * The placement rule is always taken from the definition and never inferred from the version of a uuid,
  * because users may supply their own version 8 UUIDs. `loadTokenHash` must have resolved before calling any
@@ -29,8 +30,8 @@ export interface EntityPlacement {
 export const prefixBytesMax = 128;
 
 /**
- * Returns the prefix of a shard key value: its text with `%` and `:` percent-encoded. Undefined if the value
- * is not a string or an integer, or its prefix is empty or too long.
+ * Converts a shard key value to the prefix that keys begin with: its text, with `%` and `:` percent-encoded.
+ * Returns undefined if the value is not a string or an integer, or if the prefix would be empty or too long.
  */
 export function prefixOfValue(value: Value | undefined): string | undefined {
   if (typeof value === 'bigint') return prefixOfValue(String(value));
@@ -57,7 +58,7 @@ export function prefixOfId(id: string): string {
   return prefixOfKey(id.slice(id.indexOf('/') + 1));
 }
 
-/** Returns the ring tokens of all entities with this prefix. */
+/** Returns the range of the hash ring that holds all entities whose keys have this shard key prefix. */
 export function ringRangeOfPrefix(prefix: string): TokenRange {
   const start = valueBoundary(tokenOfText(prefix));
   return { start, end: start + tokensPerValue };

@@ -244,7 +244,8 @@ function makeContext(
 }
 
 function keyFiltersOf({ catalog, counters }: Recovered): KeyFilters {
-  // Unique indexes get no filter: a shard without rows may hold claims of rows on other shards.
+  // Unique indexes get no Bloom filter. A filter must start out empty, but even a shard without rows may hold
+  // unique index entries for rows on other shards.
   const keyFilters = new KeyFilters();
   for (const { id } of catalog.all()) {
     if (counters.get(id) > 0) continue;

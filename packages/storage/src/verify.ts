@@ -64,7 +64,10 @@ export interface ReplicaReport extends VerifyReport {
   readonly checksum: string;
 }
 
-/** Like `verify` for one replica, and safe during writes. Skips claims, which may be on other shards. */
+/**
+ * Like `verify` for one replica, and safe during writes. It skips the entries that reserve unique values,
+ * because they may be on other shards.
+ */
 export async function verifyReplica(store: Store, signal: AbortSignal): Promise<ReplicaReport> {
   if (!(store instanceof ShardStore)) throw new TypeError('a replica has a store of openStore()');
   const { context } = store;
@@ -93,7 +96,10 @@ interface ExpectedClaims {
 class Verifier {
   readonly #shards: readonly Shard[];
   readonly #faults: VerifyFault[] = [];
-  /** The expected number of claims of each unique index that was checked. */
+  /**
+   * For each unique index that was checked, the expected number of claims (the entries that reserve unique
+   * values).
+   */
   readonly #claims = new Map<number, ExpectedClaims>();
   readonly #hasClaims: boolean;
   readonly #signal: AbortSignal | undefined;
@@ -152,8 +158,8 @@ class Verifier {
   }
 
   /**
-   * Counts the claims of all indexes, which share one key space. Skips void claims and those of
-   * unfinished indexes.
+   * Counts the claims (the entries that reserve unique values) of all indexes, which share one key space.
+   * Claims of dropped, truncated or unfinished indexes are skipped.
    */
   async claims(): Promise<void> {
     const counts = new Map<number, number>();

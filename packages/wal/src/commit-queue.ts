@@ -155,8 +155,8 @@ export class CommitQueue {
       await this.#env.timers.yield();
       await this.#commitOne();
     }
-    // This happens in the same turn as the last check of the queue, so that no append waits for a loop
-    // that has ended.
+    // Clear this in the same event loop turn as the last check of the queue. Otherwise a new append could see
+    // the loop as running, and would never be written.
     this.#running = undefined;
     this.#events.idle();
   }

@@ -32,11 +32,11 @@ export interface LogLocation {
 /**
  * Crash recovery: verifies every frame of every segment, rebuilds the index, and truncates a torn tail.
  *
- * A batch is written only after the previous one is durable, and unwritten space is zero. Invalid data
- * at offset P of the last used segment is therefore a torn write unless a later batch was started. It is
- * corruption if an intact frame of a batch that starts after P follows, or if a later segment was
- * started. The first frame of each segment records where the previous segment ended, so a lost segment
- * end is detected as corruption too.
+ * A batch is written only after the previous one is durable, so a crash can damage only the last batch.
+ * Invalid data is therefore treated as a torn write, unless something proves that it had been synced: an
+ * intact frame of a later batch, or the start of a later segment. In that case the log is corrupt. The first
+ * frame of each segment records where the previous segment ended, so a segment that has lost its end is
+ * detected as corrupt too.
  */
 export async function recover(env: Env, place: LogLocation): Promise<Recovered> {
   await makeFolder(env.disk, place.folder);

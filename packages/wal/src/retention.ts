@@ -22,7 +22,10 @@ export class Retention {
   readonly #log: Log;
   #running: Promise<void> | undefined;
   #stopped = false;
-  /** The state of the log at the last check; nothing needs to be done while it is the same. */
+  /**
+   * A summary of the log at the last check. While the summary is unchanged, no segment can have become
+   * removable.
+   */
   #seen = '';
 
   constructor(segments: Segments, index: LogIndex, queue: CommitQueue, log: Log) {

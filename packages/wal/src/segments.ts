@@ -35,8 +35,8 @@ export class Segments {
   }
 
   /**
-   * The space reserved in each segment for truncation frames, which are the only way to free a full
-   * disk.
+   * The space that each segment keeps free for truncation records. Truncating the log is the only way to free
+   * a full disk, so these records must always fit.
    */
   get reservedBytes(): number {
     return Math.min(64 * 1024, this.#sizes.segmentBytes >> 4);

@@ -13,8 +13,9 @@ import { pump } from './pump.ts';
 import { SendWindow } from './send-window.ts';
 
 /**
- * A call served by this side. It ends when its handler has settled and the last frame was sent,
- * even if the caller has given up earlier: a handler that ignores its signal keeps its slot.
+ * A call that this side serves. The call ends when its handler has settled and the last frame has been sent,
+ * even if the caller has given up earlier. A handler that ignores its abort signal therefore still counts
+ * towards the limit on concurrent calls.
  */
 export class IncomingCall implements CallContext, Expiring {
   readonly requestBytes: number;

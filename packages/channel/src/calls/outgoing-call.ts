@@ -11,8 +11,9 @@ import { pump } from './pump.ts';
 import { SendWindow } from './send-window.ts';
 
 /**
- * A call made by this side. It settles for the caller on the response, the deadline, a cancellation or the
- * closing of the channel. Its id is reused only after the peer's last frame for it has arrived.
+ * A call made by this side. The caller gets a result or an error as soon as the response arrives, the
+ * deadline passes, the call is cancelled or the channel closes. The call id is reused only after the peer has
+ * sent its last frame for the call.
  */
 export abstract class OutgoingCall implements Expiring {
   readonly id: number;

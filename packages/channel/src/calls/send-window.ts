@@ -1,4 +1,7 @@
-/** Bytes a chunk takes from the window: its length plus a constant, so that empty chunks count too. */
+/**
+ * Returns how much of the flow-control window a chunk uses up: its length plus a constant overhead, so that
+ * empty chunks are not free.
+ */
 export function costOf(chunk: Uint8Array): number {
   return chunk.length + 32;
 }

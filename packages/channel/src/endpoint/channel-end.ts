@@ -266,8 +266,8 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   }
 
   /**
-   * Skips write batching when only one call is in flight. Connections between nodes always batch, because
-   * Raft messages may join the batch.
+   * Sends the next frame without waiting for a write batch if only one call is in flight. Connections between
+   * nodes always wait, because Raft messages may join the batch.
    */
   #hurry(): void {
     if (this.peer.role === 'client' || this.peer.role === 'server') this.#link.hurry?.();

@@ -133,7 +133,10 @@ export class ConnectingPeer implements Peer {
     else await channel.close();
   }
 
-  /** Waits for the channel, and returns it with the call's options and the time left. */
+  /**
+   * Waits for the current connection attempt. Returns the channel, and the call's options with the deadline
+   * reduced by the time spent waiting.
+   */
   async #whenTried(options: CallOptions): Promise<{ channel: ShardChannel; rest: CallOptions }> {
     if (this.#channel !== undefined) return { channel: this.#channel, rest: options };
     const { clock } = this.#options.env;

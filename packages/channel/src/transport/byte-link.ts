@@ -143,8 +143,9 @@ export class ByteLink implements FrameLink {
   }
 
   /**
-   * Replies to a ping, unless much data is already queued. That data also proves that this side is
-   * alive, and a peer that pings without reading must not be able to exhaust this side's memory.
+   * Replies to a ping, unless a lot of data is already queued for the peer. The queued data will show the
+   * peer that this side is alive. Skipping the reply also keeps a peer that pings without reading from
+   * exhausting this side's memory.
    */
   #pong(): void {
     if (this.#writer.bufferedBytes > pongsBytesMax) return;

@@ -33,7 +33,7 @@ export class Outbox {
     return this.#slab;
   }
 
-  /** The offset in the slab at which the space reserved last ends. */
+  /** The offset in the slab just past the most recently reserved bytes. */
   get end(): number {
     return this.#to;
   }

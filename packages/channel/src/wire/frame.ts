@@ -8,7 +8,7 @@ export const frameTypes = {
   goodbye: 0x02,
   ping: 0x03,
   pong: 0x04,
-  /** The rest of a message whose last frame had the flag `more`. */
+  /** Carries the next part of a long message, after a frame with the flag `more`. */
   continuation: 0x05,
   /** u16 operation, body. Call id 0. */
   message: 0x10,
@@ -37,10 +37,10 @@ export const frameFlags = {
   mac: 0x80,
 } as const;
 
-/** Type, flags and call id: the minimum value of `length`. */
+/** The size of the type, flags and call id fields, which is the smallest valid frame `length`. */
 export const headBytes = 6;
 export const lengthBytes = 4;
-/** The longest fixed part at the start of a body: operation and deadline. */
+/** The maximum size of the fixed fields at the start of a body: an operation number and a deadline. */
 export const fixedBytesMax = 6;
 
 /** Returns the size of the fixed fields at the start of the body, for a frame type. */

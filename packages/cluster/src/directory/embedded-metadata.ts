@@ -34,7 +34,8 @@ export class EmbeddedMetadata implements MetadataStore {
   put(key: string, value: string, expected: string | undefined): Promise<string | undefined> {
     const swap = async (term: number): Promise<string | undefined> => {
       if ((await this.get(key))?.revision !== expected) return undefined;
-      // Within a term this object is the only writer, so the comparison is valid unless the term changed.
+      // Nothing else writes the metadata during this node's term as leader. The revision compared above is
+      // therefore still current, unless the term has changed.
       if (this.#leadership.replica.status().term !== term) throw this.#leadership.notLeader();
       return String(await this.#records.put(key, value));
     };

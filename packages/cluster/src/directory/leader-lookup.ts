@@ -10,13 +10,13 @@ export interface LeaderLookupDeps {
 
 const retryMs = 100;
 /**
- * When a request is waiting for a shard's leader, all nodes are polled once in this many rounds, because
- * the directory's list of members may be out of date.
+ * While a request is waiting for a shard's leader, every nth polling round asks all nodes instead of only the
+ * shard's members, because the directory's list of members may be out of date.
  */
 const roundsPerBroadcast = 10;
 /**
- * When no request is waiting for a shard's leader, its members are polled in each of this many rounds,
- * which covers an election. After that, they are polled only once in this many rounds.
+ * Limits polling when no request is waiting for a shard's leader. The shard's members are polled in each of
+ * the first n rounds, which is long enough for an election, and after that only in every nth round.
  */
 const idleRounds = 30;
 

@@ -21,9 +21,9 @@ const awaitMsMax = 500;
  * local replica, so it needs neither a leader nor an RPC.
  *
  * Invariants:
- * 1. A node stores a state or a directory only if it comes from the log of shard 1.
- * 2. A node deletes its replica only if that log shows a membership that is newer than the replica and
- *    does not include it.
+ * 1. A node accepts a cluster state or a shard directory only if it comes from the log of shard 1.
+ * 2. A node deletes one of its replicas only if that log lists the shard's members without the replica, and
+ *    the list was written after the replica was added.
  */
 export class LogFollower {
   readonly #deps: LogFollowerDeps;
@@ -66,7 +66,7 @@ export class LogFollower {
     });
   }
 
-  /** Resolves when this node has applied a version of the state, or after half a second. */
+  /** Resolves when this node has applied the given version of the cluster state, or after half a second. */
   async awaitState(version: number): Promise<void> {
     const { env, copy } = this.#deps;
     const endMs = env.clock.monotonicMs() + awaitMsMax;

@@ -69,8 +69,8 @@ export class PeerLookup {
     if (this.#hasLeader) return leadership.hasCaughtUp ? nodes.dropHints() : undefined;
     const { isMember } = leadership;
     const responses = await Promise.all(this.#sources().map((id) => this.#ask(id)));
-    // Discard the responses if this node's membership changed meanwhile. A member must not trust nodes
-    // that it knows only from an introduction.
+    // Discard the responses if this node joined or left the cluster in the meantime. While waiting to join, a
+    // node accepts a list of peers from any node, and it must not rely on that list once it is a member.
     if (leadership.isMember !== isMember) return;
     if (this.#hasLeader || this.#isClosed || responses.length === 0) return;
     const { index } = this.peers;

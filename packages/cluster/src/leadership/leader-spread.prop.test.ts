@@ -2,7 +2,10 @@ import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { offersOf, type ShardLeader } from './leader-spread.ts';
 
-/** The view of node `own`, given the leaders of shards 1, 2, …, when every node can become a leader. */
+/**
+ * Returns the shards as node `own` sees them, given the leader of each shard. Every node is able to take over
+ * any shard.
+ */
 function seenBy(
   own: number,
   leaders: readonly (number | undefined)[],

@@ -17,8 +17,8 @@ export interface Offer {
 }
 
 /**
- * Finding the successors of a shard is costly, so the search stops after this many shards, provided that
- * it has found a possible transfer.
+ * Finding out which nodes could take over a shard is costly. Once a possible leadership transfer has been
+ * found, the search therefore examines no more than this many shards.
  */
 const comparedMax = 16;
 
@@ -70,7 +70,7 @@ export class LeaderSpread {
   readonly #options: LeaderSpreadOptions;
   #timer: TimerHandle | undefined;
   #isStopped = false;
-  /** The version at which no transfer could have improved the balance. */
+  /** The value of `options.version()` when leadership was last found to be balanced. */
   #balancedAt: string | undefined;
 
   constructor(options: LeaderSpreadOptions) {
@@ -115,8 +115,8 @@ export class LeaderSpread {
         nodeId,
         [...shards].map((each) => leaderOf(each, isUpToDate)),
       );
-    // A follower can catch up without changing the version, so assume here that all followers have
-    // caught up.
+    // The result is cached until `version()` changes, which does not happen when a follower catches up. So
+    // leadership counts as balanced only if no transfer would help even with all followers caught up.
     if (offers(() => true).length === 0) this.#balancedAt = version();
     // Skip nodes that stall intermittently. They would otherwise regain leadership between stalls, and
     // each stall would delay requests.

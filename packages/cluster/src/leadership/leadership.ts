@@ -24,7 +24,7 @@ export class Leadership {
   #isVoter = false;
   #isCatchingUp = false;
   #term = 0;
-  /** The last term in which this node led and had applied everything committed before that term. */
+  /** The last term in which this node was the leader and had applied all entries of earlier terms. */
   #readyTerm: number | undefined;
   #isFailed = false;
   #hasCaughtUp = false;
@@ -55,7 +55,10 @@ export class Leadership {
     return this.#replica;
   }
 
-  /** The replica of a shard that this node leads, or of shard 1, which every node opens. */
+  /**
+   * The local replica, which must exist. Use it only for a shard that this node leads, or for shard 1, which
+   * every node has.
+   */
   get replica(): Replica {
     assert(this.#replica !== undefined, 'this node has a replica of the shard');
     return this.#replica;

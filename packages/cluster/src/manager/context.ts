@@ -29,13 +29,13 @@ export interface ManagerContext {
 }
 
 /**
- * Binds jobs to signed requests outside the metadata store, so that write access to the store is not
- * enough to forge a job.
+ * Links each job to the operator's signed request. The link is kept outside the metadata store, so that write
+ * access to that store is not enough to forge a job.
  */
 export interface JobAuthorizer {
   /** Records the moves that a new job's signed request authorizes, and resolves with that request. */
   bind(job: Job): Promise<string | undefined>;
-  /** Rejects unless the job matches the one that was bound and its signature is still valid. */
+  /** Rejects unless the job is unchanged since `bind` was called and its signature is still valid. */
   check(job: Job): Promise<void>;
 }
 

@@ -9,7 +9,10 @@ import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { surveyTimeoutMs, type Survey } from '../placement/survey.ts';
 
-/** Each shard issues timestamps from its own residue class modulo this number; see `HybridClock`. */
+/**
+ * The maximum number of shards. To keep timestamps unique across shards, each shard issues only timestamps
+ * that leave its own remainder when divided by this number; see `HybridClock`.
+ */
 export const shardsMax = 1024;
 
 /** How long to wait for a node to come up. Operators often add a node right after starting it. */
@@ -77,7 +80,10 @@ export async function greet(
   return statusOfNode(nodes, id, surveyTimeoutMs);
 }
 
-/** Returns an initial voter of the newest shard that is still a member and may not have opened that shard. */
+/**
+ * Returns a node that was chosen as an initial voter of the newest shard but may not have opened that shard
+ * yet. Nodes that have left the cluster are ignored.
+ */
 export function absentFounder(
   { initialVoters, shards }: ClusterState,
   { statuses }: Survey,

@@ -17,8 +17,8 @@ export interface JobProgress extends Pick<Job, 'entities' | 'bytes' | 'done'> {
 /** The interval at which progress is saved, and nodes are polled for latency and disk space. */
 const reportMs = 1000;
 /**
- * The interval at which nodes are polled for transactions that need the move to pause, and the longest
- * such pause.
+ * How often the nodes are asked whether any transaction needs the move to pause, and how long such a pause
+ * may last.
  */
 const giveWayEveryMs = 200;
 const giveWayMsMax = 60_000;
@@ -98,9 +98,9 @@ export class JobRun {
   }
 
   /**
-   * A transaction that scans a collection and then writes conflicts with every step of a move. To avoid
-   * starving it, the move pauses for such transactions that are currently being retried on any node, but
-   * not for later ones.
+   * Pauses the move so that conflicting transactions can finish. A transaction that scans a collection and
+   * then writes conflicts with every step of a move, and could otherwise be retried forever. The move waits
+   * only for the transactions that are already being retried, not for those that start later.
    */
   async #pauseForRetries(signal: AbortSignal): Promise<void> {
     const { env, survey } = this.#context;

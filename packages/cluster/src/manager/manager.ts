@@ -43,8 +43,8 @@ export class Manager {
   readonly #directory: DirectoryWriter;
   #lastSurvey: Survey | undefined;
   /**
-   * The inputs of the last cleanup of the cluster state. While they are unchanged, the manager reads and writes
-   * nothing.
+   * The inputs from which the cluster state was last cleaned up. The cleanup is skipped until one of them
+   * changes, so an idle manager does not access the metadata store.
    */
   #tidiedFrom: readonly unknown[] = [];
   /** The manager's term and the id of the last job when the current load measurement started. */
@@ -85,7 +85,7 @@ export class Manager {
     }
   }
 
-  /** Writes the copy in shard 1 to a metadata store that has lost the state. */
+  /** Restores the cluster state in a metadata store that has lost it, from the copy kept in shard 1. */
   restoreMetadata(): Promise<ClusterState> {
     return this.#context.keeper.restore();
   }
@@ -184,7 +184,8 @@ export class Manager {
   }
 
   /**
-   * Updates the state from a survey: drops removed nodes, and records the shard count and the shard map.
+   * Updates the cluster state from the status that the nodes report: drops removed nodes, and records the
+   * shard count and the shard map.
    */
   #tidied(state: ClusterState, seen: Survey): ClusterState {
     const { shardMap, shardCount } = this.#context.ranges;

@@ -65,7 +65,10 @@ export class Placer {
   #term = 0;
   /** The moves that have begun, by shard. */
   readonly #begun = new Map<number, BegunMove>();
-  /** The last placement and cluster state for which no replica had to move. */
+  /**
+   * Identifies the placement and cluster state for which planning last found nothing to move. Planning is
+   * skipped until they change.
+   */
   #idleAt: string | undefined;
 
   constructor(context: ManagerContext, everyMs: number) {
@@ -154,10 +157,10 @@ export class Placer {
   }
 
   /**
-   * Transfers the manager role before this node is removed, so that the new manager runs the removal. If
-   * leadership were transferred only in the last step, this node might be removed before it could forward
-   * the request, and would wrongly report a failure.
-   * @throws NOT_LEADER, unless no other voter takes over.
+   * Hands the manager role to another node before this node is removed, so that the new manager carries out
+   * the removal. If the role were handed over only in the last step, this node might be removed before it
+   * could forward the request, and would wrongly report a failure.
+   * @throws NOT_LEADER once another node has taken over. Returns normally if no voter takes over.
    */
   async #handOver(): Promise<void> {
     const first = this.#context.shards.get(1)!;
@@ -262,7 +265,8 @@ export class Placer {
         if (isDone()) return;
         await timers.sleep(pollIntervalMs, signal);
       } catch (error) {
-        // The previous manager may still have a move in flight, which can invalidate the survey.
+        // The previous manager may still have a move in flight. The placement that the nodes reported may
+        // then be out of date, so tolerate a few refusals.
         const isRefused = hasCode(error, 'MEMBER_CHANGE_REFUSED') && ++refusals <= refusalsMax;
         if (!isRefused && !hasCode(error, 'NO_LEADER', 'METADATA_UNAVAILABLE')) throw error;
         await timers.sleep(pollIntervalMs, signal);
@@ -299,7 +303,8 @@ export class Placer {
         this.#idleAt = fingerprint;
         return false;
       }
-      // Reading through the keeper fails if a newer manager has fenced this one.
+      // Stop if the list of leaving nodes has changed. This read also fails if a newer manager has taken
+      // over.
       if (String((await keeper.read()).leaving) !== leaving) return true;
       for (const { shard, change } of started)
         env.log.write('info', 'placing a replica', { shard, ...change });
@@ -365,7 +370,10 @@ export class Placer {
       }));
   }
 
-  /** @throws NO_LEADER if a shard has never had a leader to report its members. */
+  /**
+   * Builds the current placement from the status of the nodes.
+   * @throws NO_LEADER if the members of a shard are unknown because it has never had a leader.
+   */
   #placementOf(
     seen: Survey,
     leaving: readonly number[] = this.#context.copy.state?.leaving ?? [],

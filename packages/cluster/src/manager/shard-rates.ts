@@ -6,7 +6,10 @@ interface Sample {
   readonly counts: ReadonlyMap<number, readonly number[]>;
 }
 
-/** The length of the measurement window, in manager runs. A shorter burst does not make a shard hot. */
+/**
+ * The number of samples over which rates are averaged. The manager takes one sample per periodic run, so a
+ * brief burst of requests does not make a shard count as hot.
+ */
 const samplesKept = 10;
 
 /** Computes the requests per second of each shard from the counters of all nodes. */

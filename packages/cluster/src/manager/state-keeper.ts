@@ -37,7 +37,7 @@ type Change = (state: ClusterState) => ClusterState;
  * 2. Reject with NOT_LEADER if the state carries a later term.
  * 3. Apply the change and set this manager's term. If the result differs, write it with a
  * compare-and-swap on the revision, and restart from step 1 if that fails. The swap is the commit point.
- * 4. Commit the state to shard 1, unless that is the store. All nodes read it from there.
+ * 4. If the metadata store is external, also commit the state to shard 1, from which all nodes read it.
  *
  * A crash before the swap changes nothing. After a crash between steps 3 and 4, the copies on the nodes
  * lag until the next manager reads the store.
@@ -156,8 +156,8 @@ export class StateKeeper {
   }
 
   /**
-   * Verifies the MAC. A state equal to the local copy needs none, because earlier versions did not write
-   * one.
+   * Verifies the message authentication code (MAC) of the stored state. A state that equals this node's copy
+   * is accepted without one, because earlier releases did not write a MAC.
    */
   #isAuthentic(text: string, stored: ClusterState, known: ClusterState): boolean {
     const { mac } = this.#options.metadata;

@@ -1,8 +1,9 @@
 import { stepBytesMax } from '@themisdb/coordinator';
 
 /**
- * Bounds the slowdown of a move to a factor of four. High latency may have other causes, and a move that
- * is too slow never catches up with the writes to its range.
+ * The smallest share of the time that a throttled move keeps working. Together with the smallest step size,
+ * it limits the slowdown to a factor of four. A limit is needed because high latency may have other causes,
+ * and a move that is too slow never catches up with the writes to its range.
  */
 const shareMin = 1 / 2;
 const shareKept = 3 / 4;
@@ -10,9 +11,9 @@ const shareRegained = 1 / 8;
 const stepBytesMin = 4096;
 
 /**
- * Limits the rate of range moves to the operator's limit, and backs off while user latency is above the
- * goal. Like TCP congestion control (AIMD), it reduces its share of the time and its step size
- * multiplicatively, and restores them additively.
+ * Keeps range moves within the operator's rate limit, and slows them further while user latency is above the
+ * goal. To slow down, a move pauses longer and takes smaller steps. As in TCP congestion control (AIMD), it
+ * slows down sharply and speeds up gradually.
  */
 export class Throttle {
   readonly #bytesPerSecond: number;

@@ -24,7 +24,7 @@ export interface AdmissionsDeps {
 }
 
 interface Admitted {
-  /** The version of the state that last changed this record. */
+  /** The version of the cluster state that last changed this record. */
   version: number;
   nodes: number[];
   shards: number;
@@ -35,10 +35,11 @@ interface Admitted {
 const file = 'admitted.json';
 
 /**
- * The nodes and shards that this node accepts as part of a secured cluster: those that existed when it
- * joined, and those for which it has since verified a signed request. The record is stored in the node's
- * own folder, which the manager cannot write. Each signed request is therefore accepted only once, and
- * its effect outlives the revocation of its operator.
+ * The nodes and shards that this node accepts as part of a secured cluster. They are those that existed when
+ * this node joined, plus those added since by an operator's signed request that this node has verified.
+ *
+ * The list is stored in the node's own data folder, where the manager cannot change it. As a result, a signed
+ * request cannot be replayed, and a node stays admitted even if the operator who added it is later revoked.
  */
 export class Admissions {
   /** The reason why this node refuses to open the newest shards in the cluster state. */

@@ -47,7 +47,10 @@ export interface ShardGuardDeps {
  */
 export class ShardGuard {
   readonly #deps: ShardGuardDeps;
-  /** For each shard and signed request, the job for which the request was first used. */
+  /**
+   * The job for which each signed request was first used, keyed by shard and request. It prevents the reuse
+   * of a request for another job.
+   */
   readonly #plans = new Map<string, string>();
 
   constructor(deps: ShardGuardDeps) {

@@ -30,7 +30,7 @@ export interface ClusterNodesOptions {
   readonly network: Network;
   readonly clusterId: string;
   readonly nodeId: number;
-  /** A router forwards requests unchanged from its clients. Default `node`. */
+  /** A `router` holds no data, and only forwards its clients' requests unchanged. Default `node`. */
   readonly role?: 'node' | 'router' | undefined;
   /** `host:port` on which this node listens for other nodes; undefined for a single node. */
   readonly listen: string | undefined;
@@ -352,8 +352,8 @@ export class ClusterNodes {
   }
 
   /**
-   * Reads the clocks of a node, local or remote. With `confirm`, that node first ends its retention
-   * hold; see `RetentionHold`.
+   * Reads the clocks of this node or another one. If `confirm` is set, that node first accepts the current
+   * time as correct, so that data expires by it again; see `RetentionHold`.
    */
   async clockAt(
     node: number,

@@ -24,7 +24,10 @@ export interface NodeReport {
   readonly is_full: boolean;
   /** The 99th percentile latency of user requests over the last few seconds. */
   readonly p99_ms: number;
-  /** How long the node's oldest range-reading transaction has been retrying after a conflict. */
+  /**
+   * For how long the oldest transaction that scans a key range on this node has been retrying after
+   * conflicts.
+   */
   readonly repeated_scan_ms?: number | undefined;
   /**
    * The number of requests that the node has served as leader since it started, per shard, starting with
@@ -71,7 +74,7 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly readiness: Readiness;
   /** The shards of which this node has a replica. */
   readonly shards: readonly ShardBody[];
-  /** Changes whenever the role, leader or members of one of these replicas change. */
+  /** Changes whenever the role, leader or members of any replica in `shards` change. */
   readonly shards_version?: string | undefined;
   /** How many shards the cluster has. */
   readonly shard_count: number;
@@ -111,7 +114,7 @@ export interface NodeStatusSources {
   readonly version: string;
   readonly audit?: NodeStatus['audit'];
   readonly shardsVersion?: string | undefined;
-  /** If this equals `shardsVersion`, the caller has the shards already, and they are omitted. */
+  /** The `shardsVersion` that the caller saw last. If it is still current, the list of shards is omitted. */
   readonly knownShardsVersion?: string | undefined;
 }
 

@@ -186,7 +186,10 @@ class Candidates {
     return this.#down.has(id);
   }
 
-  /** Returns the voters that may give up a replica: if some are unreachable, only those. */
+  /**
+   * Returns the voters whose replicas may be moved. If any voter is unreachable, only the unreachable ones
+   * are returned.
+   */
   movable(voters: readonly number[]): readonly number[] {
     const down = voters.filter((id) => this.isDown(id));
     return down.length > 0 ? down : voters;
@@ -196,7 +199,10 @@ class Candidates {
     return this.#loads.get(id) ?? 0;
   }
 
-  /** The sum of the node's `closeness` to the other voters. */
+  /**
+   * Scores how many failure domains a node shares with the other voters, as the sum of its `closeness` to
+   * each. Lower is better.
+   */
   crowding(id: number, voters: readonly number[]): number {
     const own = this.#domains.get(id) ?? [];
     return without(voters, id).reduce(
@@ -205,7 +211,10 @@ class Candidates {
     );
   }
 
-  /** Sorts nodes by their distance from the voters, furthest first, and then by load. */
+  /**
+   * Sorts nodes from best to worst candidate: first by how few failure domains they share with the voters,
+   * then by load.
+   */
   ranked(ids: readonly number[], voters: readonly number[]): number[] {
     return [...ids].sort(
       (a, b) =>
@@ -213,7 +222,10 @@ class Candidates {
     );
   }
 
-  /** Returns the best replacement for a voter, and how much it would reduce crowding. */
+  /**
+   * Returns the best node to replace a voter, and by how much the replacement would reduce the sharing of
+   * failure domains (see `crowding`).
+   */
   successor(
     id: number,
     voters: readonly number[],
@@ -269,7 +281,7 @@ function spreadOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | u
   return undefined;
 }
 
-/** Moves a replica to a less loaded node, provided that this does not increase crowding. */
+/** Moves a replica to a less loaded node, unless the voters would then share more failure domains. */
 function evenOut(nodes: Candidates, { voters }: PlacedShard): MemberChange | undefined {
   for (const nodeId of [...nodes.movable(voters)].sort((a, b) => nodes.load(b) - nodes.load(a))) {
     const next = nodes.successor(nodeId, voters);
@@ -350,8 +362,8 @@ function mayManage(node: PlacedNode): boolean {
 }
 
 /**
- * Whether too many voters share a datacenter, rack or machine, so that its loss would cost them their
- * majority, and this node lies outside that failure domain.
+ * Whether the voters are concentrated in a datacenter, rack or machine that does not contain this node. They
+ * count as concentrated if losing that failure domain would leave them without a majority.
  */
 function weakensMajority(
   node: PlacedNode,

@@ -26,8 +26,8 @@ export interface Ownership {
   /** The number of shards, including empty ones. */
   readonly shards: number;
   /**
-   * Whether shard 1 should own no tokens, because it is also replicated to nodes that should hold no
-   * data.
+   * Whether shard 1 should own no part of the hash ring. Shard 1 is replicated to every node, so it must stay
+   * empty if some nodes are not meant to store user data.
    */
   readonly sparesFirst: boolean;
 }
@@ -66,8 +66,8 @@ export function movesFor(
 }
 
 /**
- * Returns moves that spread the ring evenly over `shards` and empty all other shards. Each move takes
- * the end of a shard's ranges.
+ * Returns the moves that divide the hash ring evenly among `shards` and empty all other shards. A shard that
+ * owns too much gives up the end of its ranges.
  */
 export function movesToEven(map: ShardMap, shards: readonly number[]): readonly RangeMove[] {
   const share = tokensEnd / BigInt(shards.length);
@@ -115,8 +115,8 @@ export function movesToSplit(map: ShardMap, from: number, to: number): readonly 
 }
 
 /**
- * Returns the last `size` tokens of a range, extended so that entities with the same shard key value
- * stay together.
+ * Returns the last `size` ring tokens of a range. The result is extended if necessary, so that entities with
+ * the same shard key value are not separated.
  */
 function lastPart({ start, end }: TokenRange, size: bigint): TokenRange {
   const cut = valueBoundary(end - size);

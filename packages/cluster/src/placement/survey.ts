@@ -116,10 +116,11 @@ export class Survey {
   }
 
   /**
-   * Returns the directory entry that a shard's leader reports, or undefined if the shard has no leader. A
-   * compromised node could falsely claim to lead a shard, and so cause the real replicas to be deleted. A
-   * claim is therefore accepted only if a member listed in the directory confirms that the node belongs to
-   * the group, or if none of the listed members reports a replica.
+   * Returns the directory entry that a shard's leader reports, or undefined if the shard has no leader.
+   *
+   * A compromised node could falsely claim to lead a shard, and so cause the real replicas to be deleted. A
+   * node is therefore believed only if one of the shard's known members confirms that the node is a member
+   * too, or if none of the known members reports having a replica.
    */
   entryOf(shard: number): DirectoryEntry | undefined {
     const reports = this.#reportsOn(shard);

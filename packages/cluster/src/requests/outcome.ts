@@ -14,7 +14,10 @@ export const inconclusiveCodes = [
   'IDEMPOTENCY_SHARD_DOWN',
 ] as const;
 
-/** Whether the error reports earlier commits, which prove leadership just as a successful commit does. */
+/**
+ * Whether the error says that part of the request was committed. Like a successful commit, that proves that
+ * this node was the leader.
+ */
 export function listsCommits(error: unknown): boolean {
   return isThemisError(error) && error.details['committed'] !== undefined;
 }
@@ -38,7 +41,10 @@ export function refusedOnArrival(): Error {
   });
 }
 
-/** Returns false for a request that the shutdown interrupted, because it may have partly taken effect. */
+/**
+ * Whether a SHUTTING_DOWN error means that the request was never started. A request that the shutdown
+ * interrupted, by contrast, may have partly taken effect.
+ */
 export function wasRefusedOnArrival(error: ThemisError): boolean {
   return error.code === 'SHUTTING_DOWN' && error.details['started'] === notStarted.started;
 }

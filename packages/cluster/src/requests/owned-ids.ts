@@ -1,8 +1,8 @@
 /**
  * Generates and parses the ids of transactions and cursors, each of which exists on only one node. An id
- * begins with the node's number and four characters that identify the node's current run, for example
- * `n2-x7Qa`. Any node can therefore forward a request to the owner of an id, and the owner can tell
- * whether the transaction or cursor was lost in a restart.
+ * begins with the node's number and four characters that change at every restart, for example `n2-x7Qa`. The
+ * number lets any node forward a request to the right node. The characters let that node tell whether the
+ * transaction or cursor was lost in a restart.
  */
 export class OwnedIds {
   readonly #node: number;

@@ -33,8 +33,8 @@ export interface Owned<Response> {
    */
   findStoredResponse(otherwise: Error): Promise<Response>;
   /**
-   * Like `findStoredResponse`, but if there is no stored response, prevents any commit with the key from
-   * succeeding later and rejects with TRANSACTION_LOST.
+   * Like `findStoredResponse`, but if no response is stored, first makes sure that no commit with this
+   * idempotency key can still succeed, and then rejects with TRANSACTION_LOST.
    */
   fence(): Promise<Response>;
 }
@@ -192,7 +192,10 @@ export class RequestRouter {
     }
   }
 
-  /** Runs the request as the leader, with the leadership check of invariant 3. */
+  /**
+   * Runs the request on this node, as the leader. Unless the request commits, the node confirms that it still
+   * leads before it responds (invariant 3).
+   */
   async #asLeader<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
   ): Promise<Response> {
@@ -253,8 +256,8 @@ export class RequestRouter {
   }
 
   /**
-   * Resolves with the stored response. Otherwise rejects with `error`, or with UNKNOWN_OUTCOME if the
-   * commit may still succeed.
+   * Resolves with the response stored under the request's idempotency key. If there is none, rejects with
+   * `error`, or with UNKNOWN_OUTCOME if the commit may still succeed.
    */
   async #findStoredResponse<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
@@ -265,8 +268,8 @@ export class RequestRouter {
     // Skip the lookup after the deadline. A commit that is still running locks the idempotency key, so
     // the lookup would block.
     if (request.remainingMs() <= 0) throw unknown;
-    // Even if the transaction's node has failed, its commit may still be in flight to a shard leader,
-    // and must be fenced off.
+    // Even if the transaction's node has failed, its commit may still be on the way to a shard leader. That
+    // commit must be blocked before the transaction is reported as lost.
     const isEnded = hasCode(error, 'TRANSACTION_NOT_FOUND');
     return (isEnded ? owned.findStoredResponse(error) : owned.fence()).catch((failure: unknown) => {
       const isSettled =

@@ -116,7 +116,10 @@ export class LeaderShard implements Shard {
     return this.#participant.decide(id, decision);
   }
 
-  /** If the write set is not found, leadership is checked, because a newer leader may have prepared it. */
+  /**
+   * Commits a prepared write set. If this replica does not have the write set, it first confirms that it
+   * still leads, because the write set may have been prepared on a newer leader.
+   */
   async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
     this.calls++;
     const term = await this.#begin();
@@ -138,8 +141,8 @@ export class LeaderShard implements Shard {
     const { replica, isMember } = this.#leadership;
     if (!isMember) throw this.#leadership.notLeader();
     if (replica.isAlone) return;
-    // The commit token may come from another shard, and this shard's last commit may never reach it. So
-    // use a strong read instead of waiting for the token.
+    // The client's commit token may be a timestamp from another shard. If this shard is idle, its last commit
+    // may never reach that timestamp, so do a strong read instead of waiting.
     if (maxLagMs === 0 || replica.store.lastCommit < after) {
       this.leadershipChecks++;
       return await replica.awaitReadable({ type: 'strong' }, this.#options);

@@ -14,7 +14,7 @@ import * as c from './codecs.ts';
 
 /** A request larger than this is sent in its own RPC instead of being batched. */
 const batchedBytesMax: number = 64 * 1024;
-/** Releases of pinned states are batched for this long before they are sent. */
+/** Requests to release remote snapshots and cursors are collected for this long, and then sent together. */
 const releaseDelayMs = 50;
 
 interface Call {
@@ -26,9 +26,9 @@ interface Call {
 }
 
 /**
- * Sends calls to the shards of other nodes. Calls to one node that are made together share one RPC, so a
- * read of all shards costs one RPC per node and round. The results of a batch return one by one, so a shard
- * that waits for a lock does not delay the others.
+ * Sends calls to the shards of other nodes. Concurrent calls to the same node share one RPC, so calling every
+ * shard costs only one RPC per node. The results of a batch are returned one by one, so a shard that is
+ * waiting for a lock does not delay the others.
  */
 export class NodeCalls {
   /** The number of RPCs sent, except for releases. */
@@ -58,8 +58,8 @@ export class NodeCalls {
   }
 
   /**
-   * Schedules the release of a pinned state or cursor on another node. If the message is lost, the state
-   * or cursor eventually expires there.
+   * Schedules the release of a snapshot or cursor that another node holds for this one. If the message is
+   * lost, the snapshot or cursor eventually expires there.
    */
   release(node: number, id: number): void {
     const waiting = this.#unreleased.get(node);

@@ -25,18 +25,21 @@ import * as c from './codecs.ts';
 
 type StreamMethod = keyof typeof chunks;
 
-/** The location of a state that another node has pinned. */
+/** Identifies a shard snapshot that another node keeps open (pinned) for this one. */
 export interface RemotePin {
   readonly calls: NodeCalls;
   readonly node: number;
   readonly shard: number;
   readonly handle: StateHandle;
-  /** All entries of one range, which arrived with the pin. See `ReadRequest.prefetch`. */
+  /**
+   * All entries of one key range, if they were fetched together with the snapshot. See
+   * `ReadRequest.prefetch`.
+   */
   readonly prefetched?: (ReadRequest['prefetch'] & { readonly chunk: Uint8Array }) | undefined;
   isReleased?: boolean;
 }
 
-/** Reads a state that another node has pinned. See `ShardSnapshot`. */
+/** Reads a shard snapshot that another node keeps open for this one. See `ShardSnapshot`. */
 export class RemoteState implements ShardSnapshot {
   readonly index: number;
   readonly timestamp: Timestamp;
@@ -150,7 +153,10 @@ export class RemoteState implements ShardSnapshot {
   }
 }
 
-/** The error for a pinned state that no longer exists. The transaction can only start again. */
+/**
+ * The error for a shard snapshot that no longer exists. The transaction that was reading it must be
+ * restarted.
+ */
 export function pinLost(why: string, cause?: Error): Error {
   return themisError('WRITE_CONFLICT', {
     message: `the state that the transaction was reading is lost, because ${why}; run it again`,

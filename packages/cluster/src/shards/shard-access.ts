@@ -19,7 +19,10 @@ export interface ShardAccessOptions {
   readonly leaderWaitMs: number;
 }
 
-/** A node's access to all shards: the leader of each, a client that reaches it, and the server for other nodes. */
+/**
+ * Gives a node access to all shards. For each shard, it tracks the leader and has a client that sends calls
+ * there. It also serves the calls that other nodes send to the local replicas.
+ */
 export class ShardAccess {
   readonly #options: ShardAccessOptions;
   readonly #leaderships = new Map<number, Leadership>();
@@ -40,7 +43,7 @@ export class ShardAccess {
     this.server = new ShardServer(this.#led, options.env);
   }
 
-  /** The requests that this node has served as the leader of each shard, from shard 1. */
+  /** The number of requests that this node has served as the leader of each shard, starting with shard 1. */
   get requests(): readonly number[] {
     return [...this.#shards.keys()].map((shard) => this.#led.get(shard)?.requests ?? 0);
   }

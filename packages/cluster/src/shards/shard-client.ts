@@ -173,8 +173,8 @@ export class ShardClient implements Shard {
           node,
         );
       } catch (error) {
-        // This NO_LEADER error concerns another shard, the primary of an in-doubt transaction, so do
-        // not retry.
+        // This NO_LEADER error is about a different shard: the primary shard of an in-doubt transaction that
+        // blocks the call. Retrying here would not help.
         if (hasCode(error, 'NO_LEADER') && error.details['shard'] !== undefined) throw error;
         const hadNoEffect = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
         if (!hadNoEffect && isOnce && mayHaveTakenEffect(error)) throw unknownOutcome(error);

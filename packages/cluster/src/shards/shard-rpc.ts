@@ -25,7 +25,7 @@ import * as c from './codecs.ts';
 // The wire format of the calls to a shard. A request is the position of its method in `methods`, followed
 // by the arguments.
 
-/** A state that another node has pinned for this one. */
+/** Refers to a shard snapshot that another node keeps open for this one. */
 export interface StateHandle extends SnapshotHead {
   readonly state: number;
 }
@@ -77,7 +77,7 @@ export interface ShardMethods {
   measure: [OnState & { readonly index: number; readonly query: Value }, Page];
   run: [OnState & { readonly collection: number; readonly fragment: Value }, Page];
   next: [number, Page];
-  /** Releases states and cursors. */
+  /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
 }
 

@@ -7,7 +7,7 @@ import { ShardServer } from './shard-server.ts';
 
 const from = (nodeId: number) => ({ peer: { nodeId, clusterId: 'test', role: 'node' } });
 
-/** A shard whose states are numbered from 1, and that reports their release. */
+/** A fake shard that numbers its snapshots from 1, and reports when each is released. */
 function shardsWith(released: number[]): ReadonlyMap<number, Shard> {
   let opened = 0;
   const open = async (): Promise<Partial<ShardSnapshot>> => {

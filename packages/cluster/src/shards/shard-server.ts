@@ -20,22 +20,28 @@ import {
 } from './shard-rpc.ts';
 import * as c from './codecs.ts';
 
-/** A state or cursor that is unused for this long is released, because its owner may have crashed. */
+/**
+ * A snapshot or cursor that is unused for this long is released, because the node that opened it may have
+ * crashed.
+ */
 const idleMsMax = 10 * 60_000;
-/** The shorter idle limit that applies once the connection to the owner has broken. */
+/** Replaces `idleMsMax` once the connection to the node that opened the snapshot or cursor has broken. */
 const orphanMsMax = 30_000;
-/** A page ends after this many chunks or bytes. A small result fits into one page, together with its end. */
+/**
+ * A page of results ends after this many chunks or bytes. A small result fits into one page, which also marks
+ * the end of the stream, so it takes only one RPC.
+ */
 const pageChunksMax = 4;
 const pageBytesMax: number = 64 * 1024;
 
 type Cursor = AsyncGenerator<Uint8Array, void>;
 
-/** A state or a cursor that is kept for another node. */
+/** A shard snapshot or a cursor that is kept open for another node. */
 interface Held {
   readonly node: number;
   readonly state: ShardSnapshot;
   readonly cursor?: Cursor;
-  /** For a cursor: the id of its state. */
+  /** For a cursor, the id of the snapshot that it reads. */
   readonly stateId?: number;
   usedMs: number;
 }
@@ -51,7 +57,7 @@ type Handlers = {
 export class ShardServer implements ShardService {
   readonly #shards: ReadonlyMap<number, Shard>;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  /** The states and cursors held for other nodes, least recently used first. */
+  /** The snapshots and cursors kept open for other nodes, least recently used first. */
   readonly #held = new Map<number, Held>();
   #lastId: number;
 
@@ -220,7 +226,7 @@ export class ShardServer implements ShardService {
         }
         page.push(next.value);
         bytes += next.value.length;
-        // The owner may have released the state in the meantime.
+        // The calling node may have released the snapshot in the meantime, so check that it still exists.
         this.#use(stateId!);
       }
       return { cursor: id, chunks: page };
@@ -261,7 +267,7 @@ async function* encoded<Item>(codec: c.Codec<Item>, items: AsyncIterable<Item>):
   for await (const item of items) yield c.encode(codec, item);
 }
 
-/** Yields an empty list for each pause, and then the result. */
+/** Reports a long measurement as a stream: an empty list each time the work pauses, and then the result. */
 async function* progress(
   steps: AsyncGenerator<void, readonly number[], void>,
 ): AsyncGenerator<readonly number[], void> {
@@ -272,7 +278,10 @@ async function* progress(
 
 const prefetchEntriesMax = 64;
 
-/** Returns all entries of a range as one chunk, or undefined if they are too many. Releases the state after an error. */
+/**
+ * Returns all entries of a range as one chunk, or undefined if there are too many. Releases the snapshot if
+ * reading fails.
+ */
 async function fewEntries(state: ShardSnapshot, range: KvRange): Promise<Uint8Array | undefined> {
   const entries: KvEntry[] = [];
   try {

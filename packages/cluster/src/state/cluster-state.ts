@@ -24,8 +24,9 @@ export interface ClusterState {
   /** The initial voters of the newest shard, kept until they have all opened that shard. */
   readonly initialVoters?: readonly number[] | undefined;
   /**
-   * The next replica id of shard 1 at the time when the newest shard was added. A node whose replica id is
-   * at least this value joined later. It is not an initial voter, even if it reuses the node id of one.
+   * The next unused replica id of shard 1 when the newest shard was added. A node with this or a higher
+   * replica id joined the cluster later. Such a node is not an initial voter of the newest shard, even if it
+   * has reused the node id of an initial voter.
    */
   readonly foundedBefore?: number | undefined;
   /** Nodes that an operator has added, until they are members and have opened all shards. */
@@ -37,7 +38,10 @@ export interface ClusterState {
    * again.
    */
   readonly lost: readonly number[];
-  /** In a secured cluster, the signed request that removed each node that is `leaving` but not `lost`. */
+  /**
+   * In a secured cluster, the signed request that authorized each node's removal. Nodes in `lost` were
+   * evicted automatically, and have no such request.
+   */
   readonly dismissals?: Readonly<Record<number, string | undefined>> | undefined;
   /**
    * In a secured cluster, the signed request that added each node. `shardOrders` holds those that added

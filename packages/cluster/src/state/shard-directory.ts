@@ -25,8 +25,8 @@ export function membersOf({
 }
 
 /**
- * Whether an entry proves that a replica was removed. Replica ids are assigned once and in order, so an entry
- * that is older than the replica proves nothing.
+ * Whether a directory entry proves that a replica was removed from its shard. A replica is also missing from
+ * entries written before it was added. Replica ids only increase, so `nextReplica` tells the two cases apart.
  */
 export function provesRemoval(
   entry: DirectoryEntry,

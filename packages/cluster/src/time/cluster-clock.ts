@@ -15,15 +15,21 @@ import { RetentionHold } from './retention-hold.ts';
 export interface ClockReading {
   readonly wallMs: number;
   readonly clusterMs: number;
-  /** The time by which data expires. Absent until a new node first knows the time. */
+  /**
+   * The time that the node uses to decide which data has expired. Absent until a new node has learned the
+   * time.
+   */
   readonly retentionMs?: number | undefined;
-  /** The uptime that remains until the retention hold ends, or 0 if there is none. */
+  /**
+   * How much longer the node must run before it trusts a forward jump of the time, or 0 if there was no jump.
+   * See `RetentionHold`.
+   */
   readonly holdRemainingMs: number;
 }
 
 /** The other servers of the cluster. */
 export interface ClockPeers {
-  /** The nodes of each other server. Empty if this server is alone. */
+  /** The node ids of the other servers, grouped by server. Empty if this server is alone. */
   servers(): readonly (readonly number[])[];
   /** @throws CONNECTION_FAILED, REQUEST_TIMEOUT */
   read(node: number, deadlineMs: number): Promise<ClockReading>;
@@ -48,7 +54,10 @@ const samplesMax = 6;
 const saveEveryMs = 60_000;
 /** If cluster time is this close to the wall clock, the wall clock is used, to avoid rounding errors. */
 const roundingMs = 5;
-/** A shorter hold is the normal result of a restart, and is logged without a warning. */
+/**
+ * Retention is held back after every restart, by the length of the downtime. A gap shorter than this is
+ * therefore logged without a warning.
+ */
 const warnedGapMs = 3_600_000;
 
 /**
@@ -58,7 +67,8 @@ const warnedGapMs = 3_600_000;
  * Every second the node samples the wall clocks of up to six other servers and sets cluster time to the
  * median (`cluster-time.ts`). Between samples it runs on the monotonic clock, so a jump of the wall clock has
  * no effect. Setting the time requires a sample from a peer. A server without peers uses its wall clock.
- * If most clocks are wrong, or that of a lone server is, `RetentionHold` prevents data from expiring early.
+ * If most clocks are wrong, or a lone server has a wrong clock, `RetentionHold` prevents data from expiring
+ * early.
  *
  * @example
  * const clock = await ClusterClock.open({ env, disk: env.disk, peers });
@@ -95,7 +105,7 @@ export class ClusterClock implements Clock, ClusterTime {
   }
 
   /**
-   * Reads the state of the hold and samples the peers once. Writes nothing.
+   * Loads the saved `RetentionHold` and samples the peers' clocks once. Writes nothing to disk.
    *
    * @throws FORMAT_UNKNOWN
    */
@@ -153,7 +163,10 @@ export class ClusterClock implements Clock, ClusterTime {
     return Math.abs(this.offsetMs) > this.maxOffsetMs;
   }
 
-  /** How far retention is held behind cluster time. Less than a minute, as after a restart, counts as 0. */
+  /**
+   * How far the time by which data expires lags behind cluster time. A lag of less than a minute, which is
+   * normal after a restart, is reported as 0.
+   */
   get heldMs(): number {
     const gapMs = this.nowMs() - (this.#hold.trustedMs(this.monotonicMs()) ?? Infinity);
     return gapMs > disagreementMs ? Math.round(gapMs) : 0;
@@ -241,8 +254,8 @@ export class ClusterClock implements Clock, ClusterTime {
 
   #review(): void {
     const [nowMs, monotonicMs] = [this.nowMs(), this.monotonicMs()];
-    // When the clocks are tied, cluster time may be too early. Do not trust it, or its later correction
-    // would look like a forward jump.
+    // If no majority of clocks agrees, the earlier time was chosen, and it may be too early. Do not move the
+    // trusted time back to it, or the later correction would look like a suspicious forward jump.
     const isDoubtful = this.#isTied && nowMs < (this.#hold.trustedMs(monotonicMs) ?? Infinity);
     if (this.isSet && !isDoubtful && this.#hold.remainingMs(nowMs, monotonicMs) === 0)
       this.#hold.trust(nowMs, monotonicMs);
@@ -276,7 +289,10 @@ export class ClusterClock implements Clock, ClusterTime {
     return this.#saves.run(async () => disk && this.#hold.save(disk, this.monotonicMs()));
   }
 
-  /** Saves the hold, and only logs a failure, whose sole effect is a longer hold after the next start. */
+  /**
+   * Saves the `RetentionHold`. A failure is only logged, because it merely delays the expiry of data after
+   * the next start.
+   */
   async #saveOrLog(): Promise<void> {
     try {
       await this.#save();

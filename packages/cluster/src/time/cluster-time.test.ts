@@ -7,7 +7,10 @@ const correct = [-200, 0, 200];
 const errors = [...correct, -month, month];
 const isCorrect = (errorMs: number): boolean => Math.abs(errorMs) <= 200;
 
-/** All multisets of `count` errors. The order of samples cannot matter, because they are sorted. */
+/**
+ * Returns all combinations of `count` clock errors, ignoring order. Order cannot matter, because the samples
+ * are sorted.
+ */
 function* multisets(count: number, from = 0): Generator<number[]> {
   if (count === 0) return yield [];
   for (let n = from; n < errors.length; n++)

@@ -32,8 +32,9 @@ export function estimateTime(
   samples: readonly Sample[],
   currentOriginMs: number | undefined,
 ): Estimate {
-  // A peer's origin is known only to within the round trip. The estimate is the possible value nearest to the local
-  // clock, so that network delay does not disturb correct clocks.
+  // The peer read its clock at some point during the round trip, so the sample gives a range of possible
+  // origins. Choose the one nearest to the local clock, so that network delay does not make correct clocks
+  // appear to differ.
   const origins = samples.map(({ wallMs, sentMs, receivedMs }) =>
     clamp(ownOriginMs, wallMs - receivedMs - 1, wallMs - sentMs + 1),
   );

@@ -5,7 +5,7 @@ const file = 'clock.json';
 
 interface Stored {
   readonly trustedMs: number;
-  /** The uptime during which cluster time has been ahead of the trusted time. */
+  /** For how long the node has been running with cluster time ahead of the trusted time. */
   readonly heldMs: number;
 }
 
@@ -16,18 +16,22 @@ interface Stored {
 const jumpPerHeld = 24;
 
 /**
- * Holds retention back after the time has jumped forward. A node cannot tell a wrong clock from downtime,
- * and a majority of clocks can be wrong too, so it keeps a *trusted time* that advances only while the node
- * runs, by the monotonic clock. Data expires by the lower of trusted time and cluster time.
+ * Delays the expiry of data after the time has jumped forward. A node cannot tell a wrong clock from
+ * downtime, and even a majority of clocks can be wrong. The node therefore keeps a *trusted time*, which
+ * follows the monotonic clock and advances only while the node runs. Expiry uses the trusted time or cluster
+ * time, whichever is earlier.
  *
  * The trusted time catches up when the node has run for 1/24 of the gap, or when an operator confirms the
- * time. It follows the time backwards at once. A crash loses the progress since the last `save`, which only
- * prolongs the hold.
+ * time. If cluster time moves backwards, the trusted time follows at once. A crash loses the progress since
+ * the last `save`, which only delays expiry further.
  */
 export class RetentionHold {
   /** The trusted time when the monotonic clock was 0. Undefined until a new node first knows the time. */
   #originMs: number | undefined;
-  /** The monotonic time since which cluster time has been ahead. Negative if that began in an earlier run. */
+  /**
+   * The monotonic time at which cluster time got ahead of the trusted time. Negative if that happened before
+   * the last restart.
+   */
   #heldSinceMs: number;
 
   private constructor(monotonicMs: number, { trustedMs, heldMs = 0 }: Partial<Stored>) {
@@ -60,7 +64,10 @@ export class RetentionHold {
     return Math.max(0, gapMs / jumpPerHeld - (monotonicMs - this.#heldSinceMs));
   }
 
-  /** Sets the trusted time, and restarts the count for any remaining gap. */
+  /**
+   * Sets the trusted time to `nowMs`. If cluster time is still ahead of that, the waiting period starts
+   * again.
+   */
   trust(nowMs: number, monotonicMs: number): void {
     this.#originMs = nowMs - monotonicMs;
     this.#heldSinceMs = monotonicMs;

@@ -53,7 +53,8 @@ export async function readDistributedChanges(
     for (const [i, { shard, version }] of positions.entries()) {
       if (version !== current.version) current = { version, n: -1 };
       for (const record of decodeChanges(records[i]!).changes) {
-        // Every shard logs a drop or truncation, so only the entry from shard 1 is reported.
+        // When a collection is dropped or truncated, every shard logs the change. Report only the entry of
+        // shard 1, to avoid duplicates.
         if (record.uuid === undefined && shard !== 1) continue;
         current = { version, n: current.n + 1 };
         if (version === after.version && current.n <= after.n) continue;

@@ -7,11 +7,14 @@ export interface ResolverOptions {
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replicas. */
   readonly stores: ReadonlyMap<number, ShardStore>;
-  /** Undoes abandoned schema changes. Called in each round in which this node leads shard 1. */
+  /** Undoes abandoned schema changes. Called periodically while this node leads shard 1. */
   recoverSchema(): Promise<void>;
 }
 
-/** A transaction that is found in two consecutive rounds counts as abandoned. */
+/**
+ * The interval between checks for open transactions. A transaction that is still open at the next check
+ * counts as abandoned.
+ */
 const everyMs = 500;
 
 /**

@@ -76,8 +76,8 @@ export function splitByShard(
   }
   const { fixed } = view;
   if (fixed === undefined) {
-    // States pinned at different times do not form a snapshot, so reads from several shards must be
-    // validated at every isolation level.
+    // Each shard was read at a different moment, so reads from several shards need not be consistent with
+    // each other. They must be validated at commit, whatever the isolation level.
     if (state.reads !== undefined || view.reads.size > 1)
       for (const [shard, reads] of view.reads) at(shard).reads = listsOf(reads);
     return drafts;

@@ -40,8 +40,8 @@ export class TransactionCommitter {
   }
 
   /**
-   * Whether the transaction can commit without rewriting its keys. This requires that shard 1 owns all
-   * data and that this node leads it.
+   * Whether the transaction can commit directly to the local replica of shard 1, without being split by
+   * shard. This requires that shard 1 owns all data and that this node is its leader.
    */
   #isInPlace({ fixed, reads }: DistributedView): boolean {
     const { shards } = (fixed ?? this.#deps.snapshots).map;
@@ -65,8 +65,8 @@ export class TransactionCommitter {
 
   async #byShard(view: DistributedView, state: TransactionState): Promise<Timestamp> {
     const { first, twoPhaseCommit } = this.#deps;
-    // Including the last commit of shard 1 makes the version later than the creation of every
-    // collection used.
+    // The commit must be ordered after the creation of every collection that it uses. Collections are created
+    // on shard 1, so include that shard's last commit.
     const after = highest([view.timestamp, state.after, first.lastCommit]);
     const hasDefinition = (shard: number, id: number): boolean =>
       this.#defined.get(shard)?.has(id) === true;

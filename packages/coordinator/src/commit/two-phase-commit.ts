@@ -11,8 +11,8 @@ export interface TwoPhaseCommitDeps {
 }
 
 /**
- * Completed decisions are batched for this long before they are deleted. The delay is shorter than the
- * interval of `Resolver`.
+ * The commit decisions of completed transactions are collected for this long, and then deleted together. The
+ * delay is shorter than the interval of `Resolver`, so that they are not mistaken for abandoned ones.
  */
 const forgetDelayMs = 100;
 
@@ -47,8 +47,8 @@ const forgetDelayMs = 100;
  *
  * Invariants:
  *
- * 1. The primary decides only a transaction that is registered, and reports "aborted" only for one that is
- *    neither registered nor decided. So an abort is final.
+ * 1. The primary commits a transaction only while it is registered. It reports "aborted" only if the
+ *    transaction is neither registered nor committed. An abort is therefore final.
  * 2. A decision is logged only after every other writing shard has prepared.
  * 3. The version is at or above every prepare timestamp, and above every version that was read.
  * 4. A prepared write set can always be applied, because its keys and definitions are locked.

@@ -43,7 +43,7 @@ test('a shard gives away all it has, and everything is found as before', () =>
     ).toEqual(new Set(keys));
     const range = { equal: [] };
     expect((await allOf(t.scanIndex(books, indexes[0]!, range))).length).toBe(300);
-    // Claims have moved, too.
+    // The entries that enforce the unique index have moved too.
     await expect(t.insert(books, doc({ isbn: 7 }))).rejects.toMatchObject({
       code: 'UNIQUE_VIOLATION',
     });

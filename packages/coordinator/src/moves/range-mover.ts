@@ -72,14 +72,19 @@ const attemptsMax = 200;
 const retryMs = 10;
 
 /**
- * Moves a range of ring tokens between shards in small steps. Each step is one two-phase commit across
- * both shards, which copies the data of a few tokens to the target, deletes it from the source, and
- * transfers ownership. A token is therefore never half moved, an interrupted move resumes after its last
- * step, and a single-shard request waits only if it uses the tokens of the current step.
+ * Moves a range of the hash ring between shards in small steps. Each step handles a few ring tokens
+ * (positions on the ring) in one two-phase commit: it copies their data to the target, deletes the data from
+ * the source, and transfers ownership.
+ *
+ * The data of one token is therefore never split between shards, and an interrupted move resumes after its
+ * last step. A single-shard request waits only if it needs data that the current step is moving.
  */
 export class RangeMover {
   readonly #deps: RangeMoverDeps;
-  /** The number of tokens per step, adapted to the size of the previous step. */
+  /**
+   * The number of ring tokens to move per step. It is adjusted according to how much data the previous step
+   * moved.
+   */
   #width: bigint | undefined;
   #stepBytes = stepBytesMax;
 
@@ -88,8 +93,8 @@ export class RangeMover {
   }
 
   /**
-   * Moves the first tokens of the range that the source shard still owns. Returns undefined if none
-   * remain.
+   * Moves the next part of the range: the first ring tokens that the source shard still owns. Returns
+   * undefined if none remain.
    */
   async step(
     { from, to, range }: RangeMove,
@@ -171,11 +176,12 @@ export class RangeMover {
     this.#width = (this.#width! * BigInt(Math.round(factor * 16))) / 16n || 1n;
   }
 
-  /** Reads all data that belongs to the tokens of one step. */
+  /** Reads all data that one step moves. */
   async #read(source: ShardSnapshot, scope: StepScope): Promise<Content | 'too much'> {
     const { from, to, range, catalog } = scope;
     let firstToken: Uint8Array | undefined;
-    // A single token cannot be split, so it moves in one step regardless of its size.
+    // All data with the same ring token must stay on one shard, so it moves in one step regardless of its
+    // size.
     let isOneToken = true;
     const keys = new KeySpace(from);
     const content: Content = { puts: [], deletes: [], counts: new Map(), entities: 0, bytes: 0 };
@@ -198,7 +204,8 @@ export class RangeMover {
         }
         if (isTooMuch()) return;
       }
-      // The sealer rewrites points in the background, so their keys may differ from those just read.
+      // Time series points are repacked into blocks in the background, so their keys may differ from those
+      // just read. Delete the whole key range instead of single keys.
       if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
     };
     // Each collection has three key ranges. Most are empty, but scanning one still costs a round trip.
@@ -276,8 +283,8 @@ async function emptyCollections(
 }
 
 /**
- * Moves the expiry entry along with an idempotency record. Without it, the target shard would never
- * delete the record.
+ * Moves an idempotency record's entry in the expiry index together with the record. Without that entry, the
+ * target shard would never delete the record.
  */
 function addExpiry(content: Content, { key, value }: Entry, { from, to }: StepScope): void {
   const suffix = key.subarray(new KeySpace(from).idempotencyRecord(noBytes).length);
@@ -306,7 +313,10 @@ async function currentState(shard: Shard): Promise<ShardSnapshot> {
   return shard.open(await shard.latest(), []);
 }
 
-/** Reads the definitions that the source shard has. It holds no data of any other collection. */
+/**
+ * Reads the collection definitions that the source shard has. The shard holds no data of any other
+ * collection.
+ */
 async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<CatalogView> {
   const entries: CatalogEntry[] = [];
   for await (const batch of source.scan(rangeOf(keys.meta(metaName.collection)), {}))
@@ -324,8 +334,8 @@ async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<Catal
 
 /**
  * Encodes the definitions that the target shard needs.
- * @param withNamed Whether to include graphs and analyzers. A target that owned no tokens has missed
- * changes to them.
+ * @param withNamed Whether to include graphs and analyzers. A shard that owns no data is not told about
+ * changes to them, so its copies may be out of date.
  */
 function definitionsOf(
   { content: { entries, named } }: CatalogView,

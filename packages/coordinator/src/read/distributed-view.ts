@@ -64,11 +64,11 @@ export interface DistributedViewDeps {
 
 type Values = (Uint8Array | undefined)[];
 
-/** A shard whose state the transaction has pinned, or is pinning. */
+/** A shard on which the transaction has opened a snapshot, or is opening one. */
 interface JoinedShard {
   readonly result: Promise<ReadResult>;
   state: ShardSnapshot | undefined;
-  /** Whether the state is known to have been current, or as fresh as the caller demands. */
+  /** Whether the shard's snapshot is known to be as fresh as the caller requires. */
   isConfirmed: boolean;
 }
 
@@ -113,7 +113,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #cache: Map<KeyText, Uint8Array | undefined> | undefined;
   #timestamp: Timestamp = 0n;
   #hasUnvalidatedReads = false;
-  /** The states that serve all further reads: a snapshot, or the state of a shard that owns the ring. */
+  /**
+   * The shard snapshots that serve all further reads. They are either a snapshot of the whole cluster, or the
+   * snapshot of a shard that owns all data.
+   */
   #fixed: ShardStates | undefined;
   #snapshot: ClusterSnapshot | undefined;
   #upgrading: Promise<ShardStates> | undefined;
@@ -137,7 +140,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return (this.#fixed = new BoundStates(snapshot, (shard, state) => this.#bind(shard, state)));
   }
 
-  /** Reads from states that the caller keeps pinned and has validated. */
+  /**
+   * Directs all further reads to shard snapshots that the caller has validated. The caller remains
+   * responsible for releasing them.
+   */
   borrow(states: ShardStates): void {
     this.#fixed = states;
   }
@@ -146,7 +152,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#timestamp;
   }
 
-  /** The states that serve all reads, unless the transaction still pins shards one by one. */
+  /**
+   * The shard snapshots that serve all reads. Undefined while the transaction still opens a snapshot of each
+   * shard on first use.
+   */
   get fixed(): ShardStates | undefined {
     return this.#fixed;
   }
@@ -160,13 +169,13 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this;
   }
 
-  /** Returns the log index of the state that was read on a shard. */
+  /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
     const state = this.#snapshot?.states.get(shard) ?? this.#joined.get(shard)?.state;
     return state?.index ?? sinceNothing;
   }
 
-  /** Returns the shard to which a token is routed. */
+  /** Returns the shard that owns a ring token, as far as this view knows. */
   shardOf(token: bigint): number {
     if (this.#fixed !== undefined) return this.#fixed.map.shardOf(token);
     const hinted = this.#deps.snapshots.map.shardOf(token);
@@ -203,7 +212,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return namespace === undefined ? wholeRing : [ringRangeOfPrefix(namespace)];
   }
 
-  /** Reads keys that have a ring token. Returns the values in the same order. */
+  /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
   async get(keys: readonly Uint8Array[]): Promise<Values> {
     for (const key of keys) this.useKey(key);
     for (let reroutes = 0; ; reroutes++) {
@@ -217,8 +226,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /**
-   * Returns states that together own all of `ringRanges`: the state of a single shard if possible, and
-   * otherwise a snapshot of all shards.
+   * Returns shard snapshots that together cover all of `ringRanges`: the snapshot of a single shard if
+   * possible, and otherwise a snapshot of all shards.
    * @param read The key range that the caller will read on each owner.
    */
   async cover(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
@@ -254,10 +263,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   refreshCatalog(hasWrites: boolean): void {
     const newest = this.#deps.catalog();
     if (newest.version === this.catalog.version) return;
-    // Once a state is pinned, switching to a newer definition would only cause a conflict on that shard.
-    // The same holds for buffered writes: they lack the index entries and checks of the newer
-    // definition, so
-    // the commit must name the definition with which they were made.
+    // Keep the current definition once the transaction has read a shard, because a newer definition would
+    // only cause a conflict there. Also keep it once the transaction has buffered writes. Those writes lack
+    // the index entries and checks of a newer definition, so the commit must name the definition under which
+    // they were made.
     const isPinned = hasWrites || this.#fixed !== undefined || this.#joined.size > 0;
     const ids = isPinned ? this.catalog.all().map(({ id }) => id) : [...this.schema.keys()];
     const versionIn = (catalog: CatalogView, id: number): unknown =>
@@ -312,8 +321,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /**
-   * Handles the case in which the shard map names a shard whose pinned state does not own the data.
-   * Either the map or the pinned state is out of date.
+   * Handles a mismatch: the shard map says that a shard owns the data, but the transaction's snapshot of that
+   * shard says otherwise. Either the map or the snapshot is out of date.
    */
   async #pinIsOutdated(): Promise<Error> {
     const { snapshots } = this.#deps;
@@ -357,7 +366,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const joined = this.#joined.get(shard);
     let values: Values;
     if (joined === undefined) {
-      // Reading a unique index claim is followed by reading its record, which is probably on another shard.
+      // A lookup in a unique index is followed by a read of the entity that it finds, which is probably on
+      // another shard.
       const isLast = isAlone && spaceOf(keys[0]!) !== space.placed;
       this.#recordKeys(shard, texts);
       ({ values } = await this.#join(shard, { keys, ringRanges: [] }, isLast));
@@ -377,7 +387,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
-    // Prefer an already pinned state. It still contains the ranges even if they have moved since.
+    // Prefer a shard snapshot that is already open. It still contains the ranges even if they have moved
+    // since.
     const pinned = [...this.#joined].find(
       ([, { state }]) => state !== undefined && coversRanges(state.owned, ringRanges),
     );
@@ -401,8 +412,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /**
-   * Pins the state of a shard. `isLast` indicates that the transaction is unlikely to need another
-   * shard.
+   * Opens a snapshot of a shard for this transaction. `isLast` indicates that the transaction is unlikely to
+   * need another shard.
    */
   #join(
     shard: number,
@@ -541,7 +552,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
         ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]
         : partsOfRange(map, gte, lt).filter((part) => part.shard === shard);
     for (const range of ranges) reads.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
-    // Index entries are not ordered by token, so any range move on the shard may affect the range.
+    // Index entries are ordered by value rather than by ring token, so moving any data to or from the shard
+    // may affect this key range.
     if (spaceOf(gte) === space.index)
       reads.addKey(keyText(new KeySpace(shard).meta(metaName.ownedRanges)));
   }
@@ -563,7 +575,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 }
 
-/** The states of a shared snapshot, each adapted to one transaction on first use. */
+/**
+ * The shard snapshots of a shared cluster snapshot. Each one is bound to this transaction when it is first
+ * used.
+ */
 class BoundStates extends ShardStates {
   readonly #bind: (shard: number, state: ShardSnapshot) => ShardSnapshot;
   readonly #bound = new Map<number, ShardSnapshot>();

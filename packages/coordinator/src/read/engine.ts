@@ -95,7 +95,7 @@ export async function* recovering<Item>(
   }
 }
 
-/** Returns the states for a read of all entities of a collection in `ringRanges`. */
+/** Returns the shard snapshots needed to read all entities of a collection that lie in `ringRanges`. */
 export function coverCollection(
   view: DistributedView,
   id: number,
@@ -107,7 +107,7 @@ export function coverCollection(
 
 const virtualKeys = new KeySpace(virtualShard);
 
-/** Reads the same key of meta space on every shard that can hold data of its collection. */
+/** Reads one metadata key of a collection on every shard that can hold data of that collection. */
 async function getEverywhere(
   view: DistributedView,
   key: Uint8Array,
@@ -159,8 +159,8 @@ export async function scanCached(
 }
 
 /**
- * Returns the shards that a merged scan must read. A scan of the change feed includes shards that own no
- * tokens any more, because they keep their earlier changes.
+ * Returns the shards that a merged scan must read. A scan of the change feed also includes shards that no
+ * longer own any data, because they keep their earlier changes.
  */
 function shardsToMerge(
   { map, states, outages }: ShardStates,

@@ -16,13 +16,13 @@ import { ownersOf, ShardStates } from './shard-states.ts';
 export interface FragmentsDeps {
   /** Returns the number of shards that own data. */
   shardCount(): number;
-  /** Begins a read-only transaction on states that the caller keeps pinned. */
+  /** Begins a read-only transaction on shard snapshots that the caller keeps open. */
   beginOn(states: ShardStates, catalog: CatalogView): Transaction;
 }
 
 /**
- * Runs query fragments: the parts of a plan that read a single shard. A fragment runs on the node that has
- * pinned the shard's state, so only its results cross the network.
+ * Runs query fragments, which are the parts of a plan that read a single shard. A fragment runs on the node
+ * that holds the shard's snapshot, so only its results cross the network.
  */
 export class Fragments implements FragmentHost {
   /** The function that executes fragments. It is set by the query engine. */

@@ -43,8 +43,8 @@ export interface DistributedReaderDeps {
 export class DistributedReader implements IndexReader {
   readonly #deps: DistributedReaderDeps;
   /**
-   * An empty instance of each index, used to score and measure the entities that the transaction has
-   * changed.
+   * An empty instance of each index. It computes scores and distances for entities that the transaction has
+   * changed, which the real indexes do not reflect yet.
    */
   readonly #empty = new WeakMap<IndexInfo, InMemoryIndex>();
 

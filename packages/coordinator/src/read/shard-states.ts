@@ -2,10 +2,10 @@ import { ShardMap, type TokenRange } from '@themisdb/sharding';
 import { wholeRing, type ShardSnapshot } from '@themisdb/storage';
 import { moved } from '@themisdb/storage/internal';
 
-/** Pinned states of some shards that together can serve a read. */
+/** Snapshots of one or more shards that together can serve a read. */
 export class ShardStates {
   readonly map: ShardMap;
-  /** The states of the shards that had a leader. */
+  /** The snapshot of each shard that had a leader. */
   readonly states: ReadonlyMap<number, ShardSnapshot>;
   /** The NO_LEADER error of each shard without a leader. Only reads that need such a shard fail. */
   readonly outages: ReadonlyMap<number, Error>;
@@ -20,7 +20,7 @@ export class ShardStates {
     this.outages = outages;
   }
 
-  /** Returns a set of one shard, to which every key is routed. */
+  /** Wraps the snapshot of a single shard. Every key is routed to that shard. */
   static of(shard: number, state: ShardSnapshot): ShardStates {
     let map = soleOwnerMaps.get(shard);
     if (map === undefined)

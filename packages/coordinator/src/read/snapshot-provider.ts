@@ -15,10 +15,13 @@ const attemptsMax = 10;
 /** The time for which a snapshot is kept for requests that tolerate stale data. */
 const reuseMs = 1000;
 
-/** The states of all shards at one read timestamp. Transactions share it, and each releases it once. */
+/**
+ * A snapshot of all shards at one read timestamp. Several transactions may share it, and each must release it
+ * once.
+ */
 export class ClusterSnapshot extends ShardStates {
   readonly timestamp: Timestamp;
-  /** The monotonic time at which its first round was sent. */
+  /** The monotonic time at which this node began to take the snapshot. */
   readonly startedMs: number;
   #holders = 0;
 
@@ -94,7 +97,7 @@ export class SnapshotProvider {
   }
 
   /**
-   * Returns a held snapshot, which the caller releases.
+   * Returns a snapshot of all shards. The caller must release it.
    * @throws SNAPSHOT_IN_FUTURE if `atLeast` is far ahead of the clock and of all commits.
    * @throws NO_LEADER if no shard is available.
    */
@@ -220,8 +223,8 @@ export class SnapshotProvider {
 }
 
 /**
- * Builds the shard map from the ranges that each shard reports. The remaining tokens belong to unavailable
- * shards, and keep their last known owner. Returns `last` if nothing has changed.
+ * Builds the shard map from the ring ranges that each shard reports. Ranges that nobody reports belong to
+ * unavailable shards, and keep their last known owner. Returns `last` if nothing has changed.
  */
 function mapOfStates(
   last: ShardMap,

@@ -12,7 +12,8 @@ export function statisticsOver(
   const inMemoryParts = parts.flatMap(({ inMemory }) => inMemory ?? []);
   return {
     entries: estimate(parts.reduce((sum, { entries }) => sum + entries, 0)),
-    // Entities are hashed across shards, so each shard sees nearly all frequent values.
+    // Entities are spread over the shards by hash, so each shard contains nearly all frequent values. The
+    // selectivity on one shard is therefore close to the overall selectivity.
     selectivity: Math.min(...parts.map(({ selectivity }) => selectivity)),
     ...(inMemoryParts.length === 0 ? {} : { inMemory: inMemoryOver(inMemoryParts, estimate) }),
   };

@@ -13,7 +13,10 @@ interface TwoNodes {
   carry: ReplicaTransport;
 }
 
-/** Opens two shards on two nodes. The first `owners` shards own tokens, and the first node leads. */
+/**
+ * Opens two shards on two nodes. Only the first `owners` shards own data, and the first node leads both
+ * shards.
+ */
 async function withTwoNodes(owners: number, body: (nodes: TwoNodes) => Promise<void>) {
   const env = makeSimEnv(3);
   await env.run(async () => {
@@ -58,7 +61,7 @@ test.each([0, 1])(
     withTwoNodes(1, async ({ groups, stores: [store] }) => {
       const seats = await store.createCollection('default', { name: 'seats' });
       const byRow = await store.createIndex(seats, { type: 'persistent', fields: ['row'] });
-      // The token of the first uuid stays on shard 1, and that of the second moves.
+      // The entity with the first uuid stays on shard 1, and the one with the second uuid moves.
       const [staying, moving] = [
         '550e8400-e29b-41d4-a716-446655440000',
         '550e8400-e29b-41d4-a716-446655440001',

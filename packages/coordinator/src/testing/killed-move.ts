@@ -37,7 +37,7 @@ export const victims = [
 export interface KillOptions {
   readonly seed: number;
   readonly dying: readonly (typeof victims)[number][];
-  /** How many of a killed leader's uncommitted entries its successor has. */
+  /** Whether the next leader has the uncommitted log entries of the killed leader. */
   readonly keeps: 'all' | 'none';
   /**
    * What to move: the ring token of one entity that the clients use, or all tokens of that entity's
@@ -122,8 +122,8 @@ async function runMove(
 }
 
 /**
- * Writes every kind of data that a move must transfer: a record, its history, index entries, claims and
- * idempotency records.
+ * Writes every kind of data that a move must transfer: a record, its history, entries of ordinary and unique
+ * indexes, and idempotency records.
  */
 async function writeHistory(
   store: Coordinator,

@@ -6,9 +6,11 @@ import type { ShardGroup } from '@themisdb/storage/testing';
 import type { Coordinator } from '../coordinator.ts';
 
 /**
- * Checks every replica after all activity has ended. No locks or commit decisions may remain; indexes,
- * claims and counts must match the records; each token must have exactly one owner; and no shard may store
- * data for a token that it does not own.
+ * Checks every replica after all activity has ended:
+ *
+ * - No locks or commit decisions remain.
+ * - Indexes, including unique ones, and counts match the records.
+ * - Each ring token has exactly one owner, and only that shard stores data for it.
  */
 export async function checkSettled(
   groups: readonly ShardGroup[],

@@ -20,9 +20,9 @@ const pointBytesExpected = 400;
 const droppedMax = 32;
 
 /**
- * A two-way set-associative cache of single keys. Lookups, inserts and evictions are nearly free, which
- * suits random reads of a data set that is larger than the cache. A key may evict another only when it
- * misses for the second time in its set.
+ * A two-way set-associative cache of single keys: each key hashes to a set of two slots. Lookups, inserts and
+ * evictions are very cheap, which suits random reads of a data set that is larger than the cache. A new key
+ * evicts another only on its second miss, so keys that are read once do not displace useful ones.
  */
 export class PointMap {
   readonly #bytesMax: number;
@@ -119,7 +119,9 @@ export class PointMap {
     return point !== undefined && equalBytes(point.key, key);
   }
 
-  /** Picks the slot to evict from a set: the one not used since the previous eviction. */
+  /**
+   * Picks which of a set's two slots to evict: the one that has not been used since the previous eviction.
+   */
   #victim(slot: number): number {
     const other = slot ^ 1;
     if (this.#points[slot] === undefined || this.#wasUsed[slot] === 0) return slot;

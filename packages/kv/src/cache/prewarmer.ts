@@ -20,9 +20,12 @@ interface Region {
 }
 
 const missesMin = 1024;
-/** A region is prewarmed once it has one miss per this many bytes of its size. */
+/** A region is loaded into the cache once it has had one cache miss for every this many bytes of its size. */
 const bytesPerMiss = 32 * 1024;
-/** A write invalidates a whole run, so it outweighs many misses. */
+/**
+ * The number of misses that one write cancels out. A write invalidates a whole cached key range, so loading a
+ * frequently written region does not pay off.
+ */
 const missesPerWrite = 64;
 const regionsMax = 4096;
 /** One step blocks the event loop for about a millisecond. */

@@ -37,11 +37,12 @@ export interface ReadCacheOptions {
  *
  * Writes are numbered in call order. These rules keep the cache coherent:
  * 1. A write invalidates every run that it touches when it is called, before the engine sees it.
- * 2. The result of a read is admitted only if its keys were not touched by any write that was unresolved
- * when the read began, or that came later. Each run is therefore valid from its `validFrom` until now.
- * 3. A snapshot may use a run if it includes write `validFrom`, or if no write in between touched the run.
- * 4. A multiGet or scan that combines runs with engine reads uses a snapshot taken in the same event
- * loop turn as its first cache lookup, so it never sees a partial batch.
+ * 2. The result of a read is cached only if no write that was pending when the read began, and no later
+ *    write, touched its keys. Each run is therefore valid from the write numbered `validFrom` until now.
+ * 3. A snapshot may use a run if the snapshot includes write `validFrom`. An older snapshot may use the run
+ *    if none of the writes that the snapshot lacks touched the run's keys.
+ * 4. A multiGet or scan that combines runs with engine reads takes a snapshot in the same event loop turn as
+ *    its first cache lookup, so it never sees part of a batch.
  *
  * @example
  * const engine = withReadCache(makeMemoryEngine(), { bytesMax: 64 * 2 ** 20 });
@@ -71,7 +72,10 @@ class CachedSnapshot implements KvSnapshot, View {
 const unknown = Symbol('unknown');
 /** The share of the memory that is kept for single keys. */
 const pointsShare = 0.4;
-/** A cached run needs this many entries to justify interrupting a native scan. */
+/**
+ * A scan of the underlying engine switches back to the cache only for a cached range with at least this many
+ * entries.
+ */
 const resumeEntriesMin = 32;
 const resumeRunsTried = 4;
 /**
@@ -80,8 +84,8 @@ const resumeRunsTried = 4;
  */
 const lookUpEntriesMax = 256;
 /**
- * Opening a native iterator costs as much as this many point reads, even if the range is empty. Empty ranges are
- * the normal case when an index lookup asks every shard.
+ * The number of misses that one uncached scan counts as. Opening a native iterator costs as much as this many
+ * point reads, even if the range is empty, as it usually is when an index lookup asks every shard.
  */
 const missesPerScan = 16;
 const pauseEntries = 4096;

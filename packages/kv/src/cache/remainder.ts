@@ -9,7 +9,7 @@ export interface View {
   readonly since: number;
 }
 
-/** Finds cached runs that are valid in the view being read. */
+/** Finds the cached key ranges (runs) that are valid for the state being read. */
 export interface RunSource {
   covering(key: Uint8Array): Run | undefined;
   coveringBelow(bound: Uint8Array | undefined): Run | undefined;
@@ -45,7 +45,7 @@ export class Remainder {
     this.#isFinished = true;
   }
 
-  /** Takes up to `count` entries from contiguous runs, stopping at the first gap in the cache. */
+  /** Takes up to `count` entries from adjacent cached ranges, stopping at the first gap in the cache. */
   take(runs: RunSource, count: number): KvEntry[] {
     const out: KvEntry[] = [];
     const most = Math.min(count, this.left);

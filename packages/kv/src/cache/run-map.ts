@@ -3,8 +3,9 @@ import { SortedMap } from '../sorted-map.ts';
 import type { Run } from './run.ts';
 
 /**
- * The cached runs, ordered by key and never overlapping. Above `bytesMax`, runs are evicted with SIEVE
- * (Zhang et al., NSDI 2024), which is cheap and keeps one large scan from evicting the working set.
+ * The cached key ranges (runs), ordered by key and never overlapping. When their size exceeds `bytesMax`,
+ * runs are evicted with the SIEVE algorithm (Zhang et al., NSDI 2024), which is cheap and keeps one large
+ * scan from evicting the working set.
  */
 export class RunMap {
   readonly #bytesMax: number;

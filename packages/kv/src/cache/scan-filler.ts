@@ -1,7 +1,7 @@
 import type { KvEntry } from '../engine.ts';
 import { contentBytes } from './run.ts';
 
-/** The target size of a run, which is also how much one write invalidates. */
+/** The target size of one cached key range (run). A write invalidates the whole run that contains its key. */
 const runBytes = 16_384;
 
 /** Tells the cache that [from, to) contains exactly `entries`, in ascending order. */
@@ -12,16 +12,17 @@ export type Admit = (
 ) => void;
 
 /**
- * Converts the batches of a scan of [lo, hi) into contiguous runs. It holds back the latest batch,
- * because only the next batch or the end of the scan reveals where its run ends. It admits at most
- * `bytesMax`, so a repeated large scan still finds its beginning in the cache instead of having evicted
- * it.
+ * Fills the cache from a scan of [lo, hi), by turning the scan's batches into adjacent cached ranges (runs).
+ * The latest batch is held back, because only the next batch or the end of the scan shows where its run ends.
+ *
+ * At most `bytesMax` bytes are cached per scan. A larger scan would otherwise evict its own beginning, and
+ * would find nothing in the cache when repeated.
  */
 export class ScanFiller {
   readonly #reverse: boolean;
   readonly #admit: Admit;
   readonly #bytesMax: number;
-  /** The far bound of the range that has not been admitted yet. */
+  /** The bound at which the scan ends, which also ends the last range to be cached. */
   readonly #end: Uint8Array | undefined;
   #begin: Uint8Array | undefined;
   #held: readonly KvEntry[] = [];
@@ -55,7 +56,7 @@ export class ScanFiller {
     if (last !== undefined) this.#flush(this.#reverse ? last : successor(last));
   }
 
-  /** Admits the held batch, up to the next batch, which starts at `key`. */
+  /** Caches the batch that was held back. Its range ends at `key`, where the next batch starts. */
   #release(key: Uint8Array): void {
     if (this.#held.length > 0) this.#flush(this.#reverse ? successor(key) : key);
   }

@@ -23,8 +23,8 @@ export class WriteLog {
   }
 
   /**
-   * Records packed puts. If they do not all fit into the log, only the last ones are recorded, because
-   * they would immediately displace the others.
+   * Records a batch of packed puts. If the batch is larger than the log, only its last puts are recorded,
+   * because the earlier ones would be overwritten at once.
    */
   #addPuts(number: number, puts: KvPuts): void {
     const count = putCount(puts);

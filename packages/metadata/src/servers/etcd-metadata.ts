@@ -39,8 +39,8 @@ export class EtcdMetadata implements MetadataStore {
 
   put(key: string, value: string, expected: string | undefined): Promise<string | undefined> {
     return callServer(this.description, this.#timeoutMs, async (signal) => {
-      // A write is never retried, because a retry would be refused if the first attempt had succeeded.
-      // A read can be retried, so it is used to find a healthy member first.
+      // Read first to find a healthy etcd member, because a read can safely be retried on another member. The
+      // write cannot: if its first attempt had succeeded unnoticed, the retry would be refused.
       const { entry, member } = await this.#read(key);
       if (entry?.revision !== expected) return undefined;
       const transaction = {

@@ -31,7 +31,10 @@ function stepSomehow(prng: Prng, tracker: ProgressTracker, lastIndex: number): v
   if (result.ok) tracker.reconfigure(result.membership.config, result.membership.progress);
 }
 
-/** The same members in the same roles, and a progress for each. */
+/**
+ * Checks that two trackers have the same members in the same roles, and that each member has a progress
+ * entry.
+ */
 function isEqual(a: ProgressTracker, b: ProgressTracker): boolean {
   const ids = [...a.progress.keys()].join();
   return isSameConfState(a.confState, b.confState) && ids === [...b.progress.keys()].join();

@@ -23,9 +23,10 @@ export function restoreMembership(
 type Step = (changer: Changer) => ChangeResult;
 
 /**
- * Builds a joint configuration by starting from its outgoing voters and removing them all from the
- * incoming half, which makes the order of the other steps irrelevant. Voters in both halves are then
- * added back, and demoted ones become pending learners.
+ * Returns the changes that recreate a membership. For a joint configuration, they first add the outgoing
+ * voters, and then enter the joint state with a change that removes all of them from the incoming half. That
+ * change also adds the incoming voters and the learners. Removing first makes the order of these additions
+ * irrelevant.
  */
 function stepsTo(state: ConfState): Step[] {
   const incoming = [

@@ -28,9 +28,9 @@ export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 /**
  * A log entry. An absent `type` means `Normal`, and absent `data` means an empty payload.
  *
- * Absent fields differ from default values, because limits count encoded bytes (`size.ts`) and a present
- * field takes space even if it holds the default. The core sets `Normal` explicitly only when it replaces
- * a rejected configuration change.
+ * An absent field is not the same as a field set to its default. Size limits count encoded bytes (`size.ts`),
+ * and a field that is present takes space. The core sets `Normal` explicitly only when it replaces a rejected
+ * configuration change.
  */
 export interface Entry {
   readonly term: number;

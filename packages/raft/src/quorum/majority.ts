@@ -8,7 +8,10 @@ export type AckedIndex = (voter: number) => number | undefined;
 
 export type VoteResult = 'pending' | 'lost' | 'won';
 
-/** The committed index of the empty set, which is the identity for `Math.min`. */
+/**
+ * The committed index of an empty set of voters. It is infinite, so that it has no effect on the minimum over
+ * both halves of a joint configuration.
+ */
 const EVERYTHING = Number.POSITIVE_INFINITY;
 
 export class MajorityConfig {

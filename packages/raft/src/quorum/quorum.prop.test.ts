@@ -5,7 +5,10 @@ import { type AckedIndex, MajorityConfig } from './majority.ts';
 
 const SEED = 20_240_701;
 
-/** By definition: the largest index that more than half of the voters have reached. */
+/**
+ * Computes the committed index by its definition: the largest index that more than half of the voters have
+ * reached.
+ */
 function committedByDefinition(config: MajorityConfig, acked: AckedIndex): number {
   const indexes = config.ids.map((id) => acked(id) ?? 0);
   const isCommitted = (index: number): boolean =>

@@ -91,8 +91,8 @@ export class Progress {
       this.next += count;
       this.inflights.add(this.next - 1, bytes);
     }
-    // Pause even after an empty append, because with a full window it serves as the one probe per
-    // heartbeat interval.
+    // Pause if the window is full, even after an empty append. With a full window, the leader sends only one
+    // empty append per heartbeat interval, to probe the follower.
     this.appendsPaused = this.inflights.full;
   }
 

@@ -12,8 +12,8 @@ const view = 'coordinator/src/read/distributed-view.ts';
 const transfer = 'storage/src/participant/transfer.ts';
 
 /**
- * Settings for mostly distributed transactions. Other faults are disabled, because they would leave few
- * commits.
+ * Settings under which most transactions span several shards. Other faults are disabled, because few
+ * transactions would commit with them.
  */
 const distributed: Partial<Record<SettingName, number>> = {
   ...Object.fromEntries(canBeOff.map((name) => [name, 0])),

@@ -1,7 +1,7 @@
 /**
- * The set of operations in a partial linearization, numbered in call order. Operations are linearized in
- * nearly that order, so the set holds all numbers below `base` and only a few above it. Its key therefore
- * needs only the bitmap words from `base` on, however long the history is.
+ * The set of operations that the search has linearized so far, numbered in call order. Operations are
+ * linearized in nearly that order, so the set contains all numbers below `base` and only a few above it.
+ * `key()` therefore encodes only the part from `base` on, and stays short however long the history is.
  */
 export class DoneSet {
   readonly #words: Uint16Array;

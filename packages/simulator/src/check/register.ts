@@ -95,9 +95,9 @@ function isObserver(operation: RegisterOperation): boolean {
 }
 
 /**
- * Drops reads without a response, and writes without a response whose value was never read or expected,
- * unless they could explain a failed compare-and-set. This keeps long outages cheap to check, because
- * each pending write multiplies the search space.
+ * Drops operations that cannot affect the verdict: reads without a response, and writes without a response
+ * whose value nobody read or expected. Such a write is kept if it could explain a failed compare-and-set.
+ * Every write of unknown outcome multiplies the search space, so this keeps long outages cheap to check.
  */
 function relevantOperations(operations: readonly RegisterOperation[]): RegisterOperation[] {
   const hasMismatch = operations.some(isMismatch);

@@ -46,7 +46,10 @@ export function searchLinearization<State, Input, Output>(
   return new Search(model, operations, stepsMax).run();
 }
 
-/** The number of a completed operation, or the bitwise complement (`~`) of the number of a pending one. */
+/**
+ * An operation to try next. Completed operations are identified by their number n, and pending ones (of
+ * unknown outcome) by `~n`.
+ */
 type Candidate = number;
 
 interface Frame<State> {
@@ -67,7 +70,10 @@ class Search<State, Input, Output> {
   /** The completed operations, in call order. */
   readonly #completed: Operation<Input, Output>[];
   readonly #pending: Operation<Input, Output>[];
-  /** If the model gives hints: pending operations by resulting state, and the states that they require. */
+  /**
+   * The pending operations, indexed by the state that they produce. The next field holds the state that each
+   * one requires. Both are used only if the model gives hints.
+   */
   readonly #leadingTo: ReadonlyMap<string, readonly number[]>;
   readonly #wishedByPending: ReadonlySet<string>;
   readonly #timeline: Timeline;
@@ -122,7 +128,10 @@ class Search<State, Input, Output> {
     return first === Timeline.none ? ~0 : first;
   }
 
-  /** Places the first candidate, starting at `from`, that leads to an unvisited configuration. */
+  /**
+   * Appends the next operation to the linearization: the first candidate, starting at `from`, that leads to a
+   * configuration that the search has not visited.
+   */
   #placeOne(from: Candidate): boolean {
     const timeline = this.#timeline;
     if (from >= 0) {
@@ -135,7 +144,10 @@ class Search<State, Input, Output> {
     return pending.some((number) => this.#tryPlace(~number) === 'placed');
   }
 
-  /** Returns the pending operations from `first` on whose resulting state is required by another candidate. */
+  /**
+   * Returns the pending operations, numbered `first` or higher, that would produce a state that another
+   * candidate needs.
+   */
   #wantedPending(first: number): number[] {
     if (first >= this.#pending.length) return [];
     const keys = this.#requiredStates();
@@ -190,7 +202,8 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * Whether the pending operation that was linearized last is redundant: `operation` gives the same state without it.
+   * Whether the pending operation that was just linearized is unnecessary, because `operation` would lead to
+   * the same state without it.
    */
   #makesPendingRedundant(operation: Operation<Input, Output>, key: string): boolean {
     if (this.#beforePending === undefined) return false;
@@ -232,7 +245,8 @@ class Search<State, Input, Output> {
 
   /** Records a dead end if it is the furthest so far. */
   #noteStuck(): void {
-    // Ignore a dead end directly after a pending operation. The parent frame records the state without it.
+    // Ignore a dead end directly after a pending operation. After backtracking, the same dead end is recorded
+    // without that operation.
     if (this.#beforePending !== undefined) return;
     const at = this.#timeline.firstReturn();
     const furthest = this.#furthest;

@@ -1,8 +1,10 @@
 /**
- * Lowe's memoization, extended with subsumption. A configuration consists of a state, the completed
- * operations placed and the pending operations used. Unused pending operations stay available forever,
- * so a configuration that used a subset can do everything the other can, and only minimal sets are kept.
- * Otherwise each pending operation would double the number of configurations.
+ * Remembers the configurations that the linearizability search has visited (Lowe's memoization). A
+ * configuration consists of the model's state and the completed and pending operations linearized so far.
+ *
+ * A pending operation that has not been used stays available forever. If two configurations differ only in
+ * that one has used a subset of the other's pending operations, the first can do everything that the second
+ * can, so only the first is kept. Otherwise each pending operation would double the number of configurations.
  */
 export class SeenConfigurations {
   readonly #smallest = new Map<string, readonly number[][]>();

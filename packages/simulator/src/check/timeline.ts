@@ -16,7 +16,7 @@ export class Timeline {
   /** Event 0 is the head; the others are in order of time. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** The completed operation of an event: its number for a call, `~number` for a return. */
+  /** For each event, the number n of its operation: n for a call, and `~n` for a return. */
   readonly #owner: Int32Array;
   readonly #callEvent: Int32Array;
   readonly #returnEvent: Int32Array;
@@ -46,12 +46,15 @@ export class Timeline {
     return this.#next[0] === 0;
   }
 
-  /** The first completed operation that can be placed, or `none`. */
+  /** Returns the first completed operation that can be linearized next, or `none`. */
   first(): number {
     return this.#callAt(this.#next[0]!);
   }
 
-  /** Returns the next candidate after `completed`, which may just have been restored, or `none`. */
+  /**
+   * Returns the next operation after `completed` that can be linearized now, or `none`. `completed` must be
+   * in the list.
+   */
   after(completed: number): number {
     return this.#callAt(this.#next[this.#callEvent[completed]!]!);
   }
@@ -88,7 +91,10 @@ export class Timeline {
     return ~this.#owner[event]!;
   }
 
-  /** Returns the operation that this event calls, or `none` for a return, which ends the candidates. */
+  /**
+   * Returns the operation whose call this event is. Returns `none` for a return event, because no operation
+   * called after it can be linearized yet.
+   */
   #callAt(event: number): number {
     const owner = this.#owner[event]!;
     return owner >= 0 ? owner : Timeline.none;
@@ -119,7 +125,7 @@ function sortedEvents(completed: readonly Interval[]): TimelineEvent[] {
   return events.sort((a, b) => a.time - b.time || b.owner - a.owner);
 }
 
-/** How many events are before a call at `time`: all earlier ones, and the calls at that time. */
+/** Counts the events up to a call at `time`: all earlier events, and the other calls at exactly that time. */
 function countBefore(events: readonly TimelineEvent[], time: number): number {
   let low = 0;
   let high = events.length;

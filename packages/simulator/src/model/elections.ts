@@ -10,8 +10,8 @@ import {
 } from './state.ts';
 
 /**
- * Elects a new leader for a shard. The new leader may keep any prefix of the uncommitted log, and its
- * clock is as far behind as the protocol allows.
+ * Elects a new leader for a shard. The new leader may keep any prefix of the uncommitted log. To cover the
+ * worst case, its clock is set as low as the protocol allows.
  */
 export function* electionSteps(model: Model, state: State): Steps {
   if (state.deposed.length === model.elections) return;

@@ -7,8 +7,8 @@ import { resolvingSteps } from './resolving.ts';
 import { initialState, type Model } from './state.ts';
 
 /**
- * Model-checks a scene by exploring every interleaving of its reads, commits and range moves. Requests
- * may be delayed indefinitely, so lost requests and dead nodes need no separate steps.
+ * Model-checks a scenario by exploring every interleaving of its reads, commits and range moves. Requests may
+ * be delayed indefinitely, so lost requests and dead nodes need no separate steps.
  * `docs/internals/sharding-model.md` lists the guarantees and the limits of the model.
  */
 export function searchModel(model: Model): Exploration {

@@ -116,7 +116,10 @@ function* open(model: Model, state: State, { id, shard }: Request): Steps {
   ];
 }
 
-/** A follower that has caught up by ReadIndex pins the same states as the leader. */
+/**
+ * Opens a snapshot of one shard. Followers need no separate step, because after a ReadIndex round they see
+ * the same states as the leader.
+ */
 function* pin({ scene, rules }: Model, state: State, { id, shard }: Request): Steps {
   const run = state.runs[id]!;
   const { reads, writes } = scene.programs[id] as ClientProgram;

@@ -5,8 +5,9 @@ import { lastStamp } from './shard-log.ts';
 import { entities, type Leader } from './state.ts';
 
 /**
- * The rules that the store implements only through the order of its operations. The model cannot call
- * the store's code for these, and implements them itself. `omissions.ts` describes them.
+ * The protocol rules that have no function of their own in the store, because they follow from the order of
+ * its operations. The model cannot call the store's code for these rules, so it implements them itself.
+ * `omissions.ts` describes them.
  */
 const restated = [
   'observesReadTimestamps',

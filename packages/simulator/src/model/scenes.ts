@@ -1,8 +1,8 @@
 import type { Program, Scene } from './state.ts';
 
 /**
- * The lower bounds that a reader may choose for its read timestamp. A shard's timestamps are 1,024
- * apart, so these lie below, among and above the timestamps in a scene.
+ * The lower bounds that a reader may choose for its read timestamp. A shard's timestamps are 1,024 apart, so
+ * these three values lie below, among and above the commit timestamps of a scenario.
  */
 const atLeast = [0, 1024, 8192];
 const fast = 4096;
@@ -28,8 +28,8 @@ const three = ['x', 'y', 'z'];
 
 export interface BoundedScene extends Scene {
   /**
-   * The number of elections explored in the quick test (which skips the scene if absent) and in the slow
-   * test.
+   * The maximum number of elections to explore in the quick test. If it is absent, the quick test skips the
+   * scenario. `slow` is the same limit for the slow test.
    */
   readonly quick?: number;
   readonly slow: number;

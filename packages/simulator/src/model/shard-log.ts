@@ -33,7 +33,10 @@ export function hasEffect({ type }: Command): boolean {
   return type === 'decide' || type === 'finish';
 }
 
-/** Returns the prepared transactions whose final command has not yet reached the stage `until`. */
+/**
+ * Returns the transactions that are still prepared, because their commit or abort command has not been
+ * proposed (`formed`) or applied (`applied`) yet, depending on `until`.
+ */
 export function preparedOf(leader: Leader, until: 'formed' | 'applied'): Command[] {
   const ends = until === 'formed' ? leader.log : appliedOf(leader);
   return leader.log.filter(

@@ -102,9 +102,9 @@ export interface Run {
   /** The highest version that was committed when the program began. The program must see this version. */
   readonly floor: number;
   readonly readTimestamp: number;
-  /** The shards at which the request of this phase has arrived. */
+  /** The shards that have received the request of the current phase. */
   readonly asked: readonly number[];
-  /** Indexed by shard, as are the write sets. */
+  /** The transaction's snapshot of each shard, indexed by shard. */
   readonly views: readonly (ReadView | null)[];
   readonly parts: readonly (WriteSet | null)[];
   readonly primaryShard: number;

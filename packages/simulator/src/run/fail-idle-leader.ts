@@ -4,8 +4,9 @@ const quiesceMs = 3000;
 const failoverMs = 12_000;
 
 /**
- * Ends a run on a healed cluster: lets the groups quiesce, disables the leaders on one node while its
- * process lives on, and checks that other nodes take over without any request.
+ * Tests failover in an idle cluster at the end of a run. It waits until the Raft groups have stopped ticking,
+ * and disables the leaders on one node while that node's process keeps running. Other nodes must then take
+ * over without being prompted by a request.
  */
 export async function failIdleLeader(world: World): Promise<void> {
   await world.sleep(quiesceMs);

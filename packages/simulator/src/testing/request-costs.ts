@@ -9,8 +9,8 @@ interface Cost {
   /** The shards that served a call. */
   readonly shards: number;
   /**
-   * The number of calls to shards, excluding the busiest shard, which is on the node that runs the
-   * request.
+   * The number of calls to shards other than the busiest one. The request runs on the node of the busiest
+   * shard, so calls to that shard are local.
    */
   readonly calls: number;
   /** The RPCs between nodes, each of which may carry many calls. Forwarding is not counted. */
@@ -124,8 +124,9 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     }
 
     /**
-     * Measures `request` with different keys. Keys that happen to share a shard, or that lie on a lost one, are
-     * skipped. A request on several shards is repeated if it has raised a read timestamp limit.
+     * Measures the cost of `request` with different keys. A sample is skipped if its keys happen to share a
+     * shard, or lie on an unavailable shard. A sample is repeated if it raised a shard's read timestamp
+     * limit, because that occasional log write would distort the cost.
      */
     function expectCost(
       limits: Partial<Cost>,

@@ -9,9 +9,9 @@ const chunkBytesMax = 4096;
 const cacheKbMax = 32;
 
 /**
- * Writes heavily while a snapshot is being sent. The volume exceeds the log that a leader normally keeps
- * for lagging peers, but not the log that it keeps for a peer receiving a snapshot. The new member must
- * still catch up.
+ * Writes heavily while a snapshot is being sent, and checks that the new member still catches up. The writes
+ * exceed the amount of log that a leader normally keeps for lagging peers. They stay within the larger amount
+ * that it keeps for a peer that is receiving a snapshot.
  */
 export class Flood {
   readonly #world: World;

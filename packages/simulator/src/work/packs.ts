@@ -17,7 +17,10 @@ const paddingMax = 1500;
 export class Packs implements Workload {
   readonly collections: readonly string[] = [name];
   readonly #world: World;
-  /** The highest acknowledged number of each pack. */
+  /**
+   * For each set of documents that is written together, the highest sequence number whose write was
+   * acknowledged.
+   */
   readonly #acknowledged = new Map<number, number>();
   #next = 1;
   size = 0;

@@ -8,7 +8,9 @@ import type { Workload } from './workload.ts';
 
 const name = 'series';
 const hosts = ['a', 'b'];
-/** The points per series in one batch. This is enough for a series to be sealed every few dozen writes. */
+/**
+ * The number of points per series in one batch. With this many, a series is compacted every few dozen writes.
+ */
 const pointsPerHost = 30;
 const stepMs = 1_000_000;
 

@@ -55,9 +55,9 @@ export async function stall(world: World, prng: Prng): Promise<void> {
 }
 
 /**
- * Wipes a replica's disk just after its acknowledgement completed an entry's quorum. The replica rejoins
- * empty while the other holders of the entry are partitioned. If its vote counted, a majority without the
- * entry could elect a leader.
+ * Wipes a replica's disk just after its acknowledgement has committed an entry. The replica then rejoins
+ * empty, while the other replicas that have the entry are cut off. If the empty replica were allowed to vote,
+ * a leader without the committed entry could be elected.
  */
 export async function wipeHolder(world: World, repairs: Repairs, prng: Prng): Promise<void> {
   const { minority: lacking, node } = drawFollowers(world, prng);
@@ -77,8 +77,8 @@ export async function wipeHolder(world: World, repairs: Repairs, prng: Prng): Pr
 }
 
 /**
- * Restarts a voter whose last response may have renewed the leader's lease. After the restart, it can
- * reach only nodes that have not heard from the leader for nearly an election timeout.
+ * Tries to elect a new leader while the old leader's lease is still valid. It restarts a voter that may just
+ * have renewed that lease, and lets it reach only nodes that are about to start an election.
  */
 export async function killVoter(world: World, prng: Prng): Promise<void> {
   const { minority: waiting, node } = drawFollowers(world, prng);

@@ -21,7 +21,8 @@ export class Ledger {
   lastWritten = 0;
   lastDurable = 0;
   /**
-   * The highest index made durable since the last start; the entry may have been replaced since then.
+   * The highest log index that has been durable at any time since the node last started. The entry at that
+   * index may have been replaced since.
    */
   #farthestDurable = 0;
   /** Entries before this index were truncated or are in a snapshot. */
@@ -56,8 +57,9 @@ export class Ledger {
   }
 
   /**
-   * Returns the highest index that the node may acknowledge in `term`. One sync can both make an entry
-   * of an earlier term durable and replace it, and a late message may still acknowledge that entry.
+   * Returns the highest log index that the node may acknowledge in `term`. For an earlier term, this can
+   * exceed the current end of the log: the node may have stored an entry and then replaced it with a new
+   * leader's entry before sending the acknowledgement.
    */
   durableIn(term: number): number {
     return term < this.durableTerm ? this.#farthestDurable : this.lastDurable;

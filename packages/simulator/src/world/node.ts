@@ -52,7 +52,10 @@ export class SimNode {
   #end: Endpoint | undefined;
   #life = 0;
   #isRunning = false;
-  /** The incarnation of the process, counted over restarts, in which the WAL last failed. */
+  /**
+   * Identifies the process in which the WAL last failed. The node's processes are numbered from one restart
+   * to the next.
+   */
   #failedLife = 0;
   /** A sync was made to fail, so the replica is expected to stop. */
   mayFail = false;

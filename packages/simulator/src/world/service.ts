@@ -54,7 +54,7 @@ interface Reply<T> extends ClusterResponse {
 }
 
 /**
- * Serves client requests for one incarnation of a node, using the real server's request router on a
+ * Serves client requests until the node's process ends. It uses the real server's request router on a
  * simulated network.
  */
 export class NodeService {

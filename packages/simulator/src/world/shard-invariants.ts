@@ -88,8 +88,8 @@ export class ShardInvariants {
         const { own } = decision;
 
         const decide = (): Promise<Timestamp> => shard.decide(id, decision);
-        // If the primary shard has prepared too, the version comes from another shard, and is not
-        // checked as this shard's write.
+        // If the primary shard has prepared too, the version may be another shard's timestamp. The checks on
+        // this shard's own commit timestamps then do not apply.
         const version = await (typeof own === 'bigint'
           ? decide()
           : this.#checkedWrite(returned, decide));

@@ -8,7 +8,10 @@ import type { Violations } from './violation.ts';
 const anyHash = -1;
 
 interface CommittedEntry extends LoggedEntry {
-  /** The highest term that had a known leader at the time when the entry was first applied. */
+  /**
+   * The highest term that had a known leader when this entry was first applied. Leaders of later terms must
+   * have the entry.
+   */
   readonly byTerm: number;
 }
 
@@ -16,7 +19,10 @@ interface Seen {
   readonly ledger: Ledger;
   /** The last applied index since the node started. */
   applied: number;
-  /** Like `applied`, but excluding the parts of an incomplete split command. */
+  /**
+   * Like `applied`, but if a command is split over several entries, this advances only when its last entry is
+   * applied.
+   */
   appliedWhole: number;
   term: number;
   commit: number;
@@ -121,8 +127,8 @@ export class Watch {
   }
 
   /**
-   * Records that a node has a new replica of the group, which has not voted and knows only what is in
-   * its log.
+   * Records that the group has added the node again as a new replica. That replica has not voted, and knows
+   * only what is in its log.
    */
   replicaChanged(id: number): void {
     const seen = this.node(id);

@@ -165,7 +165,8 @@ export class World {
     for (const node of this.running())
       for (const [shard, watch] of this.watches.byShard) {
         const { index, hash } = await stateOf(node.engine, shard);
-        // Skip nodes that are installing a snapshot: their state has no index.
+        // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
+        // log index.
         const isWhole = index > 0 && node.replicas.get(shard)?.status().appliedIndex === index;
         if (isWhole) watch.state(node.id, index, hash);
       }

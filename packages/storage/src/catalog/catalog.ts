@@ -18,8 +18,8 @@ export interface CatalogEntry {
   readonly historyStart: Timestamp;
   readonly isDropped: boolean;
   /**
-   * The timestamp at which this collection replaced the original in a table rewrite. Earlier changes to
-   * it were only the copying of rows.
+   * Set if this collection is the copy that replaced another in a table rewrite: the timestamp of the
+   * replacement. Earlier changes to this collection only copied the rows.
    */
   readonly publishedAt?: Timestamp | undefined;
 }
@@ -47,7 +47,10 @@ export class CatalogView implements Catalog {
   /** The collections that are locked or hidden. */
   readonly migrating: readonly CollectionInfo[];
   #indexMaps: Record<'byId' | 'byClaims', ReadonlyMap<number, IndexInfo>> | undefined;
-  /** The ring tokens that this shard owns: the only part of the catalog that differs between shards. */
+  /**
+   * The ranges of the hash ring that this shard owns. This is the only part of the catalog that differs
+   * between shards.
+   */
   readonly owned: OwnedRanges | undefined;
 
   constructor(
@@ -121,7 +124,7 @@ export class CatalogView implements Catalog {
     return this.#indexes.byId.get(id);
   }
 
-  /** Returns the unique index whose claims are stored under `claimsId`. */
+  /** Returns the unique or global index with the given `claimsId`. */
   claimedBy(claimsId: number): IndexInfo | undefined {
     return this.#indexes.byClaims.get(claimsId);
   }

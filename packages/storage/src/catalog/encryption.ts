@@ -25,8 +25,8 @@ export interface IndexedTokens {
 }
 
 /**
- * Describes the server-generated search tokens at an indexed `path`. Returns undefined for any other
- * path.
+ * If an indexed `path` refers to search tokens (keyed hashes that the server stores so that an encrypted
+ * attribute can be searched), describes those tokens. Returns undefined for any other path.
  */
 export function tokensAt(
   collection: Declared,
@@ -39,8 +39,8 @@ export function tokensAt(
 }
 
 /**
- * Returns an index's fields as declared, mapping the paths of search tokens back to their encrypted
- * attributes.
+ * Returns an index's fields as the user declared them. An index on an encrypted attribute actually covers its
+ * search tokens (keyed hashes), so such paths are mapped back to the attribute's name.
  */
 export function declaredFields(
   collection: Declared,

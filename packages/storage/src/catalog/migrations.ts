@@ -290,7 +290,10 @@ export class Migrations {
   }
 }
 
-/** Whether a foreign key is known to hold after a migration, because it did before. */
+/**
+ * Whether a foreign key needs no new check after a migration, because the same constraint already held before
+ * it.
+ */
 export function isKnownToHold(
   key: ForeignKeySpec,
   old: CollectionInfo,

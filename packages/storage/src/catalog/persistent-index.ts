@@ -42,14 +42,17 @@ export const persistentIndex: IndexKind = persistentIndexWith((expression) =>
 );
 
 /**
- * Whether an index's tuples are the plain values of its fields, so that conditions on those fields map
- * to ranges.
+ * Whether an index is of the `persistent` kind. Its keys are the plain values of its fields, so a condition
+ * on those fields translates into a key range.
  */
 export function isPersistent({ type }: Pick<IndexInfo, 'type'>): boolean {
   return type === persistentIndex.type;
 }
 
-/** Whether an index has entries in `placed` space: the claims of a unique index, or those of a global index. */
+/**
+ * Whether an index has entries that are distributed by the indexed value, and so may be on another shard than
+ * their entity. This is true of unique and global indexes.
+ */
 export function hasPlacedEntries({ unique, global }: IndexDefinition): boolean {
   return unique || global === true;
 }

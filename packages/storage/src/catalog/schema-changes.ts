@@ -103,7 +103,8 @@ export class SchemaChanges {
     change: AlterableSpec,
   ): Promise<CollectionInfo> {
     await this.#alter(collection.id, ({ info, ...rest }) => {
-      // Reject a keyring that was derived from an outdated definition, because storing it could lose a key.
+      // Reject a keyring that was built from an outdated collection definition. Storing it could overwrite an
+      // encryption key that was added in the meantime.
       if (change.encryption !== undefined && info.schemaVersion !== collection.schemaVersion) {
         const message = `the collection ${info.name} was changed while its keys were; try again`;
         throw themisError('WRITE_CONFLICT', { message });
@@ -183,7 +184,10 @@ export class SchemaChanges {
     );
   }
 
-  /** Gives each unique index a new `claimsId`, so that values from before the truncation are free again. */
+  /**
+   * Gives each unique index a new `claimsId`. This invalidates its old uniqueness entries on all shards, so
+   * the values from before the truncation can be used again.
+   */
   async #withFreshClaims(entry: CatalogEntry): Promise<CatalogEntry> {
     const count = entry.info.indexes.filter(hasPlacedEntries).length;
     if (count === 0) return entry;

@@ -14,7 +14,10 @@ export type SchemaStep =
       readonly entry: CatalogEntry;
       /** The data to delete: the whole collection, or only the indexes with these ids. */
       readonly clear?: 'collection' | readonly number[] | undefined;
-      /** With `rewrite`, the first of `related` is the collection that replaces this one. */
+      /**
+       * The change to report in the change feed. For `rewrite`, the first collection in `related` replaces
+       * this one.
+       */
       readonly change?: ChangeOperation | undefined;
       /** Other collections whose version rises, because the step changes rules that apply to them. */
       readonly related?: readonly CatalogEntry[] | undefined;
@@ -116,7 +119,7 @@ export function entriesOfStep(step: SchemaStep): readonly CatalogEntry[] {
   return step.type === 'collection' ? [step.entry, ...related] : related;
 }
 
-/** Returns the collections of which a step may delete data. */
+/** Returns the collections from which a schema change may delete data. */
 export function clearingsOf(step: SchemaStep): readonly Clearing[] {
   if (step.type === 'namespace')
     return step.related.map((entry) => ({ entry, clear: 'collection', change: 'drop' }));

@@ -12,7 +12,10 @@ import { type CollectionSpec, type IndexInfo, type CollectionInfo } from '../con
 
 export type ShardKeySpec = Pick<CollectionSpec, 'type' | 'shardKey' | 'disjoint'>;
 
-/** Whether entities with equal values of an attribute have the same shard key prefix. */
+/**
+ * Whether the value of an attribute determines the shard key value, so that entities with equal values are
+ * stored together.
+ */
 export function determinesPrefix(
   { type, shardKey, disjoint }: ShardKeySpec,
   name: string,

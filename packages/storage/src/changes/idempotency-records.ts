@@ -22,15 +22,15 @@ import {
 export const idempotencyKeyBytesMax = 1024;
 
 /**
- * A small cache, because each write needs its suffix four times: for lookup, buffering, validation and
- * encoding.
+ * Caches recent results of `idempotencySuffix`, because each write needs its result four times: for lookup,
+ * buffering, validation and encoding.
  */
 const recentSuffixes = new Map<string, Uint8Array>();
 const recentSuffixesMax = 512;
 
 /**
- * Returns the key suffix of an idempotency record: the ring token of the idempotency key, followed by
- * that key. Records therefore move between shards with their token range.
+ * Returns the last part of an idempotency record's storage key: a ring token, which determines the shard,
+ * followed by the idempotency key. With this layout, a range move carries the records along.
  * @throws INVALID_FIELD
  */
 export function idempotencySuffix(key: string): Uint8Array {
@@ -49,9 +49,9 @@ export function idempotencySuffix(key: string): Uint8Array {
 }
 
 /**
- * Returns the ring token of an idempotency key. If the key ends in `@` followed by a uuid or a ring token,
- * its record is stored with that entity or at that token. The write and its idempotency record are then on
- * the same shard, which avoids two-phase commit.
+ * Returns the ring token that determines which shard stores an idempotency key. If the key ends in `@`
+ * followed by a uuid or a ring token, the record is stored with that entity or at that token. A write and its
+ * idempotency record can thus share a shard, which avoids a two-phase commit.
  */
 function tokenOfName(name: Uint8Array): bigint {
   if (name[name.length - uuidLength - 1] === atSign)

@@ -47,8 +47,9 @@ export interface Keyring {
   readonly wrapped: string;
   readonly version: number;
   /**
-   * The versions of the keys whose search tokens may be in indexes. The last one generates new tokens.
-   * Default: only the first key.
+   * The versions of the encryption keys whose search tokens may still be in indexes. A search token is a
+   * keyed hash that makes an encrypted value searchable. New tokens use the last key. Default: only the first
+   * key.
    */
   readonly tokenKeys?: readonly number[];
   /** `rewriting`: some entities may still be encrypted with an older key. */
@@ -214,12 +215,17 @@ export interface IndexInfo extends IndexDefinition {
   /** The columns whose types apply to the expressions among `paths`. */
   readonly columns?: readonly ColumnSpec[] | undefined;
   /**
-   * The id under which a unique index stores its claims (the entries that reserve each unique value), and a
-   * global index its global entries. It equals `id` until the collection is truncated. Truncation assigns a
-   * new id, which invalidates the old entries on all shards at once.
+   * The id under which a unique or global index stores the entries that are distributed by value. For a
+   * unique index these are its claims, each of which reserves one value.
+   *
+   * The id equals `id` until the collection is truncated. Truncation assigns a new one, which invalidates the
+   * old entries on all shards at once.
    */
   readonly claimsId: number;
-  /** The position of the first field whose value determines the entity's shard key prefix, if there is one. */
+  /**
+   * The position of the first indexed field that determines the shard key value, if any. A lookup by that
+   * field needs only one shard.
+   */
   readonly routingField?: number | undefined;
   /** A copy of the collection's `colocatedIn`. */
   readonly colocatedIn?: string | undefined;
@@ -309,7 +315,7 @@ export interface Catalog {
    */
   readonly isPartial?: boolean;
   namespaces(): readonly string[];
-  /** Whether all data of the namespace lies in the ring range of its name. */
+  /** Whether the namespace is co-located, which means that all its data is stored on one shard. */
   isColocated(namespace: string): boolean;
   collections(namespace: string): readonly CollectionInfo[];
   find(namespace: string, name: string): CollectionInfo | undefined;

@@ -36,8 +36,8 @@ const silentCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether an error reveals something about the data, as ENTITY_NOT_FOUND does. Such errors need a
- * leadership check.
+ * Whether an error reveals something about the data, as ENTITY_NOT_FOUND does. Before reporting such an
+ * error, a node must confirm that it is still the leader, because the data may otherwise be stale.
  */
 export function revealsState(error: unknown): boolean {
   return isThemisError(error) && !silentKinds.has(error.kind) && !silentCodes.has(error.code);

@@ -19,10 +19,14 @@ import type { StoredRecord } from './transaction.ts';
  */
 export interface InMemoryIndex {
   /**
-   * Adds a slot. Slots are consecutive from 0, and some may never become visible. The index must copy
-   * what it needs, because a reference to the record would retain its whole command. This runs before
-   * the commit becomes visible, so expensive work should be deferred to `work`, but the slot must be
-   * searchable immediately. Must not throw: `IndexKind.check` has already rejected unsuitable documents.
+   * Indexes one version of an entity under the number `slot`. Slots are consecutive from 0, and some may
+   * never become visible.
+   *
+   * - Copy any data that is needed later. A reference to the record would keep its whole log command in
+   *   memory.
+   * - Defer expensive work to `work`, because the commit waits for this call. The slot must nevertheless be
+   *   searchable immediately.
+   * - Do not throw. `IndexKind.check` has already rejected unsuitable documents.
    */
   put(slot: number, record: StoredRecord): void;
   /**
@@ -30,9 +34,9 @@ export interface InMemoryIndex {
    * loop between calls.
    */
   work?(): boolean;
-  /** The number of slots with deferred work. */
+  /** The number of entity versions (slots) for which `work` still has something to do. */
   readonly waiting?: number;
-  /** The maximum of `waiting` during the initial load. Default 1000. */
+  /** The initial load pauses while `waiting` exceeds this number. Default 1000. */
   readonly waitingMax?: number;
   /** Prepares a search over the visible slots. Throws a ThemisError if the request is invalid. */
   search(request: SearchRequest, visible: SlotSet): IndexSearch;
@@ -43,7 +47,7 @@ export interface InMemoryIndex {
    */
   measure?(query: Value, visible: SlotSet): Generator<void, readonly number[], void>;
   measureOf?(query: Value, record: StoredRecord): readonly number[];
-  /** Quickly estimates the number of matching slots, for the query planner. */
+  /** Quickly estimates the number of matches, for the query planner. */
   estimate?(query: Value): number;
   /** The approximate memory use. */
   readonly bytes: number;
@@ -63,8 +67,8 @@ export interface IndexSearch {
    */
   hits(): Iterable<readonly SlotHit[]>;
   /**
-   * Returns the exact score of a record, or undefined if it does not match. Also called for the
-   * transaction's own writes, which have no slot.
+   * Returns the exact score of a record, or undefined if it does not match. It is also called for the
+   * transaction's uncommitted writes, which are not in the index.
    */
   score(record: StoredRecord): number | undefined;
 }
@@ -118,7 +122,7 @@ export interface SearchHit {
   readonly score: number;
 }
 
-/** The slots visible to one snapshot: exactly one per entity. */
+/** The entity versions (slots) that one snapshot can see: exactly one per entity. */
 export interface SlotSet {
   has(slot: number): boolean;
   /** An exclusive upper bound of the visible slots. */
@@ -128,8 +132,8 @@ export interface SlotSet {
   /** Whether every slot below `end` is visible. */
   readonly isWhole: boolean;
   /**
-   * A cache key: sets with equal `at` and `end` contain the same slots. Undefined if there is no such
-   * key.
+   * Together with `end`, a cache key: two sets with equal `at` and `end` contain the same slots. Undefined if
+   * the set cannot be cached.
    */
   readonly at: number | undefined;
   /**

@@ -29,8 +29,9 @@ export interface SeriesWritten {
   /** The input positions of points that were skipped because they are older than the retention period. */
   readonly tooOld: readonly { readonly series: number; readonly point: number }[];
   /**
-   * The input positions of points that replaced another point. The replaced point either came earlier in
-   * the same call, or was already stored and has the same time only because of rounding.
+   * The input positions of points that overwrote another point with the same time. This is reported if the
+   * other point came earlier in the same call, or if the times became equal only through rounding to
+   * milliseconds.
    */
   readonly merged: readonly { readonly series: number; readonly point: number }[];
 }

@@ -47,8 +47,8 @@ export interface Store {
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**
-   * Acquires retry priority over everything that a conflicted transaction read and wrote. Pass the lock
-   * to `begin`, and call its `end` after the last attempt.
+   * Gives the retry of a conflicted transaction priority: other commits that would change what it read or
+   * wrote must wait. Pass the returned lock to `begin`, and call the lock's `end` after the last attempt.
    * @param before The lock of the previous attempt, if that one conflicted too.
    * @param signal Aborts the wait for older transactions.
    */
@@ -149,7 +149,10 @@ export interface ChangeFeed {
   readChanges(request: ChangesRequest): Promise<ChangesPage>;
   /** Resolves when there may be a change after `token`, or rejects with the signal's reason. */
   waitForChange(token: ResumeToken, signal: AbortSignal): Promise<void>;
-  /** Returns the resume token after all changes that are committed now, or that `transaction` sees. */
+  /**
+   * Returns the resume token for the current end of the feed. If `transaction` is given, returns the end as
+   * of its snapshot.
+   */
   changesEnd(transaction?: Transaction): Promise<ResumeToken>;
   /**
    * Whether this node has caught up with a resume token, which may come from a node that is further

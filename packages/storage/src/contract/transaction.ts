@@ -24,14 +24,20 @@ export interface TransactionOptions {
    * staleness in milliseconds: 0 for `strong`, Infinity for `eventual`. Default: only leaders are read.
    */
   readonly maxLagMs?: number | undefined;
-  /** A commit token. Reads see all commits up to it, and the version of a commit is above it. */
+  /**
+   * The timestamp of an earlier commit (a commit token). The transaction sees all commits up to it, and
+   * commits with a higher timestamp.
+   */
   readonly after?: Timestamp | undefined;
   /**
    * Whether reads from a snapshot of several shards are also validated. This prevents the "causal
    * reverse" anomaly, in which a reader sees a commit but misses an earlier one.
    */
   readonly isStrict?: boolean | undefined;
-  /** The monotonic time at which the request arrived. A snapshot taken since then is fresh enough. */
+  /**
+   * The monotonic time at which the request arrived. A snapshot taken after that time is fresh enough to be
+   * reused.
+   */
   readonly arrivedMs?: number | undefined;
   /** The number of this attempt, from 1. Later attempts use read methods that conflict less. */
   readonly attempt?: number | undefined;
@@ -198,8 +204,8 @@ export interface WriteResult {
 export interface Transaction {
   readonly readTimestamp: Timestamp;
   /**
-   * The `_rev` of this transaction's writes until it commits. It differs from all real versions and from
-   * that of other transactions, so it can be replaced in responses afterwards.
+   * The placeholder `_rev` of this transaction's writes until it commits. The value is unique, so it can be
+   * found in a response and replaced by the real version afterwards.
    */
   readonly provisionalVersion: Timestamp;
   /** The catalog as of the snapshot. Plan queries with it, not with a newer one. */
@@ -217,7 +223,9 @@ export interface Transaction {
     collection: CollectionInfo,
     uuids: readonly Uuid[],
   ): Promise<(StoredRecord | undefined)[]>;
-  /** All entities of a collection, in storage order (by token). */
+  /**
+   * Reads all entities of a collection in storage order, which is the order of their hashes (ring tokens).
+   */
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]>;
   /** Entries of an index in index order. Not for `asOf` transactions (use `scan`). */
   scanIndex(
@@ -227,9 +235,9 @@ export interface Transaction {
     request?: ScanRequest,
   ): AsyncIterableIterator<IndexEntry[]>;
   /**
-   * Reads the edges of many vertices from in-memory adjacency lists, with one request per shard. Lists
-   * are unavailable to read-write transactions, for vertices of very high degree, and until enough
-   * requests have triggered loading.
+   * Reads the edges of many vertices from in-memory adjacency lists, with one request per shard. A list is
+   * missing from the result if the transaction is read-write, if the vertex has very many edges, or if the
+   * lists are not loaded yet. They are loaded once traversals have requested enough vertices.
    */
   edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;
   /**

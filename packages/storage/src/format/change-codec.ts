@@ -24,8 +24,8 @@ export interface ChangeExtras {
    */
   readonly version?: Timestamp | undefined;
   /**
-   * The keys, without shard prefix, of claims and idempotency records that were written or removed.
-   * Unlike records, these cannot be found from a uuid.
+   * The keys of the unique index entries and idempotency records that the command wrote or removed, without
+   * the shard prefix. They are listed because, unlike record keys, they cannot be derived from a uuid.
    */
   readonly placedKeys?: readonly Uint8Array[] | undefined;
 }

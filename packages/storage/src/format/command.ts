@@ -44,8 +44,8 @@ export interface Command {
 export const commandHeaderBytes = 9;
 
 /**
- * Puts that are already encoded in command format, after room for the header, with their offsets (see
- * `KvPuts`). The command takes ownership of the buffer.
+ * A buffer of puts that are already encoded in command format, with their offsets (see `KvPuts`). The buffer
+ * starts with free space for the command header. The command takes ownership of it.
  */
 export interface CommandBlock {
   readonly out: ByteWriter;

@@ -52,7 +52,7 @@ function sealStamped(target: Uint8Array, at: number, flags: number, bodyBytes: n
   setU32(target, at + 2, crc32c(target, at + 6, end, (format << 8) | flags));
 }
 
-/** Writes the headers of the many envelopes of one commit. */
+/** Writes the record headers (timestamp and checksum) for the many records of one commit. */
 export class EnvelopeSealer {
   readonly #high: number;
   readonly #low: number;

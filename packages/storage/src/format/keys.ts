@@ -28,11 +28,15 @@ import type { Timestamp } from '../contract/transaction.ts';
  * A claim is the entry that reserves one value of a unique index for one entity.
  * A global entry is the copy of an entry of a global index. Its token is the hash of its first value.
  *
- * Records, history, points, claims and idempotency records are ordered by token, within a collection
- * where there is one. A token range that moves between shards therefore maps to a few key ranges. The
- * token of an entity is the hash of its uuid, that of a claim is the hash of the rest of its key, and
- * that of an idempotency record is the hash of the idempotency key. A shard key determines the upper half
- * of the token of an entity, and of a claim whose values include it.
+ * Records, history, points, claims and idempotency records are ordered by token, within a collection where
+ * there is one. A token range that moves between shards therefore maps to a few key ranges.
+ *
+ * - The token of an entity is the hash of its uuid.
+ * - The token of a claim is the hash of the rest of its key.
+ * - The token of an idempotency record is the hash of the idempotency key.
+ *
+ * If a collection has a shard key, its value determines the upper half of an entity's token. The same holds
+ * for a claim whose values include the shard key.
  *
  * The spaces text, vector and digest are reserved.
  */
@@ -78,7 +82,7 @@ export const metaName = {
   retention: 'r',
   /** Members of the shard's group as of the applied index; encoded by the replicated log. */
   membership: 'm',
-  /** `v` + claims u32: claims that a dropped index or a truncation left behind, to be removed. */
+  /** `v` + claims u32: marks the unique or global entries of a dropped or truncated index for deletion. */
   voidClaims: 'v',
 
   /** The read timestamp limit (`participant/read-timestamp-limit.ts`). */
@@ -101,14 +105,14 @@ export const tokenBytes = 8;
 /** The length of `[shard][space][id]`, the prefix of keys in the record, history and index spaces. */
 export const ownedPrefixBytes: number = prefixBytes + 4;
 /**
- * The length of an owner: an entity's token and uuid, as they appear in record keys, index entries and
- * claims.
+ * The length of the bytes that identify an entity in record keys and index entries: its ring token and its
+ * uuid.
  */
 export const ownerBytes: number = tokenBytes + 16;
 export const recordKeyBytes: number = prefixBytes + 4 + 8 + 16;
 const uuidOffset = prefixBytes + 4 + 8;
 const claimIdOffset: number = prefixBytes + tokenBytes;
-/** The offset of the values in a claim's key. */
+/** The offset of the indexed values in the key of a claim, the entry that reserves a unique value. */
 export const claimPrefixBytes: number = claimIdOffset + 4;
 
 const idempotencyTag = { idempotencyRecord: 2, expiry: 3 } as const;
@@ -172,8 +176,8 @@ export class KeySpace {
   }
 
   /**
-   * Returns the key of the claim for an entry of a unique index. If `isLocal` is set, the claim is
-   * placed on the same shard as the entry's entity.
+   * Returns the key of the claim that reserves the values of a unique index entry. If `isLocal` is set, the
+   * claim is stored on the same shard as the entity.
    */
   claim(claimsId: number, entryKey: Uint8Array, isLocal: boolean): Uint8Array {
     const end = entryKey.length - ownerBytes;
@@ -181,8 +185,8 @@ export class KeySpace {
   }
 
   /**
-   * The key of the claim for the values in `entryKey`, between the index id and `end`.
-   * @param near If given, the claim is placed in the ring range of the shard key value that has this token.
+   * Returns the key of the claim that reserves the values in `entryKey`, which end at the offset `end`.
+   * @param near If given, the claim is stored with the entities whose shard key value has this ring token.
    */
   claimOfTuple(claimsId: number, entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
     const key = this.#placed(claimsId, entryKey, end);
@@ -210,7 +214,10 @@ export class KeySpace {
     return key;
   }
 
-  /** Copies an index key up to `end` into `placed` space. The caller sets the token. */
+  /**
+   * Copies an index key up to `end` into the `placed` key space, where entries are distributed by value. The
+   * caller fills in the ring token.
+   */
   #placed(claimsId: number, entryKey: Uint8Array, end: number): Uint8Array {
     assert(entryKey[4] === space.index, 'a placed key goes with an index entry');
     const key = this.#start(space.placed, tokenBytes + 4 + end - ownedPrefixBytes);
@@ -287,7 +294,8 @@ export function spaceOf(key: Uint8Array): number {
 }
 
 /**
- * Returns the id in a key: the collection of a record or old version, the index of an entry, or a claim's `claimsId`.
+ * Returns the id that a key contains: the collection id of a record or an old version, the index id of an
+ * index entry, or the `claimsId` of a unique or global entry.
  */
 export function ownerOf(key: Uint8Array): number {
   return getU32(key, key[4] === space.placed ? claimIdOffset : prefixBytes);

@@ -27,7 +27,7 @@ export interface Ownership {
   readonly owned: OwnedRanges;
   /** The range that was moved most recently. Followers use it to find out which keys changed. */
   readonly moved: TokenRange;
-  /** Whether the shard gave that range to a shard that owned no tokens before; see `Transfer`. */
+  /** Whether that range went to a shard that owned no data before; see `Transfer.addsOwner`. */
   readonly addsOwner?: boolean | undefined;
 }
 

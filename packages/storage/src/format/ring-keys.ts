@@ -4,8 +4,9 @@ import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
 import { ownerBytes, ownerOf, space, spaceOf, type KeyText } from './keys.ts';
 
 /**
- * The shard number in the keys of a transaction that may span shards. A key gets its real prefix when it
- * is sent to its shard, so a database of one shard never copies a key.
+ * The placeholder shard number in the keys of a transaction that may span shards. It is replaced by the real
+ * number when a key is sent to its shard. The placeholder is 1, so that a database with only one shard never
+ * has to rewrite a key.
  */
 export const virtualShard = 1;
 
@@ -58,8 +59,9 @@ export interface ShardRange {
 }
 
 /**
- * Splits a key range in the record, history, series or placed space by shard, in key order, with each shard's
- * own prefix. `gte` must lie within the collection being scanned.
+ * Splits a key range into the parts that lie on each shard. The parts are in key order, and their keys have
+ * their shard's prefix. The range must be in a key space that is ordered by ring token (record, history,
+ * series or placed), and `gte` must lie within the collection being scanned.
  */
 export function partsOfRange(
   map: { readonly ranges: readonly (TokenRange & { readonly shard: number })[] },

@@ -4,8 +4,8 @@ import { LRUCache } from 'lru-cache';
 import type { CollectionInfo } from '../contract/catalog.ts';
 
 // Caches the decoded documents of large records that contain coordinates, so that every read of a version
-// returns the same objects. The geo functions use those objects as weak keys for their prepared shapes, so
-// a prepared shape is freed when its document leaves this cache.
+// returns the same objects. The geo functions cache their preprocessed shapes in a WeakMap keyed by those
+// objects. A shape is thus computed once, and is freed when its document leaves this cache.
 
 /** Smaller records are decoded and prepared in a fraction of a millisecond. */
 export const cachedBytesMin = 4096;

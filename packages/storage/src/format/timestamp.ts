@@ -18,8 +18,8 @@ export function msOfTimestamp(timestamp: Timestamp): number {
 }
 
 /**
- * How far ahead of the clock a read timestamp limit is set, so that it rarely needs to be written. A new
- * leader's timestamps can start that far ahead.
+ * How far ahead of the clock a shard sets its `ReadTimestampLimit`, so that the limit rarely has to be logged
+ * again. A new leader's timestamps can start this far ahead of the clock.
  */
 export const readLimitLeadMs = 3000;
 
@@ -37,8 +37,8 @@ export function isFarAhead(
 }
 
 /**
- * The timestamp up to which data has expired. It is not taken from the hybrid clock, which never recovers from a
- * forward jump.
+ * Returns the timestamp that expiry is measured against. It does not come from the hybrid clock, because that
+ * clock never moves back after a wrong forward jump.
  */
 export function expiredUpTo(clock: Clock): Timestamp {
   return timestampOfMs(retentionNowMs(clock));

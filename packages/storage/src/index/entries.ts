@@ -65,7 +65,10 @@ export class EntryEncoder {
     return entries.length < 2 ? entries : withoutTwins(entries, this.index);
   }
 
-  /** Returns the claim that belongs to the index entry with the given key. */
+  /**
+   * Returns the claim for an entry of a unique index. The claim is a second entry that reserves the indexed
+   * values.
+   */
   claimOf(entryKey: Uint8Array): RawEntry {
     assert(this.index.unique, 'only unique indexes have claims');
     const { claimsId, routingField, colocatedIn } = this.index;
@@ -74,7 +77,10 @@ export class EntryEncoder {
     return { key, value: ownerOfEntry(entryKey) };
   }
 
-  /** Returns the key in `placed` space for the key of an entry, or for a prefix with at least one value. */
+  /**
+   * Converts the key of an entry in a global index to the key of its copy that is distributed by value. A key
+   * prefix with at least one value is accepted too.
+   */
   globalKey(entryKey: Uint8Array): Uint8Array {
     assert(this.index.global === true, 'only global indexes have global entries');
     const reader = new TupleReader(entryKey, ownedPrefixBytes);
@@ -82,7 +88,10 @@ export class EntryEncoder {
     return this.#keys.globalEntry(this.index.claimsId, entryKey, reader.position);
   }
 
-  /** Returns the claim or the global entry that accompanies an entry, if the index has them. */
+  /**
+   * Returns the second entry that a unique or global index stores on the shard of the indexed value. Returns
+   * undefined for other indexes.
+   */
   placedOf({ key, value }: RawEntry): RawEntry | undefined {
     if (this.index.unique) return this.claimOf(key);
     return this.index.global && { key: this.globalKey(key), value };

@@ -9,7 +9,10 @@ export interface KeyRange {
   readonly lt: Uint8Array;
 }
 
-/** The key interval of an index range. Tuples are prefix-free, so each value covers one interval. */
+/**
+ * Returns the key interval of an index range. No encoded value is a prefix of another, so all entries with a
+ * given value form one contiguous interval.
+ */
 export function keyRangeOf(encoder: EntryEncoder, range: IndexRange): KeyRange {
   return intervalOf(encoder, range, (values) => encoder.prefix(values));
 }
@@ -20,8 +23,9 @@ export function globalRangeOf(encoder: EntryEncoder, range: IndexRange): KeyRang
 }
 
 /**
- * Whether a range with this many equality conditions is read from the global entries. A condition on the shard
- * key takes precedence, because the entities are then on the same shard as their local entries.
+ * Whether a lookup with this many equality conditions uses the global index's entries, which are distributed
+ * by value. A lookup that also fixes the shard key uses the local entries instead, because those are on the
+ * same shard as the entities.
  */
 export function readsGlobalEntries(
   { global, routingField = Infinity }: IndexInfo,

@@ -104,8 +104,9 @@ export class ApplyStep {
   }
 
   /**
-   * Handles commands built by another replica, and the leading parts of a local command. Those parts are
-   * collected in case this replica is deposed and has to decode the command from its bytes.
+   * Handles an entry that must be decoded from its bytes: a command built by another replica, or an early
+   * part of a multi-part command built here. This replica collects the parts of its own commands too, because
+   * it may lose leadership before the last part and would then have to decode them.
    */
   #addBytes(entry: LogEntry, parts: PartCollector): void {
     const payload = parts.add(entry.data);

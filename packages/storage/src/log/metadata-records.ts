@@ -8,8 +8,8 @@ import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { StoreContext } from './context.ts';
 
 /**
- * Named texts in a shard's replicated state, in which the cluster keeps its metadata. They have no ring
- * token, so they never move to another shard, and they appear neither in backups nor in the change feed.
+ * Named strings in a shard's replicated state, in which the cluster keeps its metadata. They are not part of
+ * the hash ring, so they never move to another shard. They appear neither in backups nor in the change feed.
  */
 export class MetadataRecords {
   readonly #context: Pick<StoreContext, 'engine' | 'keys' | 'pipeline'>;

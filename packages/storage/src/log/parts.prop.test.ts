@@ -63,7 +63,7 @@ class Leader {
     await this.#env.timers.sleep(1);
     const proposed = this.#log.held.splice(0);
     const given = prng.between(0, proposed.length);
-    // Not everything known to be committed at the end of the term is applied.
+    // When the term ends, some entries that are known to be committed may not have been applied yet.
     const known = prng.between(given, proposed.length);
     const kept = prng.between(known, proposed.length);
     await this.#commit(proposed.slice(0, given));

@@ -168,9 +168,9 @@ export class CommitPipeline implements Proposer {
   }
 
   /**
-   * Resets the pipeline after a Raft snapshot was installed. Any local proposals that remain up to its
-   * index were reported as committed to `follow`, so the snapshot contains them and they resolve
-   * successfully.
+   * Resets the pipeline after a Raft snapshot was installed. Commits of this replica that are still waiting,
+   * up to the snapshot's index, resolve successfully. `follow` has already rejected those not known to be
+   * committed, so the snapshot contains the rest.
    */
   restart(applied: AppliedPosition, membership: Uint8Array | undefined): void {
     this.#applied = applied;
@@ -376,8 +376,9 @@ export class CommitPipeline implements Proposer {
   }
 
   /**
-   * Discards the write sets that validation no longer needs. With several shards they are kept for at least a second,
-   * because the leader also validates reads that followers served, and does not know which of those are still open.
+   * Discards the recent writes that validation no longer needs. With several shards, they are kept for at
+   * least a second. The leader also validates transactions that read from a follower, and it cannot tell
+   * which of those are still open.
    */
   #forgetOldWrites(index: number): void {
     const { views, recent, env } = this.#context;

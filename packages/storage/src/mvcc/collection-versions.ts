@@ -2,9 +2,9 @@ import { eachOperation, type KvBatch } from '@themisdb/kv';
 import { ownerOf, space, spaceOf } from '../format/keys.ts';
 
 /**
- * Tracks the log index at which each collection last changed. A collection version is a log index at
- * which the collection had its current contents, so equal versions imply equal contents on every
- * replica. Tracking starts only with the first request for a version, or with `start`.
+ * Tracks the log index at which each collection last changed. That index serves as the collection's version:
+ * on every replica, equal versions imply equal contents. Tracking starts only with the first request for a
+ * version, or with `start`.
  */
 export class CollectionVersions {
   /** The log index at which tracking started. */

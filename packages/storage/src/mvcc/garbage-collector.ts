@@ -18,9 +18,9 @@ const deletesMax = 2000;
  * The leader runs it at each checkpoint and deletes through ordinary log commands, so all replicas stay
  * identical.
  *
- * A superseded version is needed as long as a read timestamp before the superseding change is allowed.
- * That change names the version, so the collector finds garbage in the change log and never scans the
- * history space:
+ * An old version is needed until the change that replaced it is past the retention period. Each change record
+ * names the version that it replaced, so the collector finds garbage by reading the change log, and never
+ * scans the history space:
  *
  * 1. Delete expired versions that arrived with a range move (see `moved-history.ts`).
  * 2. Read the change log from `historyIndex` up to the cutoff, and delete the versions that those
@@ -59,8 +59,8 @@ export class GarbageCollector {
 
   async #collectHistory(): Promise<void> {
     const cutoff = this.#ago(this.#context.retention.historyMs);
-    // Delete moved versions first, because they are the oldest. If a newer version were deleted first, the
-    // older one would appear to be current at later timestamps.
+    // First delete the old versions that arrived with a range move, because they are the oldest. If a newer
+    // version were deleted first, a historical read would wrongly find the older one in its place.
     if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
     for (;;) {
       const step = await this.#tooOldHistory(cutoff);

@@ -8,9 +8,9 @@ import { timestampBytes } from '../format/timestamp.ts';
 import type { ShardState } from './shard-state.ts';
 
 /**
- * Records the history keys that arrive with a range move. The changes that refer to them stay on the
- * source shard, so garbage collection would otherwise never find them. All of them were superseded
- * before `version`, the version of the transfer.
+ * Records the keys of the old record versions that arrive with a range move. Garbage collection normally
+ * finds old versions through the change log, but their change records stay on the source shard. All of these
+ * versions were superseded before `version`, the timestamp of the move.
  */
 export function listMovedHistory(
   command: CommandWriter,
@@ -29,8 +29,8 @@ export function listMovedHistory(
 }
 
 /**
- * Yields the keys to delete for each transfer up to `cutoff`, oldest first: its history keys, and the
- * list itself.
+ * Yields the keys to delete for each range move up to `cutoff`, oldest first: the old record versions that
+ * arrived with the move, and the entry that lists them.
  */
 export async function* movedHistoryUpTo(
   { engine, keys }: Pick<ShardState, 'engine' | 'keys'>,

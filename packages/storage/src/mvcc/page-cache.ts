@@ -18,8 +18,8 @@ export const rowsAtFirst = 32;
  * Caches pages of records for repeated scans. Reading a record from a page costs a tenth of reading it
  * from the engine. Whole collections are evicted, least recently scanned first.
  *
- * A page holds a key range as of one log index, and is valid for all later views. The first commit that
- * writes to the range invalidates the page while its command is built, before any view can show the
+ * A page holds the records of a key range as of one log index, and stays valid until a commit writes to that
+ * range. The commit drops the page while its command is being built, which is before any reader can see the
  * write.
  */
 export class PageCache {

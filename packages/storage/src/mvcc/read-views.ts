@@ -58,7 +58,7 @@ export class ReadView implements TransactionView {
     if (this.#holders === 0) this.#drop();
   }
 
-  /** Releases the engine snapshot if the view has no holder except `ReadViews`. */
+  /** Releases the engine snapshot if no transaction is using this view. */
   dropIfIdle(): void {
     if (this.#holders === 1) this.#drop();
   }

@@ -50,7 +50,7 @@ export class RecentWrites {
   /** The few entries of `#commits` that wrote whole ranges. */
   #withRanges: Commit[] = [];
   #floor = 0;
-  /** Commits up to this index have kept only the texts of their keys. */
+  /** Commits up to this log index have been reduced to their keys, to save memory; see `#strip`. */
   #strippedIndex = 0;
 
   constructor(keysMax = 2_000_000) {
@@ -124,8 +124,8 @@ export class RecentWrites {
   }
 
   /**
-   * Keeps only the key texts. A written key references its whole document, and one long reader can
-   * retain millions of them.
+   * Reduces the retained commits to their keys. Each written key otherwise keeps its whole document in
+   * memory, and one long-running reader can cause millions of them to be retained.
    */
   #strip(): void {
     if (this.#size < unstrippedKeysMax) return;

@@ -3,7 +3,10 @@ import { CommandWriter } from '../format/command.ts';
 import { idAtEnd, metaName, ownerOf, rangeOf, space } from '../format/keys.ts';
 import type { ShardState } from './shard-state.ts';
 
-/** The number of claims scanned per run, which bounds the delay of a checkpoint. */
+/**
+ * The number of entries scanned per checkpoint. The limit keeps the scan from delaying the checkpoint for
+ * long.
+ */
 const claimsPerRun = 1_000_000;
 const deletesMax = 2000;
 
@@ -14,9 +17,10 @@ interface Walk {
 }
 
 /**
- * Deletes the claims left by a dropped index or a truncation. They are interleaved with the claims of
- * other indexes, so one pass over all claims deletes every claim that was obsolete when the pass began. A
- * pass may span several runs. A new leader starts its own.
+ * Deletes the claims (the entries that reserve unique values) that a dropped index or a truncation has left
+ * behind. They are interleaved with the claims of other indexes, so finding them takes a scan of all claims.
+ * One scan deletes every claim that was obsolete when it began, and may be spread over several checkpoints. A
+ * new leader starts the scan from the beginning.
  */
 export class VoidClaims {
   readonly #context: ShardState;

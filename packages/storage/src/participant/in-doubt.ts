@@ -74,7 +74,8 @@ function writesRing(
 }
 
 /**
- * A pinned state of a shard, with the transactions that were in doubt at its read timestamp.
+ * A snapshot of a shard, together with the transactions that were in doubt (prepared, but not yet committed
+ * or aborted) at its read timestamp.
  *
  * Locks are per key: a read waits only for the in-doubt transactions that affect it. The outcome decides
  * how it continues:
@@ -93,7 +94,10 @@ export class PinnedState {
   #inDoubt: readonly Prepared[];
   #isReleased = false;
 
-  /** Takes over the pin of `state`. No command may be applied between pinning it and this call. */
+  /**
+   * Takes over responsibility for releasing `state`. No command may be applied between opening `state` and
+   * this call.
+   */
   constructor(
     context: ParticipantContext,
     state: StateAt,

@@ -51,9 +51,8 @@ const changeWaitMs = 2000;
 /**
  * This node's replica of a shard, as a coordinator calls it. See `Shard` for the operations.
  *
- * This class does not verify that the replica is still the leader. `LeaderShard` in `@themisdb/cluster`
- * adds the
- * leadership checks (ReadIndex) that reads need.
+ * This class does not verify that the replica is still the leader. `LeaderShard` in `@themisdb/cluster` adds
+ * the leadership checks (ReadIndex) that reads need.
  */
 export class Participant implements Shard {
   #fragments: FragmentHost | undefined;
@@ -191,8 +190,9 @@ export class Participant implements Shard {
       throw themisError('SNAPSHOT_TOO_OLD', {
         message: `shard ${this.id} no longer has its state at ${formatTimestamp(readTimestamp)}; take a new snapshot`,
       });
-    // The read timestamp covers all decisions of the shards that took part in the first round. So only
-    // a transaction whose primary shard was absent can have been acknowledged above it.
+    // The read timestamp is at or above the last commit of every shard that responded in the snapshot's first
+    // round. A transaction can therefore have been acknowledged at a higher timestamp only if its primary
+    // shard did not respond.
     const pinned = new PinnedState(this.#context, state, readTimestamp, ({ primaryShard }) =>
       absent.includes(primaryShard),
     );
@@ -358,9 +358,9 @@ function changesMetadata(entry: Prepared): boolean {
 }
 
 /**
- * Whether this shard is logging the outcome of a transaction. Waiting for that is cheap, because it takes
- * one replication round on this shard only. The client may already have been told of the commit, and a
- * state pinned before the commit is applied would conflict with that client's own writes.
+ * Whether this shard is already logging the commit or abort of a transaction. Reads wait for such a
+ * transaction, which takes only one round of replication. Its client may already have been told of the
+ * commit, and that client's next transaction would otherwise conflict with its own earlier writes.
  */
 function isEnding(entry: Prepared): boolean {
   return entry.ending !== undefined;

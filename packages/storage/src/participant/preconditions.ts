@@ -49,9 +49,9 @@ export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): vo
 }
 
 /**
- * Checks the versions of the definitions that the caller used. A shard that owns ring tokens has either
- * the current definition of a collection or no definition at all. In the latter case, the collection is at
- * version 1 and is empty on this shard.
+ * Checks that the caller used the same versions of the collection definitions as this shard has. A shard that
+ * owns data has either the current definition of a collection or none at all. If it has none, the collection
+ * is at version 1 and is empty on this shard.
  *
  * @throws WRITE_CONFLICT if a definition differs from the version in `schema`.
  */

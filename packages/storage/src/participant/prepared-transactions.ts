@@ -176,7 +176,7 @@ export class PreparedTransactions {
     this.decisions.clear();
   }
 
-  /** The entries that may commit with a version at or below `readTimestamp`. */
+  /** Returns the prepared transactions that may commit with a version at or below `readTimestamp`. */
   upTo(readTimestamp: Timestamp): readonly Prepared[] {
     return this.isEmpty ? none : this.all.filter((entry) => isAwaited(entry, readTimestamp));
   }

@@ -63,8 +63,9 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
 }
 
 /**
- * Returns the definitions in a write set that this shard lacks. For a range move, these include newer
- * versions of known definitions, because a shard without tokens misses schema changes.
+ * Returns the collection definitions in a write set that this shard lacks. For a range move, this includes
+ * newer versions of definitions that the shard has, because a shard that owns no data is not told about
+ * schema changes.
  */
 function missingDefinitions(catalog: CatalogView, writeSet: ShardWriteSet): readonly SchemaStep[] {
   return writeSet.definitions.map(decodeStep).filter((step) => {

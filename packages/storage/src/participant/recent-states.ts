@@ -29,14 +29,17 @@ export interface Patch {
   readonly value: Uint8Array | undefined;
 }
 
-/** The state at a read timestamp: a pinned view, and the later writes that belong to the state. */
+/**
+ * A shard's state at a read timestamp. It consists of an earlier snapshot (`view`) and the writes between
+ * that snapshot and the read timestamp (`patches`).
+ */
 export interface StateAt {
   readonly view: ReadView;
   /** The last command at or below the read timestamp, and its timestamp. */
   readonly index: number;
   readonly timestamp: Timestamp;
   patches: SortedTexts<Patch> | undefined;
-  /** The change in the number of entities that the patches cause, by collection. */
+  /** How much the writes in `patches` change the number of entities, by collection. */
   counts: Map<number, number> | undefined;
 }
 
@@ -47,17 +50,25 @@ interface Segment {
   operations: number;
 }
 
-/** The longest time between the two rounds of a snapshot. */
+/**
+ * How long past states are kept. It limits the time between choosing a snapshot's read timestamp and opening
+ * the snapshot.
+ */
 const keptMs = 5000;
-/** A new segment begins after this time or this many operations, which bounds the patches of a state. */
+/**
+ * A new base snapshot is taken after this much time or this many operations. This limits the number of writes
+ * that must be laid over a base snapshot to reconstruct a state.
+ */
 const segmentMs = 100;
 const segmentOperations = 5000;
 
 /**
- * Reconstructs the states of the last few seconds. The read timestamp of a snapshot is chosen after its
- * first round, and the shard may have applied more commands by the second round. The leader therefore pins
- * a view at intervals, and keeps the commands that follow each view. It does so only for five seconds
- * after a first round, so a workload of point reads and writes has no overhead.
+ * Reconstructs the shard's states of the last few seconds. A snapshot of all shards takes two rounds: the
+ * first chooses the read timestamp, and the second opens each shard at that timestamp. The shard may apply
+ * more commands in between.
+ *
+ * The leader therefore takes a base snapshot at intervals, and keeps the commands that follow each one. It
+ * does so only for five seconds after a first round, so a workload of point reads and writes has no overhead.
  */
 export class RecentStates {
   readonly #views: ReadViews;
@@ -161,7 +172,10 @@ export function addToState(
   }
 }
 
-/** Whether the command can be added to a view key by key. */
+/**
+ * Whether the command's writes can be laid over an earlier snapshot key by key. Range deletes and catalog
+ * changes cannot.
+ */
 function isPatchable({ operations, changesCatalog }: AppliedCommand): boolean {
   return !changesCatalog && operations.every(({ type }) => type !== 'deleteRange');
 }

@@ -65,8 +65,9 @@ export class SchemaWriter {
   }
 
   /**
-   * Adds definitions that were committed on shard 1 earlier. This is not a schema change, so it conflicts
-   * only with a range move, which would otherwise leave the collection's first records behind.
+   * Adds collection definitions that were committed on shard 1 earlier. This is not a schema change, so it
+   * does not conflict with other writers. It does conflict with a concurrent range move, which would not know
+   * the collection and would leave its first records behind.
    */
   addDefinitions(
     command: CommandWriter,
@@ -127,7 +128,8 @@ export class SchemaWriter {
     );
     for (const index of cleared) {
       ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
-      // Claims are spread over the whole ring, so they are only marked void now and deleted later.
+      // The entries of a unique or global index are scattered among those of other indexes. They cannot be
+      // deleted as one key range, so they are marked as obsolete now and deleted later.
       if (hasPlacedEntries(index))
         command.put(keys.meta(metaName.voidClaims, index.claimsId), noValue);
     }

@@ -30,8 +30,8 @@ export interface Shard {
   readonly outage?: Error | undefined;
 
   /**
-   * Pins the current state and reads the first keys from it, after the prepared transactions that write
-   * them have ended. The caller releases the state.
+   * Opens a snapshot of the shard and reads the requested keys from it. If prepared transactions write those
+   * keys, it waits for them first. The caller must release the snapshot.
    */
   read(request: ReadRequest): Promise<ReadResult>;
   /**
@@ -82,8 +82,8 @@ export interface ReadRequest {
   readonly ringRanges: readonly TokenRange[];
   readonly schema: SchemaVersions;
   /**
-   * If given, the read returns a state with at least this freshness, which needs no later leadership check.
-   * Any replica may then serve the read.
+   * If given, the returned snapshot is at least this fresh, and needs no later leadership check. Any replica
+   * may then serve the read.
    */
   readonly freshness?: Freshness | undefined;
   /**
@@ -91,7 +91,10 @@ export interface ReadRequest {
    * briefly for transactions that are about to end.
    */
   readonly isInteractive?: boolean | undefined;
-  /** A key range that the caller is about to scan. If it holds few entries, another node sends them at once. */
+  /**
+   * A key range that the caller is about to scan. If the shard is remote and the range has few entries, they
+   * are sent with the response, which saves a round trip.
+   */
   readonly prefetch?: { readonly gte: Uint8Array; readonly lt: Uint8Array } | undefined;
 }
 
@@ -123,7 +126,7 @@ export type Outcome =
   /** Not decided yet. */
   | { readonly type: 'open' };
 
-/** Identifies a pinned state of one shard. */
+/** Identifies a snapshot of one shard. */
 export interface SnapshotHead {
   /** The state includes all commands up to this log index. */
   readonly index: number;
@@ -135,8 +138,8 @@ export interface SnapshotHead {
 }
 
 /**
- * A pinned state of one shard. A read waits only for the in-doubt transactions that write the data it
- * touches, and rejects with WRITE_CONFLICT if the state turns out to lack an acknowledged write.
+ * A snapshot of one shard. A read waits only for those prepared transactions that write the data it touches.
+ * It rejects with WRITE_CONFLICT if the snapshot turns out to lack an acknowledged write.
  */
 export interface ShardSnapshot extends SnapshotHead {
   /**

@@ -27,7 +27,9 @@ import { ownedIn } from './preconditions.ts';
 import type { Patch } from './recent-states.ts';
 import type { RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
 
-/** Runs query fragments on a pinned state of a shard. The caller keeps the state pinned until the end. */
+/**
+ * Runs query fragments on a snapshot of a shard. The caller keeps the snapshot open until the fragment ends.
+ */
 export interface FragmentHost {
   run(
     pinned: {
@@ -39,7 +41,7 @@ export interface FragmentHost {
   ): AsyncGenerator<Value, void>;
 }
 
-/** Reads a pinned state of this node's replica. See `ShardSnapshot`. */
+/** Reads a snapshot of this node's replica. See `ShardSnapshot`. */
 export class StateReader implements ShardSnapshot {
   readonly index: number;
   readonly timestamp: Timestamp;
@@ -114,7 +116,10 @@ export class StateReader implements ShardSnapshot {
     }
   }
 
-  /** Cached pages reflect only the view, so they can be used only if no patches apply to the collection. */
+  /**
+   * Scans a collection through the page cache. Cached pages reflect only the base snapshot, so this returns
+   * undefined if later writes to the collection are laid over it.
+   */
   async scanPages(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined> {
     await this.#pinned.settle({ collection: collection.id }, this.#schema);
     const { view } = this.#pinned.state;
@@ -177,7 +182,7 @@ export class StateReader implements ShardSnapshot {
     this.#pinned.release();
   }
 
-  /** Reads from the view, except for the keys that a key filter rules out. */
+  /** Reads keys from the base snapshot, skipping those that a Bloom filter shows to be absent. */
   async #stored(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     const { engine, keyFilters } = this.#context;
     const isAbsent = keys.map((key) => keyFilters.isSurelyAbsent(key));
@@ -205,7 +210,9 @@ export class StateReader implements ShardSnapshot {
     return version === undefined ? undefined : encodeCount(version);
   }
 
-  /** Returns the entities of a collection that differ from the view. */
+  /**
+   * Returns the entities of a collection that were written between the base snapshot and the read timestamp.
+   */
   #changesOf(collectionId: number): readonly EntityChange[] {
     const { view, patches } = this.#pinned.state;
     if (patches === undefined) return [];

@@ -40,8 +40,9 @@ export interface Transfer {
   /** Change of the number of entities, by collection. */
   readonly counts: readonly (readonly [collectionId: number, change: number])[];
   /**
-   * Set on the source if the target owned no tokens. Transactions scan indexes only on shards that own
-   * tokens, and would miss later writes on the target, so all indexes count as written on the source.
+   * Set on the source shard if the target owned no data before. An index scan that began earlier skipped the
+   * target, and would not notice later writes there. All indexes therefore count as written on the source,
+   * which makes such transactions conflict.
    */
   readonly addsOwner?: boolean | undefined;
 }
@@ -210,9 +211,9 @@ export function locksOfTransfer(
 }
 
 /**
- * Writes a transfer into a command. All data of its tokens counts as written on both shards, so
- * transactions that accessed it earlier conflict: neither shard can validate them against the other's
- * writes.
+ * Writes one step of a range move into a command. All data in the moved range counts as written on both
+ * shards, so that transactions which accessed it before the move conflict. This is necessary because neither
+ * shard can validate them against the other shard's writes.
  */
 export function buildTransfer(
   context: ParticipantContext,

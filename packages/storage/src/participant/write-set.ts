@@ -65,7 +65,7 @@ export interface RecordWrite {
   readonly key: Uint8Array;
   /** Undefined for a removal. */
   readonly body: Uint8Array | undefined;
-  /** The envelope in the state that was read. */
+  /** The stored bytes of the record in the transaction's snapshot, or undefined if it did not exist. */
   readonly committed: Uint8Array | undefined;
 }
 
@@ -76,7 +76,10 @@ export interface EntryWrite {
   readonly existed: boolean;
 }
 
-/** The `since` of a write set that read nothing, so that only locks can conflict with it. */
+/**
+ * The value of `since` for a write set that read nothing. It is above every real log index, so no earlier
+ * write conflicts with the write set; only locks can.
+ */
 export const sinceNothing: number = 2 ** 50;
 
 /** A write set that reads and writes nothing. */
@@ -232,7 +235,9 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
   };
 }
 
-/** The index to which an entry, or the claim of a unique value, belongs. */
+/**
+ * Returns the index to which a key belongs. The key may be that of an ordinary, unique or global index entry.
+ */
 export function indexOfEntry(catalog: CatalogView, key: Uint8Array): IndexInfo | undefined {
   const id = ownerOf(key);
   return spaceOf(key) === space.placed ? catalog.claimedBy(id) : catalog.indexById(id);

@@ -1,8 +1,8 @@
 import type { ByteReader } from '@themisdb/base';
 
 /**
- * Bit-packs integers from 0 to 2^53 - 1 in `width` bits each, lowest bit first. They are split into
- * planes of up to 24 bits, so that 32-bit shifts suffice.
+ * Integers from 0 to 2^53 - 1 are packed into `width` bits each, lowest bit first. Wider integers are split
+ * into pieces (planes) of at most this many bits, so that 32-bit shifts suffice.
  */
 const planeBits = 24;
 

@@ -12,8 +12,9 @@ const everyMs = 3_600_000;
 const deletesMax = 2000;
 
 /**
- * Deletes chunks whose points have all expired. Expired points in fresh blocks are first sealed into
- * chunks, because such a block may record the removal of a point from a chunk that is kept.
+ * Deletes the chunks of a time series whose points have all expired. Expired points that have not been
+ * compacted yet are compacted first. They cannot simply be deleted, because they may record the removal of a
+ * point from a chunk that is kept.
  */
 export class ExpiredPoints {
   readonly #context: ShardState & { readonly sealer: Sealer };

@@ -47,7 +47,9 @@ export function lastTimeOf(chunk: Uint8Array): number {
   return getU53(chunk, recordKeyBytes + 1) - timeOffset;
 }
 
-/** Returns a bound that sorts after all chunks of a series, and before its fresh blocks. */
+/**
+ * Returns a key that sorts after all compacted chunks of a series, and before its uncompacted (fresh) blocks.
+ */
 export function chunksEnd(recordKey: Uint8Array): Uint8Array {
   return start(recordKey, part.fresh, 0);
 }
@@ -62,8 +64,8 @@ export function endOfDay(day: number): number {
 }
 
 /**
- * Returns the key prefix of a day's fresh blocks. A scan from this key finds the blocks of that day and
- * later days.
+ * Returns the key prefix of a day's uncompacted (fresh) blocks. A scan from this key finds the blocks of that
+ * day and later days.
  */
 export function freshKey(recordKey: Uint8Array, day: number): Uint8Array {
   const key = start(recordKey, part.fresh, 4);

@@ -9,13 +9,13 @@ import { chunkKey, chunksEnd, freshKey, lastTimeOf, seriesPrefix } from './keys.
 import { merge, mergeAll, noPoints, positionAfter, present, slice } from './points.ts';
 
 const pointsPerChunk = 1024;
-/** The most fresh points that one command seals. */
+/** The maximum number of points that one command compacts into chunks. */
 const pointsAtOnce = 100_000;
 
 export interface Sealed {
   readonly operations: readonly KvOperation[];
   readonly bytes: number;
-  /** Whether fresh points remain, because they did not all fit into this command. */
+  /** Whether uncompacted points remain, because they did not all fit into this command. */
   readonly isUnfinished: boolean;
 }
 

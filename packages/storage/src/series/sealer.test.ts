@@ -25,7 +25,9 @@ async function countPoints(store: ShardStore): Promise<number> {
   return count;
 }
 
-/** Returns the keys of the fresh blocks, once sealing in progress has finished. */
+/**
+ * Returns the keys of the blocks that are still uncompacted, after waiting for any compaction in progress.
+ */
 async function freshBlocks({ context }: ShardStore): Promise<Uint8Array[]> {
   await context.sealer.idle();
   const keys: Uint8Array[] = [];

@@ -7,10 +7,10 @@ import type { ReadView } from '../mvcc/read-views.ts';
 import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
 import { sealSeries } from './seal-series.ts';
 
-/** A series is sealed once it has this many fresh points or fresh blocks. */
+/** A series is compacted (sealed) once it has this many uncompacted points or blocks. */
 const freshPointsMax = 1024;
 const freshBlocksMax = 64;
-/** Series sealed by one command. */
+/** The maximum number of series that one command compacts. */
 const seriesAtOnce = 64;
 
 interface Fresh {
@@ -19,12 +19,12 @@ interface Fresh {
 }
 
 /**
- * Compacts the fresh blocks of a series into chunks, through ordinary log commands on the leader.
- * Sealing changes no point, so it conflicts with no transaction. A concurrent write is unaffected,
- * because it adds a new block.
+ * Compacts time series. Each commit stores its points in small "fresh" blocks, which the leader later merges
+ * ("seals") into larger chunks through ordinary log commands. Sealing changes no point, so it conflicts with
+ * no transaction. A concurrent write is unaffected, because it adds a new block.
  *
- * Only writes since this replica became leader are counted. Older fresh blocks are sealed along with
- * newer ones, or when a single-shard transaction reads them.
+ * Only writes since this replica became leader count towards the threshold for sealing. Older fresh blocks
+ * are sealed along with newer ones, or when a single-shard transaction reads them.
  */
 export class Sealer {
   readonly #context: ShardState;
@@ -37,7 +37,7 @@ export class Sealer {
     this.#context = context;
   }
 
-  /** Records that a commit added fresh points to a series. */
+  /** Records that a commit added uncompacted points to a series. */
   note(recordKey: Uint8Array, added: Fresh): void {
     const text = keyText(recordKey);
     const before = this.#fresh.get(text);
@@ -47,12 +47,14 @@ export class Sealer {
     else this.#fresh.set(text, { points, blocks });
   }
 
-  /** Reports how much fresh data a read had to merge. */
+  /**
+   * Reports how many uncompacted points and blocks a read had to merge. A large number triggers compaction.
+   */
   noteRead(recordKey: Uint8Array, fresh: Fresh): void {
     if (isMuch(fresh) && this.#context.pipeline.isLeading) this.seal(recordKey);
   }
 
-  /** Schedules a series for sealing, however few fresh points it has. */
+  /** Schedules a series for compaction, however few uncompacted points it has. */
   seal(recordKey: Uint8Array): void {
     const text = keyText(recordKey);
     this.#fresh.delete(text);
@@ -81,7 +83,8 @@ export class Sealer {
         await this.#seal(series);
       }
     } catch (error) {
-      // The blocks stay fresh, which is still correct, until a later write triggers sealing.
+      // After a transient error, the blocks stay uncompacted until a later write triggers compaction. Reads
+      // are still correct.
       if (!hasCode(error, ...transientErrors)) pipeline.fail(error);
     } finally {
       this.#due.clear();

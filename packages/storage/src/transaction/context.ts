@@ -56,7 +56,10 @@ export interface TransactionContext {
   rulesOf(collection: CollectionInfo, catalog?: Catalog): CollectionRules | undefined;
   /** The shard of a single-shard transaction; undefined for a distributed one. */
   readonly shard: ShardContext | undefined;
-  /** This node's replica of the shard whose number is the prefix of `keys`. */
+  /**
+   * The local replica whose shard number prefixes this transaction's keys. For a distributed transaction,
+   * that is shard 1.
+   */
   readonly home: ShardContext;
   /** The coordinator provides the next three functions. See `Transaction`. */
   readonly runOnShards?: (

@@ -36,7 +36,10 @@ export function keyOfNew(
   return { key: isMade ? `${prefix}:${key}` : mustHavePrefix(collection, key, prefix), isMade };
 }
 
-/** Bounds the search for a key on a shard that owns very few tokens. */
+/**
+ * The maximum number of random keys to try when looking for one that falls on a given shard. The shard may
+ * own very little of the hash ring.
+ */
 const drawsMax = 10_000;
 
 /**

@@ -6,7 +6,10 @@ import { PendingEntry } from './write-buffer.ts';
 import type { TransactionState } from './state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
 
-/** An index entry, or the claim of a unique value, that a write puts or removes. */
+/**
+ * An index entry that a write puts or removes. It may be a claim, the entry that reserves a value of a unique
+ * index.
+ */
 export interface EntryChange {
   readonly index: IndexInfo;
   readonly key: Uint8Array;
@@ -14,7 +17,10 @@ export interface EntryChange {
   readonly value: Uint8Array | undefined;
   /** Whether the same entity already has an entry with this key. */
   readonly replaces: boolean;
-  /** Whether this is a claim that another entity may hold, so that it must be looked up in the snapshot. */
+  /**
+   * Whether this entry reserves a unique value that another entity may hold. If so, the current holder must
+   * be looked up in the snapshot.
+   */
   readonly needsOwner: boolean;
 }
 
@@ -105,15 +111,16 @@ function remove(encoder: EntryEncoder, key: Uint8Array, changes: EntryChange[]):
   changes.push({ ...removed, key, needsOwner: false });
   if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
   if (!index.unique) return;
-  // While the index is being built, another entity may hold the claim.
+  // While a unique index is being built, duplicates may still exist, so another entity may have reserved this
+  // value.
   const needsOwner = index.state === 'building';
   changes.push({ ...removed, key: encoder.claimOf(key).key, needsOwner });
 }
 
 /**
- * Drops removals of claims that other entities own. `stored` holds the snapshot's value of each claim
- * with `needsOwner`.
- * @throws UNIQUE_VIOLATION if a new claim belongs to another entity.
+ * Checks who holds the unique values that a write reserves or frees. A value that another entity holds is not
+ * freed. `stored` has the snapshot's entry for each change with `needsOwner`.
+ * @throws UNIQUE_VIOLATION if the write reserves a value that another entity holds.
  */
 export function checkOwners(
   state: TransactionState,
@@ -135,7 +142,8 @@ export function checkOwners(
     const isFree = holder === undefined;
     const isOwn = !isFree && equalBytes(holder, owner);
     if (change.value === undefined) {
-      // The index build may write this claim before the commit, which must cause a conflict.
+      // The index build may reserve this value for the entity before the transaction commits. Watch the key,
+      // so that this causes a conflict.
       if (!isOwn) state.guards.add(text);
       return isOwn;
     }

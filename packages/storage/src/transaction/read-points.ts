@@ -55,8 +55,9 @@ export function readTotals(
 }
 
 /**
- * Yields a series in batches of about a thousand points, merging each chunk with the fresh points in its
- * time range. A chunk without fresh points may be replaced by its summary.
+ * Yields a series in batches of about a thousand points. Each compacted chunk is merged with the newer,
+ * uncompacted points in its time range. If there are none, the chunk's precomputed aggregates may be yielded
+ * instead of its points.
  */
 async function* readPieces(
   state: TransactionState,
@@ -111,8 +112,8 @@ async function* readPieces(
 }
 
 /**
- * Returns a chunk's summary if it can replace the points: all are in range, and no fresh point lies
- * among them.
+ * Returns a chunk's precomputed aggregates if they can be used instead of its points. That requires that the
+ * whole chunk is in the requested range, and that no newer point falls within it.
  */
 function totalsOf(
   chunk: Uint8Array,
@@ -162,7 +163,7 @@ async function* chunksOf(
   const snapshot = state.snapshot();
   let range: KvRange = { gte: chunkKey(recordKey, from!), lt: chunksEnd(recordKey) };
   if (reverse === true && to !== Infinity) {
-    // The chunk that holds `to` ends at it or later.
+    // Chunks are keyed by their last time, so the chunk that contains `to` has a key at or after `to`.
     const above = { gte: chunkKey(recordKey, to!), lt: range.lt };
     for await (const [entry] of engine.scan(above, { snapshot, limit: 1 })) {
       yield entry!.value;

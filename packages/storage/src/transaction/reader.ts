@@ -197,9 +197,9 @@ export async function* scanEntries(
 }
 
 /**
- * Finds the entity with given values in all fields of a unique index. Reads the claim (the entry that reserves those
- * values), because a point read is cheaper than a scan. `prefix` is the key of the index entry without its last part,
- * which identifies the entity.
+ * Finds the entity that has the given values in all fields of a unique index. It reads the claim (the entry
+ * that reserves those values), because a point read is cheaper than a scan. `prefix` is the index key up to
+ * the end of the values.
  */
 async function readUnique(
   state: TransactionState,

@@ -50,15 +50,17 @@ export class RetryPriority {
     return this.#holders.length > 0;
   }
 
-  /** How long the oldest range-reading transaction has been retrying; undefined if there is none. */
+  /**
+   * For how long the oldest transaction that scans a key range has been retrying. Undefined if there is none.
+   */
   get repeatedScanMs(): number | undefined {
     const oldest = this.#holders.find(({ footprint }) => footprint.hasRanges);
     return oldest && this.#env.clock.monotonicMs() - oldest.sinceMs;
   }
 
   /**
-   * Acquires a lock once no older lock overlaps it. The previous lock, `before`, is released, and its
-   * age and footprint carry over.
+   * Acquires a priority lock, waiting until no older lock overlaps it. The lock of the previous attempt,
+   * `before`, is released. The new lock inherits its place in the queue and the keys that it covered.
    */
   async take(
     own: Footprint,

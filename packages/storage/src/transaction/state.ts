@@ -39,8 +39,8 @@ export class TransactionState {
   /** Change of the number of entities, by collection. */
   readonly counts: Map<number, number> = new Map<number, number>();
   /**
-   * The ring token of the idempotency record, on whose shard the first generated key should fall. It is
-   * cleared once that key is generated.
+   * The ring token of this transaction's idempotency record. The first generated `_key` is chosen to fall on
+   * the same shard, to avoid a two-phase commit. The field is cleared once that key is generated.
    */
   preferredToken: bigint | undefined;
   readonly idempotencyRecords: Map<string, IdempotencyRecord> = new Map<
@@ -163,8 +163,9 @@ export class TransactionState {
     const items = writeBuffer.items + (this.points === undefined ? 0 : this.writes);
     const bytes = writeBuffer.bytes + items * itemBytes + readBytes + moreBytes;
     if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
-    // Report a retryable error only if other requests hold more memory than this transaction needs.
-    // Otherwise a retry is unlikely to help, because the statement's rows need memory too.
+    // Report a retryable error only if other requests hold more memory than this transaction needs. If they
+    // hold less, waiting for them is unlikely to free enough, because the statement also needs memory for its
+    // rows.
     const { leaseMax, used } = memory.quota;
     if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
     throw tooLarge(`${memory.used} bytes of memory after ${this.writes} writes`);

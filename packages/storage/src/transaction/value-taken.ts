@@ -9,7 +9,10 @@ import type { TransactionState } from './state.ts';
 
 const shownCharacters = 100;
 
-/** Returns the record key of the entity that owns a claim, from the ring token and uuid that the claim stores. */
+/**
+ * Returns the record key of the entity that holds a unique value, given the ring token and uuid stored in the
+ * unique index.
+ */
 export function recordKeyOf(
   state: TransactionState,
   { id }: CollectionInfo,
@@ -18,7 +21,7 @@ export function recordKeyOf(
   return concatBytes(state.context.keys.owned(space.record, id), owner);
 }
 
-/** The `_key` of the entity that owns a claim; undefined when its record was not read. */
+/** Returns the `_key` of the entity that holds a unique value, or undefined if its record was not read. */
 export function holderOf(
   state: TransactionState,
   collection: CollectionInfo,

@@ -93,7 +93,7 @@ class PendingResult implements WriteResult {
   }
 }
 
-/** One index entry, or claim of a unique value, that this transaction writes. */
+/** An index entry that this transaction writes. It may be a claim, the entry that reserves a unique value. */
 export class PendingEntry extends Pending {
   readonly index: IndexInfo;
   /** Whether the snapshot has an entry of this key. */
@@ -115,7 +115,10 @@ export class PendingEntry extends Pending {
     this.value = entry.value;
   }
 
-  /** Whether this is a claim or a global entry, which may be on another shard than its entity. */
+  /**
+   * Whether this entry of a unique or global index is distributed by its value, and so may be on another
+   * shard than its entity.
+   */
   get isPlaced(): boolean {
     return spaceOf(this.key) === space.placed;
   }
@@ -156,8 +159,8 @@ export class WriteBuffer {
   }
 
   /**
-   * The bulk insert, while it is the only content. Accessing `records` or `entries` unpacks it into
-   * individual writes.
+   * The buffered bulk insert, as long as the transaction has written nothing else. Accessing `records` or
+   * `entries` unpacks it into individual writes.
    */
   get bulk(): BulkWrites | undefined {
     return this.#bulk;

@@ -160,9 +160,10 @@ export class TransactionWriter {
   }
 
   /**
-   * Drafts many documents in time slices, because rules and indexes can make each one expensive.
+   * Checks and encodes many documents, yielding to the event loop periodically, because rules and indexes can
+   * make each document expensive.
    *
-   * @throws TRANSACTION_TOO_LARGE or TOO_MANY_REQUESTS as soon as the drafts exceed the available memory.
+   * @throws TRANSACTION_TOO_LARGE or TOO_MANY_REQUESTS as soon as the documents exceed the available memory.
    */
   async #draftAll(
     documents: readonly ValueObject[],

@@ -51,8 +51,8 @@ export class Appends {
 }
 
 /**
- * The transactions that count as committed: those acknowledged as committed, and those of unknown
- * outcome if a transaction that counts as committed read one of their appends.
+ * Returns the transactions that count as committed. These are the acknowledged ones, plus any transaction of
+ * unknown outcome whose append was read by a transaction that counts as committed.
  */
 export function committedTransactions(
   transactions: readonly Transaction[],

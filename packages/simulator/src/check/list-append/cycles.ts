@@ -11,12 +11,13 @@ const STARTS_MAX = 100;
 interface Stage {
   readonly name: AnomalyName;
   readonly types: readonly Edge['type'][];
-  /** If set, the stage finds only cycles without two consecutive `rw` edges. */
+  /** If set, the stage finds only cycles in which no two anti-dependency (`rw`) edges are adjacent. */
   readonly isNonadjacent?: true;
 }
 
 /**
- * The stages, from the worst kind of cycle to the mildest. Each includes the edges of those before it.
+ * The stages of the search for cycles, from the worst kind of anomaly to the mildest. Each stage considers
+ * the edge types of the earlier stages too.
  */
 const stages: readonly Stage[] = [
   { name: 'G0', types: ['ww'] },
@@ -86,10 +87,11 @@ function makeGraph(count: number, edges: readonly Edge[]): Graph {
 }
 
 /**
- * Builds a graph with two nodes per transaction: one reached by an `rw` edge (offset by `count`), which
- * has no outgoing `rw` edges, and one reached by any other edge. Its cycles are the walks without two
- * consecutive `rw` edges, which snapshot isolation forbids (Cerone and Gotsman, "Analysing snapshot
- * isolation", PODC 2016).
+ * Builds a graph whose cycles are exactly those that snapshot isolation forbids: cycles without two
+ * consecutive `rw` edges (Cerone and Gotsman, "Analysing snapshot isolation", PODC 2016).
+ *
+ * Each transaction gets two nodes. All `rw` edges lead to the second one (numbered from `count`), and no `rw`
+ * edge leaves it. All other edges lead to the first.
  */
 function makeNonadjacentGraph(count: number, edges: readonly Edge[]): Graph {
   const graph = Array.from({ length: 2 * count }, (): Link[] => []);

@@ -64,9 +64,9 @@ function ww(before: Append, after: Append, numberOf: NumberOf): Edge {
 }
 
 /**
- * Returns the unobserved appends to draw edges to, earliest first, because reads were most likely to see
- * those. The list is cut to stay within `UNOBSERVED_EDGES_MAX`. Omitting edges can hide one of the many
- * anomalies in such a history, but cannot cause a false positive.
+ * Returns the appends that no read observed, earliest first, cut off so that they add at most
+ * `UNOBSERVED_EDGES_MAX` edges. The earliest are kept because reads were most likely to have seen them.
+ * Omitting edges can hide an anomaly, but cannot cause a false positive.
  */
 function thinned({ order, unobserved, reads }: Versions): readonly Append[] {
   const readers = reads.filter(({ position }) => position === order.length).length;

@@ -69,9 +69,9 @@ describe.each([
   });
 });
 
-// At snapshot level, the order of appends that were never read can matter, but the checker leaves it
-// unconstrained. It therefore accepts about one in 20,000 invalid histories of nine steps. It accepts none
-// of the shorter ones in this test.
+// Under snapshot isolation, the order of appends that nobody read can matter, but the checker ignores that
+// order. It therefore misses about one in 20,000 invalid histories of nine steps. The histories in this test
+// are shorter, and it misses none of them.
 describe('on histories of up to six steps', () => {
   test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, (level) => {
     const prng = new Prng(SEED);

@@ -51,7 +51,7 @@ export function inferVersions(
   return { key, order, unobserved, reads: fitting };
 }
 
-/** For each prefix of `values`, counts the distinct values in it that belong to `kept`. */
+/** For each prefix of `values`, counts its distinct values that are also in `kept`. */
 function countPrefixes(values: readonly ListValue[], kept: ReadonlySet<ListValue>): number[] {
   const left = new Set(kept);
   const counts = [0];

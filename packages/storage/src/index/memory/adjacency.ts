@@ -9,8 +9,8 @@ import { grown, type SlotTable } from './slot-table.ts';
 /** The edges of vertices with a higher degree are read from the on-disk index, one page at a time. */
 const degreeMax = 8192;
 /**
- * Once a response holds this many characters of targets, the remaining vertices are also read from the
- * index.
+ * Limits the total length of the target ids in one response. The edges of any remaining vertices are read
+ * from the on-disk index instead.
  */
 const responseUnitsMax = 1_000_000;
 /**
@@ -21,8 +21,9 @@ const idBytesMax = 256 * 1024 * 1024;
 const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
 
 /**
- * In-memory adjacency lists for one edge collection, in both directions. Like an in-memory index, they
- * are append-only: each version of an edge has a slot, and readers skip slots outside their snapshot.
+ * In-memory adjacency lists for one edge collection, in both directions. Like an in-memory index, they are
+ * append-only: each version of an edge gets a number (its slot), and readers skip the versions that their
+ * snapshot cannot see.
  */
 export class Adjacency {
   readonly #table: SlotTable;
@@ -109,7 +110,10 @@ export class Adjacency {
     this.#cells[at + 1] = other;
   }
 
-  /** A binary search that tries the end first, since records are loaded in their order. */
+  /**
+   * Finds the position of an edge in a sorted list. It checks the end before doing a binary search, because
+   * edges are loaded in sorted order.
+   */
   #insertPosition(slot: number, start: number, length: number): number {
     let low = 0;
     for (let high = length, middle = length - 1; low < high; middle = (low + high) >> 1) {

@@ -5,8 +5,9 @@ import type { StoredRecord } from '../../contract/transaction.ts';
 import { grown } from './slot-table.ts';
 
 /**
- * One attribute of all slots, encoded as numbers, so that a search can prefilter without reading
- * records. It allows false positives but no false negatives.
+ * Holds one attribute of every indexed entity version (slot) as a numeric code, so that a search can apply a
+ * filter without reading records. The filter may let non-matching slots through, but never drops a matching
+ * one.
  */
 export class Column {
   isLoaded = false;
@@ -43,8 +44,8 @@ export class Column {
   }
 
   /**
-   * Returns the slots that may satisfy the comparison, out of `given` or else out of all slots below
-   * `end`.
+   * Returns the slots that may satisfy the comparison. The candidates are the slots in `given`, or all slots
+   * below `end` if `given` is undefined.
    */
   select([, operator, value]: Comparison, given: Int32Array | undefined, end: number): Int32Array {
     const codes = this.#codes;

@@ -20,7 +20,10 @@ const noBytes = new Uint8Array(0);
 const waitingMaxDefault = 1000;
 const columnsMax = 16;
 
-/** A structure that receives entity versions by slot: an in-memory index, or adjacency lists. */
+/**
+ * A structure that stores entity versions under consecutive numbers (slots): an in-memory index, or adjacency
+ * lists.
+ */
 export type SlotIndex = Pick<InMemoryIndex, 'put' | 'work' | 'waiting' | 'waitingMax' | 'bytes'>;
 
 export interface GenerationDeps<Index> {
@@ -52,7 +55,10 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
   isStopped = false;
   readonly table: SlotTable = new SlotTable();
   readonly index: Index;
-  /** The attributes that searches have filtered by. They may be dropped at any time. */
+  /**
+   * In-memory copies of the attributes that searches have filtered by. They are a cache, and may be dropped
+   * at any time.
+   */
   readonly columns: Map<string, Column> = new Map();
   /** Resolves when all background loads have stopped reading the engine. */
   idle: Promise<unknown>;
@@ -212,8 +218,8 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
   }
 
   /**
-   * Adds a record from the initial snapshot. If it has been overwritten since, its slot is added as
-   * already dead.
+   * Adds a record from the snapshot that is being loaded. If the record has been overwritten since, it is
+   * added as an old version that only earlier snapshots can see.
    */
   #add(key: Uint8Array, value: Uint8Array): void {
     const died = this.#supersededAt(key);
@@ -238,7 +244,9 @@ export class Generation<Index extends SlotIndex = InMemoryIndex> {
   }
 }
 
-/** Restricts `visible` to the given ascending slots. Overwrites `slots`. */
+/**
+ * Returns the intersection of `visible` and `slots`, which must be in ascending order. Overwrites `slots`.
+ */
 function narrowed(visible: SlotSet, slots: Int32Array): SlotSet {
   let count = visible.isWhole ? slots.length : 0;
   for (let i = count; i < slots.length; i++) if (visible.has(slots[i]!)) slots[count++] = slots[i]!;

@@ -26,7 +26,10 @@ export interface InMemoryDeps {
   readonly memory: MemoryBudget;
 }
 
-/** An index and its generations, newest last. There are two during a rebuild. */
+/**
+ * An in-memory index and its builds (generations), newest last. During a rebuild, the old and the new build
+ * both exist.
+ */
 interface InMemory {
   readonly index: IndexInfo;
   readonly collection: CollectionInfo;
@@ -40,11 +43,11 @@ interface InMemory {
   bytesNeeded?: number;
 }
 
-/** The minimum number of dead slots that justifies building a new generation. */
+/** An index is rebuilt only if it holds at least this many superseded entity versions. */
 const deadMin = 1000;
 /**
- * Adjacency lists are loaded once the number of vertices that traversals have requested reaches the
- * number of edges divided by this value.
+ * Loading adjacency lists reads all edges, so it is put off until traversals have requested one vertex for
+ * every this many edges.
  */
 const edgesPerVertexAsked = 1000;
 const bytesPerEdge = 120;
@@ -114,8 +117,8 @@ export class InMemoryIndexes implements MemoryHolder {
   }
 
   /**
-   * Returns the generation that serves the snapshot at log index `at`. It may still be loading.
-   * @throws WRITE_CONFLICT if the snapshot predates all generations; INDEX_MEMORY_EXCEEDED.
+   * Returns the build of the index that serves the snapshot at log index `at`. It may still be loading.
+   * @throws WRITE_CONFLICT if the snapshot is older than every build; INDEX_MEMORY_EXCEEDED.
    */
   find(index: IndexInfo, at: number): Generation {
     const inMemory = this.#byId.get(index.id);
@@ -227,8 +230,8 @@ export class InMemoryIndexes implements MemoryHolder {
   }
 
   /**
-   * Rebuilds an index in which more than half of the slots are dead, and drops the old generation after
-   * its last reader.
+   * Rebuilds an index once more than half of the entity versions in it are superseded. The old build is
+   * dropped when its last reader has finished.
    */
   #renew(inMemory: InMemory): void {
     const { generations } = inMemory;
@@ -243,7 +246,10 @@ export class InMemoryIndexes implements MemoryHolder {
       inMemory.generations = [...generations, this.#begin(inMemory)];
   }
 
-  /** Evicts columns, then adjacency lists, then indexes (largest first) until the rest fits the budget. */
+  /**
+   * Frees memory until the budget is met. It evicts cached filter attributes first, then adjacency lists, and
+   * then indexes, largest first.
+   */
   #saveMemory(): void {
     const { memory, env } = this.#deps;
     const all = [...this.#byId.values()];

@@ -120,8 +120,8 @@ export class InMemoryReader implements IndexReader {
   }
 
   /**
-   * Returns the generation of the index that serves the view. Yields periodically while that generation
-   * is loading.
+   * Returns the build of the index that serves the transaction's snapshot. Yields periodically while that
+   * build is still loading.
    */
   async *#loaded(index: IndexInfo, view: TransactionView): AsyncGenerator<void, Generation, void> {
     const { inMemoryIndexes, env } = this.#context;
@@ -171,8 +171,8 @@ interface Portion {
 }
 
 /**
- * Groups hits into batches of record reads. With estimated scores, the first batch holds only candidates
- * for the top `wanted`.
+ * Groups hits into batches whose records are read together. If the scores are only estimates, the first batch
+ * is limited to the hits that could be among the best `wanted`.
  */
 function* portionsOf(search: IndexSearch, wanted: number | undefined): Generator<Portion, void> {
   for (const slots of search.hits()) {

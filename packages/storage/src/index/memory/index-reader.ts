@@ -7,8 +7,9 @@ import type { StoredRecord } from '../../contract/transaction.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';
 
 /**
- * Reads in-memory indexes as of a view, on one shard or across several. `changes` overrides the view's
- * version of some entities. See `Transaction.search` and `Transaction.measure`.
+ * Reads in-memory indexes as of a transaction's snapshot, on one shard or across several. The `changes`
+ * argument lists entities whose newer versions replace those in the snapshot. See `Transaction.search` and
+ * `Transaction.measure`.
  */
 export interface IndexReader {
   search(

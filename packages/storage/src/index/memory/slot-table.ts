@@ -5,11 +5,12 @@ import type { SlotSet } from '../../contract/in-memory-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 
 /**
- * Maps each slot of an in-memory index to its entity and to the range of log indexes in which it is
- * visible. An entity is identified by its owner bytes (token and uuid). Takes 52 to 68 bytes per slot.
+ * An in-memory index refers to each version of an entity by a number, its slot. This table maps each slot to
+ * its entity, and to the range of log indexes in which that version is visible. An entity is identified by
+ * its "owner bytes": its ring token and uuid. The table takes 52 to 68 bytes per slot.
  */
 export class SlotTable {
-  /** The number of slots, including dead ones. */
+  /** The number of slots, including those of superseded versions. */
   count = 0;
   dead = 0;
   #owners = new Uint8Array(64 * ownerBytes);
@@ -33,13 +34,16 @@ export class SlotTable {
     return this.#born.length * (ownerBytes + 8 + 8 + 4) + places;
   }
 
-  /** Returns the live slot of the entity whose owner bytes start at `key[at]`. */
+  /** Returns the slot of an entity's current version. The entity's ring token and uuid start at `key[at]`. */
   find(key: Uint8Array, at: number): number | undefined {
     const slot = this.#buckets[this.#bucketOf(key, at)]! - 1;
     return slot >= 0 && this.#died[slot] === Infinity ? slot : undefined;
   }
 
-  /** Adds a slot that is visible from `born` on. The entity's previous slot must be dead. */
+  /**
+   * Adds a slot for an entity version that is visible from log index `born` on. The entity's previous version
+   * must already be marked as superseded.
+   */
   add(key: Uint8Array, at: number, born: number): number {
     if (this.count === this.#born.length) this.#growSlots();
     const slot = this.#append(key, at, born, Infinity);
@@ -78,7 +82,7 @@ export class SlotTable {
     this.dead++;
   }
 
-  /** Marks all live slots as dead whose owner bytes are in the range. */
+  /** Marks the current version of every entity in the key range as deleted at log index `died`. */
   killRange(gte: Uint8Array, lt: Uint8Array | undefined, died: number): void {
     for (let slot = 0; slot < this.count; slot++) {
       if (this.#died[slot] !== Infinity || this.#compare(slot, gte) < 0) continue;
@@ -123,7 +127,10 @@ export class SlotTable {
     if (this.#entities * 2 > this.#buckets.length) this.#growBuckets();
   }
 
-  /** Returns the entity's bucket, or the free bucket where it belongs. Ring tokens are already hashes. */
+  /**
+   * Returns the entity's hash bucket, or the free bucket where it belongs. Its ring token is already a hash,
+   * so no further hashing is needed.
+   */
   #bucketOf(key: Uint8Array, at: number): number {
     const mask = this.#buckets.length - 1;
     for (let bucket = getU32(key, at + 4) & mask; ; bucket = (bucket + 1) & mask) {
@@ -139,7 +146,7 @@ export class SlotTable {
     return true;
   }
 
-  /** Compares the owner bytes of a slot with `bound`, up to the length of `bound`. */
+  /** Compares the ring token and uuid of a slot's entity with `bound`, up to the length of `bound`. */
   #compare(slot: number, bound: Uint8Array): number {
     const from = slot * ownerBytes;
     for (let i = 0; i < bound.length; i++) {
@@ -150,8 +157,8 @@ export class SlotTable {
   }
 
   /**
-   * Enlarges the arrays. Existing `SlotSet`s keep the old arrays and miss later deletions. That is correct,
-   * because slots that die later remain visible to their snapshots.
+   * Enlarges the arrays. Existing `SlotSet`s keep the old arrays, so they do not see later deletions. That is
+   * correct, because a version that is deleted later is still visible to their snapshots.
    */
   #growSlots(): void {
     const length = this.#born.length * 2;

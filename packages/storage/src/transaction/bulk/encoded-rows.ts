@@ -16,13 +16,16 @@ export class RowBatch implements EncodedRows {
   /** Bodies, as `BodyArena` writes them. */
   readonly bytes: Uint8Array;
   /**
-   * For each row, `rowFields` fixed offsets, followed by one slot per `wanted` attribute. A slot holds
-   * the offset of the attribute's value, or -1 if it is absent.
+   * For each row, `rowFields` fixed offsets, followed by one element for each attribute in `wanted`. That
+   * element holds the offset of the attribute's value, or -1 if the row lacks the attribute.
    */
   readonly fields: Int32Array;
   /** 1 for each row whose key was generated, and so cannot collide. */
   readonly isMade: Uint8Array;
-  /** The top-level attributes that indexes need, each with the number of its slot. */
+  /**
+   * The top-level attributes that indexes need, each with its position among a row's attribute offsets in
+   * `fields`.
+   */
   readonly wanted: ReadonlyMap<string, number>;
 
   constructor(parts: {

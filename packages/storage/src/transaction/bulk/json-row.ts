@@ -36,7 +36,7 @@ export class JsonRowWriter {
   readonly #top: RowNames;
   readonly #inner = new RowNames();
   readonly #limits: RowLimits;
-  /** The slot of `_key` if an index asks for it, else -1. */
+  /** The position of `_key` in `slots` if an index needs that attribute, and otherwise -1. */
   readonly #keySlot: number;
   #source: Uint8Array = new Uint8Array(0);
   #at = 0;

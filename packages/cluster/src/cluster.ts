@@ -10,7 +10,7 @@ import { LeaderSpread } from './leadership/leader-spread.ts';
 import type { Leadership } from './leadership/leadership.ts';
 import type { WaitOptions } from './manager/context.ts';
 import { Manager, type ManagerOptions } from './manager/manager.ts';
-import { takeMemberChange } from './members/change-members.ts';
+import { handleMemberChange } from './members/change-members.ts';
 import type { ClusterNodes, NodeService } from './nodes/cluster-nodes.ts';
 import { statusOfNode, type Readiness } from './nodes/topology.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
@@ -110,7 +110,7 @@ export class Cluster {
   > {
     return {
       changeMembers: (body, context) =>
-        takeMemberChange({ shards: this.shards, guard: this.#guard }, body, context),
+        handleMemberChange({ shards: this.shards, guard: this.#guard }, body, context),
       awaitState: async (version) => this.#follower?.awaitState(version),
       leads: (shard) => this.shards.get(shard)?.isLeading === true,
       peers: () => this.#peers.peers,
@@ -218,12 +218,12 @@ export class Cluster {
   /**
    * Adds, removes or replaces a node, and resolves when all replicas have been relocated. Must be called
    * on the leader of shard 1.
-   * @param proof The operator's signed request, in a secured cluster.
+   * @param signedRequest The operator's signed request, in a secured cluster.
    * @throws MEMBER_CHANGE_REFUSED, NOT_LEADER, REQUEST_TIMEOUT
    */
-  changeMembers(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
+  changeMembers(change: MemberChange, wait: WaitOptions, signedRequest?: string): Promise<void> {
     assert(this.#manager !== undefined, 'every member of a cluster has a manager');
-    return this.#manager.placer.changeNodes(change, wait, proof);
+    return this.#manager.placer.changeNodes(change, wait, signedRequest);
   }
 
   async close(): Promise<void> {

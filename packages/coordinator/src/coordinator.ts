@@ -245,7 +245,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   begin(options: TransactionOptions = {}): Transaction {
     if (this.#isSelfContained) return this.#first.begin(options);
-    this.#first.context.pipeline.mustTakeMore();
+    this.#first.context.pipeline.mustAcceptWork();
     return new StoreTransaction(this.#context, options);
   }
 

@@ -4,7 +4,7 @@ import { changeRefused } from './errors.ts';
 import type { Reads } from './reads.ts';
 
 /** Transfers leadership to another replica: on request, at shutdown, and when this node is overloaded. */
-export class Handover {
+export class LeadershipTransfer {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
 

@@ -3,7 +3,7 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { StateEntry } from '@themisdb/storage';
 import { votersOnly } from './conf-state.ts';
 import type { RaftTransport } from './contract.ts';
-import { IncomingSnapshot, isSnapshotWhole, readSnapshotFile } from './incoming-snapshot.ts';
+import { IncomingSnapshot, isSnapshotIntact, readSnapshotFile } from './incoming-snapshot.ts';
 import { encodeChunk, encodeEnd, encodeHead } from './snapshot-chunks.ts';
 
 const confState = votersOnly([1]);
@@ -74,7 +74,7 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
       code: 'DATA_CORRUPT',
       message: `snapshot x has 4 of ${count} entries`,
     });
-    expect(await isSnapshotWhole(env.disk, incoming.file)).toBe(false);
+    expect(await isSnapshotIntact(env.disk, incoming.file)).toBe(false);
   });
 });
 

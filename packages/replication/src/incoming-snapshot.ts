@@ -172,7 +172,7 @@ export async function* readSnapshotFile(
 }
 
 /** Whether the snapshot file exists and is complete and undamaged. */
-export async function isSnapshotWhole(disk: Disk, path: string): Promise<boolean> {
+export async function isSnapshotIntact(disk: Disk, path: string): Promise<boolean> {
   try {
     for await (const _ of readSnapshotFile(disk, path));
     return true;

@@ -3,7 +3,7 @@ import type { NodeHeartbeat, RaftTransport } from './contract.ts';
 import { ticksOf, type Timing } from './timing.ts';
 
 /** An idle (quiesced) replica. Heartbeats between nodes take the place of its Raft heartbeats. */
-export interface Sleeper {
+export interface QuiescedReplica {
   /** Identifies the shard, term and last index at which the replica quiesced. See `hashOf`. */
   readonly hash: number;
   wake(): void;
@@ -26,20 +26,20 @@ export function hashOf(shard: number, term: number, index: number): number {
 }
 
 /** A set of quiesced replicas, with its hash. */
-export class Sleepers {
-  readonly #all = new Set<Sleeper>();
+export class QuiescedReplicaSet {
+  readonly #all = new Set<QuiescedReplica>();
   #hash = 0;
 
   get hash(): number {
     return this.#hash;
   }
 
-  add(sleeper: Sleeper): void {
+  add(sleeper: QuiescedReplica): void {
     this.#all.add(sleeper);
     this.#hash = (this.#hash + sleeper.hash) % hashModulus;
   }
 
-  delete(sleeper: Sleeper): void {
+  delete(sleeper: QuiescedReplica): void {
     if (this.#all.delete(sleeper))
       this.#hash = (this.#hash + hashModulus - sleeper.hash) % hashModulus;
   }
@@ -53,9 +53,9 @@ export class Sleepers {
 /** What this node knows about another node from its heartbeats. */
 export class PeerNode {
   /** The quiesced groups that this node leads, and in which the peer follows. */
-  readonly led: Sleepers = new Sleepers();
+  readonly led: QuiescedReplicaSet = new QuiescedReplicaSet();
   /** The quiesced groups that the peer leads. */
-  readonly followed: Sleepers = new Sleepers();
+  readonly followed: QuiescedReplicaSet = new QuiescedReplicaSet();
   last: NodeHeartbeat | undefined;
   heardTick: number = Number.NEGATIVE_INFINITY;
   heardMs: number = Number.NEGATIVE_INFINITY;

@@ -3,7 +3,7 @@ import type { RaftConfig } from '@themisdb/raft';
 import { openMachine, type OpenMachineOptions } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
 import type { RaftReceiver, RaftTransport } from './contract.ts';
-import { isSnapshotWhole, removeSnapshotFiles } from './incoming-snapshot.ts';
+import { isSnapshotIntact, removeSnapshotFiles } from './incoming-snapshot.ts';
 import { finishInstall } from './install.ts';
 import { decodeMembership, firstMembership, type Membership } from './membership.ts';
 import { OutgoingSnapshots } from './outgoing-snapshots.ts';
@@ -109,7 +109,7 @@ export async function makeReplica(
   });
   const { installing } = log.state;
   // Once an installation has begun the old state is unusable, so a lost snapshot file forces a rebuild.
-  const isLost = installing !== undefined && !(await isSnapshotWhole(env.disk, installing.file));
+  const isLost = installing !== undefined && !(await isSnapshotIntact(env.disk, installing.file));
   // A replica that was never added to a group has no state to rebuild.
   if (isLost || (rebuild && installing === undefined && log.state.replicaId > 0)) {
     const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];

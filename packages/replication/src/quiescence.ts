@@ -2,7 +2,12 @@ import { assert, probe } from '@themisdb/base';
 import { makeMessage, MessageType, type Message, type RawNode } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from './contract.ts';
-import { hashOf, type NodeHeartbeats, type PeerNode, type Sleeper } from './node-heartbeats.ts';
+import {
+  hashOf,
+  type NodeHeartbeats,
+  type PeerNode,
+  type QuiescedReplica,
+} from './node-heartbeats.ts';
 import { ticksOf } from './timing.ts';
 
 export interface QuiescenceDeps {
@@ -15,7 +20,7 @@ export interface QuiescenceDeps {
 }
 
 /** The state in which a replica quiesced. */
-interface Sleep extends Sleeper {
+interface Sleep extends QuiescedReplica {
   readonly term: number;
   readonly index: number;
   /**

@@ -19,7 +19,7 @@ import { CoreLoop } from './core-loop.ts';
 import { CoreState } from './core-state.ts';
 import { discardState } from './discard.ts';
 import { Group } from './group.ts';
-import { Handover } from './handover.ts';
+import { LeadershipTransfer } from './handover.ts';
 import { Inbox } from './inbox.ts';
 import { Members } from './members.ts';
 import { decodeMembership, type Membership } from './membership.ts';
@@ -99,7 +99,7 @@ export class RaftReplica implements Replica {
   readonly #quiescence: Quiescence;
   readonly #reads: Reads;
   readonly #roles: Roles;
-  readonly #handover: Handover;
+  readonly #handover: LeadershipTransfer;
   readonly #members: Members;
   readonly #peers: Peers;
   readonly #fetching: SnapshotFetch;
@@ -143,7 +143,7 @@ export class RaftReplica implements Replica {
       quiescence.wake();
       this.#roles.notifyListeners();
     };
-    this.#handover = new Handover(context, this.#reads);
+    this.#handover = new LeadershipTransfer(context, this.#reads);
     const applier = new Applier(context, this.#reads);
     this.#members = new Members(context, {
       forceSnapshot: () => applier.compactInitialEntries(),
@@ -292,7 +292,7 @@ export class RaftReplica implements Replica {
     return this.#context.state.leading !== undefined;
   }
 
-  /** See `Handover.afterStall`. */
+  /** See `LeadershipTransfer.afterStall`. */
   handOverAfterStall(sinceMs: number): void {
     if (!this.#context.isStopped) this.#handover.afterStall(sinceMs);
   }

@@ -45,7 +45,7 @@ export { participantOf, preparedOn } from './store.ts';
 export { looksLikeSeconds, timeOf as pointTime } from './series/check-points.ts';
 export { isRetention, oldestKept } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
-export { addPoints, addTotals, emptyTotals, riseOver } from './series/totals.ts';
+export { addPoints, addTotals, emptyTotals, counterIncrease } from './series/totals.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
 export { decodeOwned, encodeOwned, withoutRange } from './format/owned-ranges.ts';
 

@@ -75,7 +75,7 @@ export {
 export {
   type RecordWrite,
   type EntryWrite,
-  sinceNothing,
+  sinceWithoutReads,
   writesAnything,
   indexOfEntry,
 } from './participant/write-set.ts';

@@ -70,7 +70,7 @@ export class ShardStore implements Store {
   }
 
   begin(options: TransactionOptions = {}): Transaction {
-    this.context.pipeline.mustTakeMore();
+    this.context.pipeline.mustAcceptWork();
     if (options.asOf !== undefined) this.checkReadTimestamp(options.asOf);
     return new StoreTransaction(this.context, options);
   }
@@ -103,7 +103,7 @@ export class ShardStore implements Store {
     while (this.catalog().byId(collectionId)?.state === 'locked') {
       await this.context.env.timers.sleep(lockPollMs);
       signal?.throwIfAborted();
-      this.context.pipeline.mustTakeMore();
+      this.context.pipeline.mustAcceptWork();
     }
   }
 

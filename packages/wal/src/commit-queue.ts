@@ -237,7 +237,7 @@ export class CommitQueue {
       await segment.file.write(segment.end, bytes);
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL')) throw new FatalFailure(error);
-      await fatalUnlessDone(cutBack(segment));
+      await fatalUnlessDone(truncateFailedWrite(segment));
       throw error;
     }
   }
@@ -323,7 +323,7 @@ async function fatalUnlessDone(work: Promise<void>): Promise<void> {
 /**
  * Truncates the remains of a failed write, so that they are never read. The segment then counts as full.
  */
-async function cutBack(segment: Segment): Promise<void> {
+async function truncateFailedWrite(segment: Segment): Promise<void> {
   await segment.file.truncate(segment.end);
   await segment.file.datasync();
   segment.allocated = segment.end;

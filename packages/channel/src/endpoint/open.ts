@@ -47,7 +47,7 @@ export function openChannel(
       hello: helloOf(options.identity, settings),
       welcome(hello, link) {
         mustBeExpected(hello, options);
-        mustBeProven(hello, connection, options);
+        mustMatchCertificate(hello, connection, options);
         const identity = { ...hello.identity, ...(limit && { capabilities: limit.capabilities }) };
         const channel = new ChannelEnd(link, { ...hello, identity }, settings);
         resolve(channel);
@@ -85,7 +85,7 @@ function helloOf(identity: PeerIdentity, { limits, served }: ChannelEndOptions):
 }
 
 /** Rejects a peer whose hello claims a node id or role that its certificate does not allow. */
-function mustBeProven(
+function mustMatchCertificate(
   { identity }: Hello,
   { provenNode }: NetworkConnection,
   { expectNodeId }: ChannelOptions,

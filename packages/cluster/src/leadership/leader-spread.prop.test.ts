@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { offersOf, type ShardLeader } from './leader-spread.ts';
+import { balancingTransfersOf, type ShardLeader } from './leader-spread.ts';
 
 /**
  * Returns the shards as node `own` sees them, given the leader of each shard. Every node is able to take over
@@ -27,11 +27,15 @@ test.each([1, 2, 3])('offers in any order end, with all nodes about even; seed %
     for (let quiet = 0; quiet < nodes.length;) {
       // All nodes that act in the same round have the same view.
       const turn = random.shuffle([...nodes]).slice(0, random.chance(0.2) ? 2 : 1);
-      const made = turn.flatMap((own) => offersOf(own, seenBy(own, leaders, nodes)).slice(0, 1));
+      const made = turn.flatMap((own) =>
+        balancingTransfersOf(own, seenBy(own, leaders, nodes)).slice(0, 1),
+      );
       for (const { shard, to } of made) leaders[shard - 1] = to;
       offers += made.length;
       expect(offers).toBeLessThan(200);
-      const isDone = nodes.every((own) => offersOf(own, seenBy(own, leaders, nodes)).length === 0);
+      const isDone = nodes.every(
+        (own) => balancingTransfersOf(own, seenBy(own, leaders, nodes)).length === 0,
+      );
       quiet = isDone ? quiet + 1 : 0;
     }
     const counts = nodes.map((node) => leaders.filter((leader) => leader === node).length);
@@ -40,8 +44,11 @@ test.each([1, 2, 3])('offers in any order end, with all nodes about even; seed %
 });
 
 test('nothing is offered during an election, or to a node that could not take over', () => {
-  expect(offersOf(1, seenBy(1, [1, 1, 1, 2], [1, 2, 3]))).toMatchObject([{ to: 3 }, { to: 2 }]);
-  expect(offersOf(1, seenBy(1, [1, 1, 2], [1, 2]))).toEqual([]);
-  expect(offersOf(1, seenBy(1, [1, 1, 1, undefined], [1, 2]))).toEqual([]);
-  expect(offersOf(1, seenBy(1, [1, 1, 1], [1]))).toEqual([]);
+  expect(balancingTransfersOf(1, seenBy(1, [1, 1, 1, 2], [1, 2, 3]))).toMatchObject([
+    { to: 3 },
+    { to: 2 },
+  ]);
+  expect(balancingTransfersOf(1, seenBy(1, [1, 1, 2], [1, 2]))).toEqual([]);
+  expect(balancingTransfersOf(1, seenBy(1, [1, 1, 1, undefined], [1, 2]))).toEqual([]);
+  expect(balancingTransfersOf(1, seenBy(1, [1, 1, 1], [1]))).toEqual([]);
 });

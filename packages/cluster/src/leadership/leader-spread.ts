@@ -11,7 +11,7 @@ export interface ShardLeader {
   readonly successors: readonly number[];
 }
 
-export interface Offer {
+export interface ProposedTransfer {
   readonly shard: number;
   readonly to: number;
 }
@@ -27,7 +27,10 @@ const comparedMax = 16;
  * at least two fewer shards. Every such transfer reduces the imbalance, so balancing terminates. Returns
  * none while any shard has no leader.
  */
-export function offersOf(own: number, shards: readonly ShardLeader[]): Offer[] {
+export function balancingTransfersOf(
+  own: number,
+  shards: readonly ShardLeader[],
+): ProposedTransfer[] {
   const counts = new Map<number, number>();
   for (const { leader } of shards) {
     if (leader === undefined) return [];
@@ -107,11 +110,11 @@ export class LeaderSpread {
     return false;
   }
 
-  #offers(): readonly Offer[] {
+  #offers(): readonly ProposedTransfer[] {
     const { nodeId, shards, version } = this.#options;
     if (this.#balancedAt === version()) return [];
-    const offers = (isUpToDate: (member: MemberStatus) => boolean): Offer[] =>
-      offersOf(
+    const offers = (isUpToDate: (member: MemberStatus) => boolean): ProposedTransfer[] =>
+      balancingTransfersOf(
         nodeId,
         [...shards].map((each) => leaderOf(each, isUpToDate)),
       );
@@ -126,7 +129,7 @@ export class LeaderSpread {
     );
   }
 
-  async #isTaken({ shard, to }: Offer): Promise<boolean> {
+  async #isTaken({ shard, to }: ProposedTransfer): Promise<boolean> {
     const { env, shards, isReady } = this.#options;
     if (!(await isReady(to))) return false;
     if (this.#isStopped) return true;

@@ -21,7 +21,7 @@ export interface ManagerContext {
   >;
   readonly copy: StateCopy;
   /** Verifies the signed requests behind jobs. Absent in a cluster without certificates. */
-  readonly orders?: JobAuthorizer | undefined;
+  readonly jobAuthorizer?: JobAuthorizer | undefined;
   readonly guard?: ShardGuard | undefined;
   readonly keeper: StateKeeper;
   /** Collects the status of all members once they have the current state, and updates the directory. */

@@ -49,8 +49,8 @@ export async function registerNode(
       `node ${nodes.nodeId} does not know the address at which other nodes reach it: run themisdb init-shard first`,
     );
   const node = { ...known, ...given };
-  await nodes.tryOut(node, async () => {
-    await mustBeFit(context, node.id, wait);
+  await nodes.withTemporaryPeer(node, async () => {
+    await mustBeAbleToJoin(context, node.id, wait);
     // The new node has no list of peers, so store the addresses of all nodes in the cluster state.
     const all = nodes.ids.map((id) => (id === node.id ? node : nodes.addressOf(id)!));
     await keeper.change((state) => ({ ...state, nodes: all }));
@@ -84,7 +84,7 @@ export async function greet(
  * Returns a node that was chosen as an initial voter of the newest shard but may not have opened that shard
  * yet. Nodes that have left the cluster are ignored.
  */
-export function absentFounder(
+export function pendingInitialVoter(
   { initialVoters, shards }: ClusterState,
   { statuses }: Survey,
 ): number | undefined {
@@ -96,14 +96,14 @@ export function absentFounder(
 /**
  * Adds an empty shard with the number `shard`, and resolves when every reachable node has opened it. The
  * others learn of it from shard 1 when they return. Idempotent.
- * @param proof The operator's signed request, in a secured cluster.
+ * @param signedRequest The operator's signed request, in a secured cluster.
  * @throws MOVE_REFUSED, REQUEST_TIMEOUT
  */
 export async function addShard(
   context: ManagerContext,
   shard: number,
   wait: WaitOptions,
-  proof?: string,
+  signedRequest?: string,
 ): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
   const before = await keeper.read();
@@ -115,7 +115,7 @@ export async function addShard(
     );
   if (shard > shards.size) {
     const seen = await survey();
-    const absent = absentFounder(before, seen);
+    const absent = pendingInitialVoter(before, seen);
     if (absent !== undefined)
       throw moveRefused(
         `node ${absent} has not opened ${shardName(before.shards)} yet, of which it is an initial voter: start it, or remove it with themisdb node remove ${absent}`,
@@ -133,10 +133,10 @@ export async function addShard(
       withSignedRequest(
         state.shards < shard ? { ...state, shards: shard, initialVoters, foundedBefore } : state,
         shard,
-        proof,
+        signedRequest,
       ),
     );
-  } else await keeper.change((state) => withSignedRequest(state, shard, proof));
+  } else await keeper.change((state) => withSignedRequest(state, shard, signedRequest));
   const { version } = context.copy.state!;
   const isOpen = await until(context, wait, async () => {
     const responses = (await survey()).responses.filter(({ id }) => !joining.includes(id));
@@ -154,15 +154,15 @@ export async function addShard(
 function withSignedRequest(
   state: ClusterState,
   shard: number,
-  proof: string | undefined,
+  signedRequest: string | undefined,
 ): ClusterState {
-  if (proof === undefined) return state;
-  const orders = Object.entries({ ...state.shardOrders, [shard]: proof });
+  if (signedRequest === undefined) return state;
+  const orders = Object.entries({ ...state.shardOrders, [shard]: signedRequest });
   return { ...state, shardOrders: Object.fromEntries(orders.slice(-shardOrdersMax)) };
 }
 
 /** @throws MEMBER_CHANGE_REFUSED unless the node responds, and is a member or is waiting to join. */
-export async function mustBeFit(
+export async function mustBeAbleToJoin(
   context: ManagerContext,
   id: number,
   wait: WaitOptions,

@@ -20,7 +20,7 @@ const reportMs = 1000;
  * How often the nodes are asked whether any transaction needs the move to pause, and how long such a pause
  * may last.
  */
-const giveWayEveryMs = 200;
+const retryPollIntervalMs = 200;
 const giveWayMsMax = 60_000;
 
 /**
@@ -105,7 +105,7 @@ export class JobRun {
   async #pauseForRetries(signal: AbortSignal): Promise<void> {
     const { env, survey } = this.#context;
     const startMs = env.clock.monotonicMs();
-    if (startMs - this.#gaveWayMs < giveWayEveryMs) return;
+    if (startMs - this.#gaveWayMs < retryPollIntervalMs) return;
     for (;;) {
       const waitedMs = env.clock.monotonicMs() - startMs;
       const { responses } = await survey();
@@ -121,8 +121,8 @@ export class JobRun {
    * their job.
    */
   async #checkAuthorized(): Promise<void> {
-    const { orders, settings } = this.#context;
-    if (!(this.job.isAutomatic && settings.autoReshard)) await orders?.check(this.job);
+    const { jobAuthorizer, settings } = this.#context;
+    if (!(this.job.isAutomatic && settings.autoReshard)) await jobAuthorizer?.check(this.job);
   }
 
   #count({ entities, bytes, range }: MoveStep): void {

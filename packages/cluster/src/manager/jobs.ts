@@ -74,7 +74,7 @@ export class Jobs {
     for (const { to, range } of moves) {
       const { voters, learners } = nodes.placedShard(to);
       mustAllHold(this.#context.nodes.limitsOf, [...voters, ...learners], to, [range]);
-      nodes.mustBeWhole(to);
+      nodes.mustReachAllVoters(to);
       nodes.mustHaveRoom(to);
     }
     const job = { type, moves: moves.map(storedMove), bytesPerSecond, isAutomatic, order };
@@ -117,8 +117,8 @@ export class Jobs {
   }
 
   async #start(addJob: (state: ClusterState) => ClusterState): Promise<void> {
-    const { orders, keeper } = this.#context;
-    const proof = await orders?.bind(runningJob(addJob(await keeper.read()))!);
+    const { jobAuthorizer, keeper } = this.#context;
+    const proof = await jobAuthorizer?.bind(runningJob(addJob(await keeper.read()))!);
     await this.#change((before) => {
       const state = addJob(before);
       const jobs = state.jobs.map((job) => ({

@@ -9,7 +9,7 @@ import { runningJob, storedRange, type ClusterState } from '../state/cluster-sta
 import type { ManagerContext, WaitOptions } from './context.ts';
 import { DirectoryWriter } from './directory-writer.ts';
 import { PeriodicTask } from './periodic-task.ts';
-import { absentFounder, addShard, registerNode } from './growth.ts';
+import { pendingInitialVoter, addShard, registerNode } from './growth.ts';
 import { Jobs, mustBeIdle, type JobOptions } from './jobs.ts';
 import { Placer } from './placer.ts';
 import { ShardRates } from './shard-rates.ts';
@@ -94,8 +94,8 @@ export class Manager {
     return registerNode(this.#context, node, wait);
   }
 
-  addShard(shard: number, wait: WaitOptions, proof?: string): Promise<void> {
-    return addShard(this.#context, shard, wait, proof);
+  addShard(shard: number, wait: WaitOptions, signedRequest?: string): Promise<void> {
+    return addShard(this.#context, shard, wait, signedRequest);
   }
 
   /**
@@ -116,14 +116,14 @@ export class Manager {
   async reshard(
     wanted: Resharding,
     options: JobOptions & WaitOptions,
-    proof?: string,
+    signedRequest?: string,
   ): Promise<void> {
     const { keeper, ranges } = this.#context;
     mustBeIdle(await keeper.read());
     const moves = await this.plan(wanted);
     const [first] = moves;
     if (first === undefined) return;
-    if (first.to > ranges.shardCount) await this.addShard(first.to, options, proof);
+    if (first.to > ranges.shardCount) await this.addShard(first.to, options, signedRequest);
     await this.jobs.begin(wanted.type, moves, options);
   }
 
@@ -189,7 +189,7 @@ export class Manager {
    */
   #tidied(state: ClusterState, seen: Survey): ClusterState {
     const { shardMap, shardCount } = this.#context.ranges;
-    const isFounded = absentFounder(state, seen) === undefined;
+    const isFounded = pendingInitialVoter(state, seen) === undefined;
     const isGone = (id: number): boolean =>
       state.leaving.includes(id) &&
       !state.lost.includes(id) &&

@@ -11,7 +11,7 @@ import type { ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { memberRefused } from '../state/errors.ts';
-import { awaitElections, greet, mustBeFit } from './growth.ts';
+import { awaitElections, greet, mustBeAbleToJoin } from './growth.ts';
 import { membersOf } from '../state/shard-directory.ts';
 import { Survey } from '../placement/survey.ts';
 
@@ -96,7 +96,11 @@ export class Placer {
    * continues in the background after a timeout or cancellation.
    * @throws MEMBER_CHANGE_REFUSED, REQUEST_TIMEOUT
    */
-  async changeNodes(change: MemberChange, wait: WaitOptions, proof?: string): Promise<void> {
+  async changeNodes(
+    change: MemberChange,
+    wait: WaitOptions,
+    signedRequest?: string,
+  ): Promise<void> {
     const { env, keeper, ranges } = this.#context;
     const { comes, goes } = nodeChangeOf(change);
     const endMs = env.clock.monotonicMs() + wait.timeoutMs;
@@ -106,13 +110,13 @@ export class Placer {
       throw memberRefused(
         `node ${goes} is not a member; the members are ${this.members.join(', ')}`,
       );
-    if (comes !== undefined) await this.#mayJoin(comes, wait, proof);
+    if (comes !== undefined) await this.#mayJoin(comes, wait, signedRequest);
     if (goes !== undefined && this.members.includes(goes)) await this.#mayLeave(goes, comes, wait);
     if (goes === this.#context.nodes.nodeId && !leaving.includes(goes)) await this.#handOver();
     await keeper.change((before) => {
       const state = { ...before, shards: Math.max(before.shards, ranges.shardCount) };
-      const grown = comes === undefined ? state : withJoining(state, comes, proof);
-      return goes === undefined ? grown : withLeaving(grown, goes, proof, this.members);
+      const grown = comes === undefined ? state : withJoining(state, comes, signedRequest);
+      return goes === undefined ? grown : withLeaving(grown, goes, signedRequest, this.members);
     });
     try {
       await this.#settle(
@@ -148,7 +152,7 @@ export class Placer {
         problem: moves.length === 0 ? obstacleTo(placement, lists) : this.task.problem,
         warning:
           seen.responses.find(({ refusal }) => refusal)?.refusal ??
-          (moves.length === 0 ? beyondLimits(placement) : undefined),
+          (moves.length === 0 ? certificateLimitWarning(placement) : undefined),
       };
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
@@ -173,11 +177,11 @@ export class Placer {
     throw first.notLeader();
   }
 
-  async #mayJoin(id: number, wait: WaitOptions, proof: string | undefined): Promise<void> {
+  async #mayJoin(id: number, wait: WaitOptions, signedRequest: string | undefined): Promise<void> {
     const { guard, ranges } = this.#context;
-    if (proof === undefined) await guard?.checkAdmitted(1, id);
+    if (signedRequest === undefined) await guard?.checkAdmitted(1, id);
     if (this.members.includes(id)) return;
-    await mustBeFit(this.#context, id, wait);
+    await mustBeAbleToJoin(this.#context, id, wait);
     await ranges.recordOwners();
   }
 
@@ -400,21 +404,26 @@ function canContinue({ nodes, shards }: Placement, { shard, change }: Move): boo
   return isReceiving && isLeaderless !== true;
 }
 
-function withJoining(before: ClusterState, id: number, proof: string | undefined): ClusterState {
+function withJoining(
+  before: ClusterState,
+  id: number,
+  signedRequest: string | undefined,
+): ClusterState {
   const state = staying(before, id);
-  const admissions = proof === undefined ? state.admissions : { ...state.admissions, [id]: proof };
+  const admissions =
+    signedRequest === undefined ? state.admissions : { ...state.admissions, [id]: signedRequest };
   return { ...state, joining: [...(state.joining ?? []), id], admissions };
 }
 
 function withLeaving(
   before: ClusterState,
   id: number,
-  proof: string | undefined,
+  signedRequest: string | undefined,
   members: readonly number[],
 ): ClusterState {
   const state = staying(before, id);
   const open = members.map(
-    (each) => [each, each === id ? proof : state.dismissals?.[each]] as const,
+    (each) => [each, each === id ? signedRequest : state.dismissals?.[each]] as const,
   );
   const admissions = state.admissions && { ...state.admissions, [id]: undefined };
   return {
@@ -438,7 +447,7 @@ function staying(state: ClusterState, id: number): ClusterState {
 }
 
 /** Returns a warning if a node stores data that its certificate does not permit. */
-function beyondLimits({ nodes, shards }: Placement): string | undefined {
+function certificateLimitWarning({ nodes, shards }: Placement): string | undefined {
   for (const { shard, voters, learners, owned = [] } of shards) {
     const holders = nodes.filter(({ id }) => [...voters, ...learners].includes(id));
     const barred = holders.find(({ limits = {} }) => !mayHold(limits, shard, owned));

@@ -19,7 +19,7 @@ export interface AdmissionsDeps {
    * Verifies a signed request against this node's certificate authorities and revocations. Throws if it
    * is invalid.
    */
-  readonly read: (proof: string) => SignedOperation;
+  readonly read: (signedRequest: string) => SignedOperation;
   readonly onVerified: (operation: SignedOperation) => void;
 }
 
@@ -47,7 +47,7 @@ export class Admissions {
   readonly #deps: AdmissionsDeps;
   #admitted: Admitted | undefined;
   /** The last signed request seen for each node, and the reason if it was rejected. */
-  #seen = new Map<number, { readonly proof: string; readonly fault: string | undefined }>();
+  #seen = new Map<number, { readonly signedRequest: string; readonly fault: string | undefined }>();
 
   constructor(deps: AdmissionsDeps) {
     this.#deps = deps;
@@ -70,11 +70,17 @@ export class Admissions {
       orders: [...(before?.orders ?? [])],
     };
     const seen = new Map(this.#seen);
-    for (const [key, proof] of Object.entries(state.admissions ?? {})) {
+    for (const [key, signedRequest] of Object.entries(state.admissions ?? {})) {
       const id = Number(key);
-      if (proof === undefined || (seen.get(id)?.proof === proof && next.nodes.includes(id)))
+      if (
+        signedRequest === undefined ||
+        (seen.get(id)?.signedRequest === signedRequest && next.nodes.includes(id))
+      )
         continue;
-      seen.set(id, { proof, fault: faultOf(() => this.#admitNode(next, id, proof)) });
+      seen.set(id, {
+        signedRequest,
+        fault: faultOf(() => this.#admitNode(next, id, signedRequest)),
+      });
     }
     next.nodes = next.nodes.filter(
       (id) =>
@@ -97,8 +103,8 @@ export class Admissions {
       throw notAdmitted(id, this.#seen.get(id)?.fault);
   }
 
-  #admitNode(admitted: Admitted, id: number, proof: string): void {
-    const operation = this.#deps.read(proof);
+  #admitNode(admitted: Admitted, id: number, signedRequest: string): void {
+    const operation = this.#deps.read(signedRequest);
     if (operation.type !== 'members' || operation.comes !== id) throw wrongOperation();
     this.#useUp(admitted, operation);
     if (!admitted.nodes.includes(id)) admitted.nodes.push(id);
@@ -126,9 +132,9 @@ export class Admissions {
     }
   }
 
-  #admitShard(admitted: Admitted, shard: number, proof: string | undefined): void {
-    if (proof === undefined) throw memberRefused('there is no signature');
-    const operation = this.#deps.read(proof);
+  #admitShard(admitted: Admitted, shard: number, signedRequest: string | undefined): void {
+    if (signedRequest === undefined) throw memberRefused('there is no signature');
+    const operation = this.#deps.read(signedRequest);
     const adds = operation.type === 'add-shard' || operation.type === 'split';
     if (!adds || (operation.to ?? admitted.shards + 1) !== shard) throw wrongOperation();
     this.#useUp(admitted, operation);

@@ -63,7 +63,7 @@ export async function changeAtLeader(
  * Handles the manager's request to change the membership of a shard that this node leads.
  * @throws NOT_LEADER, MEMBER_CHANGE_REFUSED
  */
-export async function takeMemberChange(
+export async function handleMemberChange(
   { shards, guard }: Pick<ChangeMembersDeps, 'shards' | 'guard'>,
   body: Uint8Array,
   context: CallContext,

@@ -35,7 +35,7 @@ export interface ShardGuardDeps {
    * Verifies a signed request against this node's certificate authorities and revocations. Throws if it
    * is invalid.
    */
-  readonly read: (proof: string) => SignedOperation;
+  readonly read: (signedRequest: string) => SignedOperation;
   readonly onVerified: (shard: number, operation: SignedOperation) => void;
   readonly onRefused: (shard: number) => void;
 }

@@ -232,7 +232,7 @@ export class ClusterNodes {
   }
 
   /** Connects to an additional node for the duration of `work`. */
-  async tryOut(node: NodeAddress, work: () => Promise<void>): Promise<void> {
+  async withTemporaryPeer(node: NodeAddress, work: () => Promise<void>): Promise<void> {
     const other = [...this.#addresses.values()].find(({ address }) => address === node.address);
     if (other !== undefined && other.id !== node.id)
       throw themisError('MEMBER_CHANGE_REFUSED', {

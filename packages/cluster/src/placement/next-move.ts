@@ -1,6 +1,6 @@
 import type { MemberChange } from '@themisdb/replication';
 import type { TokenRange } from '@themisdb/sharding';
-import { closeness, domainsOf, type Locality } from '../state/locality.ts';
+import { sharedDomainPenalty, domainsOf, type Locality } from '../state/locality.ts';
 import { mayHold, type NodeLimits } from '../state/node-limits.ts';
 import { systemVotersMax } from './first-members.ts';
 
@@ -200,13 +200,13 @@ class Candidates {
   }
 
   /**
-   * Scores how many failure domains a node shares with the other voters, as the sum of its `closeness` to
-   * each. Lower is better.
+   * Scores how many failure domains a node shares with the other voters, by summing `sharedDomainPenalty`
+   * over them. Lower is better.
    */
   crowding(id: number, voters: readonly number[]): number {
     const own = this.#domains.get(id) ?? [];
     return without(voters, id).reduce(
-      (sum, other) => sum + closeness(own, this.#domains.get(other) ?? []),
+      (sum, other) => sum + sharedDomainPenalty(own, this.#domains.get(other) ?? []),
       0,
     );
   }
@@ -306,13 +306,13 @@ function placeSystemShard(
   const wanted = Math.min(nodes.replicas, systemVotersMax);
   const voting = staying.filter(({ id }) => voters.includes(id));
   if (voting.length > systemVotersMax)
-    return { type: 'demote', nodeId: leastUseful(nodes, voting, wanted) };
+    return { type: 'demote', nodeId: voterToDemote(nodes, voting, wanted) };
   const managers = voting.filter(mayManage).length;
   const hasRoomFor = (node: PlacedNode): boolean => {
     if (voting.length < systemVotersMax) return true;
     const ids = [...voting, node].map(({ id }) => id);
     return (
-      nodes.crowding(leastUseful(nodes, [...voting, node], wanted), ids) >
+      nodes.crowding(voterToDemote(nodes, [...voting, node], wanted), ids) >
       nodes.crowding(node.id, ids)
     );
   };
@@ -342,7 +342,7 @@ function placeSystemShard(
 }
 
 /** Chooses the voter of shard 1 to demote, keeping at least `managersMin` voters with the manager role. */
-function leastUseful(
+function voterToDemote(
   nodes: Candidates,
   voting: readonly PlacedNode[],
   managersMin: number,

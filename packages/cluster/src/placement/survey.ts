@@ -166,7 +166,7 @@ export class Survey {
    * @throws MOVE_REFUSED if a voter of the shard is unreachable, because data moved there would have
    * fewer copies.
    */
-  mustBeWhole(shard: number): void {
+  mustReachAllVoters(shard: number): void {
     const silent = this.placedShard(shard).voters.find((id) => !this.statuses.get(id));
     if (silent === undefined) return;
     throw moveRefused(

@@ -138,7 +138,7 @@ export class ShardServer implements ShardService {
   readonly #handlers: Handlers = {
     read: async (request, { node, shard }) => {
       const { state, values } = await this.#shard(shard).read(request);
-      const prefetched = request.prefetch && (await fewEntries(state, request.prefetch));
+      const prefetched = request.prefetch && (await prefetchEntries(state, request.prefetch));
       return { handle: this.#handleOf(state, node), values, prefetched };
     },
     open: async ({ readTimestamp, absent }, { node, shard }) =>
@@ -282,7 +282,10 @@ const prefetchEntriesMax = 64;
  * Returns all entries of a range as one chunk, or undefined if there are too many. Releases the snapshot if
  * reading fails.
  */
-async function fewEntries(state: ShardSnapshot, range: KvRange): Promise<Uint8Array | undefined> {
+async function prefetchEntries(
+  state: ShardSnapshot,
+  range: KvRange,
+): Promise<Uint8Array | undefined> {
   const entries: KvEntry[] = [];
   try {
     for await (const batch of state.scan(range, { limit: prefetchEntriesMax + 1 }))

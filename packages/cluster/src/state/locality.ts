@@ -22,6 +22,6 @@ export function domainsOf(
 const weights = [100, 1, 10_000];
 
 /** Scores how likely two nodes are to fail together. Scores are only meaningful relative to each other. */
-export function closeness(a: readonly string[], b: readonly string[]): number {
+export function sharedDomainPenalty(a: readonly string[], b: readonly string[]): number {
   return weights.reduce((sum, weight, level) => sum + (a[level] === b[level] ? weight : 0), 0);
 }

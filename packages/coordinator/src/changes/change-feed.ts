@@ -16,7 +16,7 @@ import type { DistributedView } from '../read/distributed-view.ts';
 import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
-const passedOverMax = 10_000;
+const changesExaminedMax = 10_000;
 
 type ChangePosition = ReturnType<typeof changeOfKey>;
 
@@ -58,7 +58,7 @@ export async function readDistributedChanges(
         if (record.uuid === undefined && shard !== 1) continue;
         current = { version, n: current.n + 1 };
         if (version === after.version && current.n <= after.n) continue;
-        if (found.length >= limit || looked >= passedOverMax) return page(true);
+        if (found.length >= limit || looked >= changesExaminedMax) return page(true);
         looked++;
         next = current;
         const at = { token: tokenOfVersion(current), timestamp: version };

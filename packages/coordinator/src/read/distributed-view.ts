@@ -28,7 +28,7 @@ import {
   partsOfRange,
   ReadSet,
   ringRangeOf,
-  sinceNothing,
+  sinceWithoutReads,
   space,
   spaceOf,
   tokenOfKey,
@@ -172,7 +172,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
     const state = this.#snapshot?.states.get(shard) ?? this.#joined.get(shard)?.state;
-    return state?.index ?? sinceNothing;
+    return state?.index ?? sinceWithoutReads;
   }
 
   /** Returns the shard that owns a ring token, as far as this view knows. */

@@ -3,7 +3,7 @@ import {
   addPoints,
   emptyTotals,
   positionOf,
-  riseOver,
+  counterIncrease,
   type Points,
   type PointTotals,
 } from '@themisdb/storage';
@@ -130,7 +130,7 @@ function addedUp(points: Points, length: number): PointTotals[] {
     const to = positionOf(points, (Math.floor(points.times[from]! / length) + 1) * length);
     const part = emptyTotals();
     addPoints(part, points, from, to);
-    part.increase = riseOver(points.values, [from, to], undefined);
+    part.increase = counterIncrease(points.values, [from, to], undefined);
     parts.push(part);
     from = to;
   }

@@ -3,7 +3,7 @@ import {
   addTotals,
   emptyTotals,
   positionOf,
-  riseOver,
+  counterIncrease,
   type Points,
   type PointsOrTotals,
   type PointTotals,
@@ -133,7 +133,7 @@ export class SeriesAggregate {
       const to = positionOf(points, bucket.end);
       addPoints(bucket.totals, points, from, to);
       if (this.#counters !== undefined) {
-        const rise = riseOver(values, [from, to], undefined);
+        const rise = counterIncrease(values, [from, to], undefined);
         this.#addRun(bucket, [pointAt(from), pointAt(to - 1)], rise, to - from);
       }
       for (let i = from; i < to; i++) {

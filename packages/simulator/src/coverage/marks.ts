@@ -1,5 +1,5 @@
 /** Counts how often the runs reach rare code paths that they should cover. */
-export class Marks {
+export class CoverageCounters {
   readonly #counts = new Map<string, number>();
 
   hit(name: string): void {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sameTwice } from './simulate.ts';
+import { compareRepeatedRuns } from './simulate.ts';
 import { Tally, type SeedReport } from './tally.ts';
 
 const report: SeedReport = {
@@ -16,9 +16,9 @@ const report: SeedReport = {
 
 test('a seed that does not give the same run twice has failed', () => {
   const tally = new Tally();
-  tally.add(sameTwice([report, report]));
+  tally.add(compareRepeatedRuns([report, report]));
   expect(tally.failed).toEqual([]);
-  tally.add(sameTwice([report, { ...report, traceHash: 'bb' }]));
+  tally.add(compareRepeatedRuns([report, { ...report, traceHash: 'bb' }]));
   expect(tally.failed).toMatchObject([
     {
       seed: 7,

@@ -50,7 +50,7 @@ export async function simulate(options: SimulateOptions): Promise<Tally> {
   try {
     if (isDoubleChecked) {
       for (const settings of settingsOf(options))
-        if (isRunning()) onReport(sameTwice(await pool.twice(settings)));
+        if (isRunning()) onReport(compareRepeatedRuns(await pool.twice(settings)));
     } else await pool.run(settingsOf(options), onReport, isRunning);
   } finally {
     pool.close();
@@ -67,7 +67,7 @@ function* settingsOf({ seeds, from, fixed }: SimulateOptions): Iterable<Settings
 }
 
 /** Combines the reports of a seed that was run twice. The result is a failure if the two runs differ. */
-export function sameTwice([first, second]: [SeedReport, SeedReport]): SeedReport {
+export function compareRepeatedRuns([first, second]: [SeedReport, SeedReport]): SeedReport {
   if (first.traceHash === second.traceHash) return first;
   return {
     ...first,

@@ -7,7 +7,7 @@ import {
 } from '@themisdb/client';
 import type { ConfigInput } from '@themisdb/server/node';
 import { SimNetwork, SimScheduler, Trace, type LatencyMs } from '@themisdb/testing';
-import { Marks } from '../coverage/marks.ts';
+import { CoverageCounters } from '../coverage/marks.ts';
 import { makeNodeEnv } from '../world/node-env.ts';
 import { Violations } from '../world/violation.ts';
 import { addressOf, SimServer, urlOf } from './sim-server.ts';
@@ -44,7 +44,7 @@ export class ServerCluster {
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly trace: Trace = new Trace();
   readonly violations: Violations = new Violations();
-  readonly marks: Marks = new Marks();
+  readonly marks: CoverageCounters = new CoverageCounters();
   readonly network: SimNetwork;
   readonly prng: Prng;
   /** Node n + 1 is at index n. */

@@ -14,7 +14,7 @@ const paddingMax = 1500;
  * entries. A read at any replica must see all documents of one write, and must not miss acknowledged
  * ones.
  */
-export class Packs implements Workload {
+export class MultiDocumentWrites implements Workload {
   readonly collections: readonly string[] = [name];
   readonly #world: World;
   /**

@@ -8,7 +8,7 @@ import { edges, places, texts, vectors } from './index-probes.ts';
 import { Indexed } from './indexed.ts';
 import { Keyed } from './keyed.ts';
 import { Lists } from './lists.ts';
-import { Packs } from './packs.ts';
+import { MultiDocumentWrites } from './packs.ts';
 import { Registers } from './registers.ts';
 import { changeSchema } from './schema.ts';
 import { Series } from './series.ts';
@@ -20,7 +20,7 @@ const parts: Partial<Record<SettingName, (world: World) => Workload>> = {
   lists: (world) => new Lists(world),
   bank: (world) => new Bank(world),
   keyed: (world) => new Keyed(world),
-  packs: (world) => new Packs(world),
+  packs: (world) => new MultiDocumentWrites(world),
   texts: (world) => new Indexed(world, texts),
   vectors: (world) => new Indexed(world, vectors),
   edges: (world) => new Indexed(world, edges),

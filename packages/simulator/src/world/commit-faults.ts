@@ -24,7 +24,7 @@ export class CommitFaults {
     this.#prng = world.prng('fault at commits');
   }
 
-  afflict(shard: Shard, node: SimNode): Shard {
+  injectCommitFaults(shard: Shard, node: SimNode): Shard {
     if (this.#world.settings.commitFaultPercent === 0) return shard;
     this.#plain.set(`${node.id} ${shard.id}`, shard);
     const hold = (): Promise<void> => node.env.timers.sleep(heldMsMax * this.#prng.float());

@@ -5,7 +5,7 @@ import { equalArcs } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
 import { type Shard } from '@themisdb/storage';
 import { openWal, type WalRecord } from '@themisdb/wal';
-import type { Marks } from '../coverage/marks.ts';
+import type { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
 import { indexKinds } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
@@ -30,7 +30,7 @@ export interface NodeDeps {
   readonly network: Network;
   readonly watches: Watches;
   readonly violations: Violations;
-  readonly marks: Marks;
+  readonly marks: CoverageCounters;
   readonly enginePrng: Prng;
   /** Whether the disk is full for these records. */
   readonly refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean;

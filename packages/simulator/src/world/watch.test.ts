@@ -3,7 +3,7 @@ import { makeMessage, MessageType, type Entry, type Message } from '@themisdb/ra
 import type { Replica } from '@themisdb/replication';
 import type { LogEntry } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
-import { Marks } from '../coverage/marks.ts';
+import { CoverageCounters } from '../coverage/marks.ts';
 import { Violations } from './violation.ts';
 import { stateGroupOf } from './ledger.ts';
 import { Watch } from './watch.ts';
@@ -16,7 +16,7 @@ let violations: Violations;
 let watch: Watch;
 beforeEach(() => {
   violations = new Violations();
-  watch = new Watch(shard, violations, new Marks());
+  watch = new Watch(shard, violations, new CoverageCounters());
   for (const id of [1, 2, 3]) durable(id, [{ term: 9 }]);
 });
 

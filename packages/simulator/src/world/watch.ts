@@ -1,7 +1,7 @@
 import { MessageType, type Message } from '@themisdb/raft';
 import type { RaftBatch, Replica } from '@themisdb/replication';
 import { entryForm, type LogEntry } from '@themisdb/storage';
-import type { Marks } from '../coverage/marks.ts';
+import type { CoverageCounters } from '../coverage/marks.ts';
 import { hashOf, Ledger, type LoggedEntry } from './ledger.ts';
 import type { Violations } from './violation.ts';
 
@@ -47,7 +47,7 @@ interface Seen {
 export class Watch {
   readonly #shard: number;
   readonly #violations: Violations;
-  readonly #marks: Marks;
+  readonly #marks: CoverageCounters;
   readonly #seen = new Map<number, Seen>();
   readonly #leaders = new Map<number, number>();
   readonly #committed = new Map<number, CommittedEntry>();
@@ -56,7 +56,7 @@ export class Watch {
   #maxTerm = 0;
   #lastCommitted = 0;
 
-  constructor(shard: number, violations: Violations, marks: Marks) {
+  constructor(shard: number, violations: Violations, marks: CoverageCounters) {
     this.#shard = shard;
     this.#violations = violations;
     this.#marks = marks;

@@ -1,5 +1,5 @@
 import type { RaftBatch } from '@themisdb/replication';
-import type { Marks } from '../coverage/marks.ts';
+import type { CoverageCounters } from '../coverage/marks.ts';
 import type { Violations } from './violation.ts';
 import { Watch } from './watch.ts';
 
@@ -7,7 +7,7 @@ import { Watch } from './watch.ts';
 export class Watches {
   readonly byShard: ReadonlyMap<number, Watch>;
 
-  constructor(shards: readonly number[], violations: Violations, marks: Marks) {
+  constructor(shards: readonly number[], violations: Violations, marks: CoverageCounters) {
     this.byShard = new Map(shards.map((shard) => [shard, new Watch(shard, violations, marks)]));
   }
 

@@ -4,7 +4,7 @@ import type { Replica } from '@themisdb/replication';
 import type { LogEntry, Store } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import { SimScheduler, Trace } from '@themisdb/testing';
-import { Marks } from '../coverage/marks.ts';
+import { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
 import { CommitFaults } from './commit-faults.ts';
 import { stateOf } from './engine-state.ts';
@@ -37,7 +37,7 @@ export class World {
   readonly settings: Settings;
   readonly scheduler: SimScheduler = new SimScheduler();
   readonly trace: Trace = new Trace(tailLines);
-  readonly marks: Marks = new Marks();
+  readonly marks: CoverageCounters = new CoverageCounters();
   readonly violations: Violations = new Violations();
   readonly requests: Requests = new Requests();
   /** The shard numbers, which start at 1. */
@@ -127,7 +127,8 @@ export class World {
       ...parts,
       enginePrng,
       refusesAppend,
-      intercept: (shard, which) => this.#commitFaults.afflict(this.#promises.watch(shard), which),
+      intercept: (shard, which) =>
+        this.#commitFaults.injectCommitFaults(this.#promises.watch(shard), which),
       prng: prng.fork(),
     });
     const drift = (settings.driftPercent / 100) * (2 * prng.float() - 1);

@@ -62,7 +62,7 @@ export class EntryEncoder {
       if (i > 0 && (i >= entriesMax || bytes > entriesBytesMax)) throw tooManyEntries(this.index);
       return entry;
     });
-    return entries.length < 2 ? entries : withoutTwins(entries, this.index);
+    return entries.length < 2 ? entries : withoutDuplicateEntries(entries, this.index);
   }
 
   /**
@@ -151,7 +151,7 @@ function keptByKey(value: Value): boolean {
 }
 
 /** Merges equal tuples of one document. In a unique index without `deduplicate`, they are a violation. */
-function withoutTwins(entries: readonly RawEntry[], index: IndexInfo): RawEntry[] {
+function withoutDuplicateEntries(entries: readonly RawEntry[], index: IndexInfo): RawEntry[] {
   const byKey = new Map(entries.map((entry) => [keyText(entry.key), entry]));
   if (index.unique && !index.deduplicate && byKey.size < entries.length)
     throw themisError('UNIQUE_VIOLATION', {

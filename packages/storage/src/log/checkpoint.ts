@@ -3,7 +3,7 @@ import type { KvOperation } from '@themisdb/kv';
 import { ExpiredIdempotencyRecords } from '../changes/expired-idempotency-records.ts';
 import { metaName } from '../format/keys.ts';
 import { GarbageCollector } from '../mvcc/garbage-collector.ts';
-import { VoidClaims } from '../mvcc/void-claims.ts';
+import { ObsoleteClaimCollector } from '../mvcc/void-claims.ts';
 import { ExpiredPoints } from '../series/expired-points.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
@@ -37,7 +37,7 @@ export class Checkpointer {
     this.#collectors = [
       new GarbageCollector(context),
       new ExpiredIdempotencyRecords(context),
-      new VoidClaims(context),
+      new ObsoleteClaimCollector(context),
       new ExpiredPoints(context),
     ];
     this.flushedIndex = 0;

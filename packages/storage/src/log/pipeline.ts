@@ -152,7 +152,7 @@ export class CommitPipeline implements Proposer {
   }
 
   /** Rejects new work once the store is closing. Work in flight may still finish. */
-  mustTakeMore(): void {
+  mustAcceptWork(): void {
     this.mustBeAlive();
     if (this.#closing) throw closingError();
   }
@@ -163,7 +163,7 @@ export class CommitPipeline implements Proposer {
 
   /** @throws NOT_LEADER, STORE_FAILED, SHUTTING_DOWN */
   mustLead(): void {
-    this.mustTakeMore();
+    this.mustAcceptWork();
     if (!this.#isLeading) throw notLeading(this.#leader);
   }
 

@@ -22,7 +22,7 @@ interface Walk {
  * One scan deletes every claim that was obsolete when it began, and may be spread over several checkpoints. A
  * new leader starts the scan from the beginning.
  */
-export class VoidClaims {
+export class ObsoleteClaimCollector {
   readonly #context: ShardState;
   #walk: Walk | undefined;
 

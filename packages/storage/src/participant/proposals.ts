@@ -18,7 +18,7 @@ import {
   buildTransfer,
   decodeTransfer,
   locksOfTransfer,
-  mustHaveArrivedWhole,
+  mustHaveArrivedIntact,
   mustOwnStill,
   rangeGivenBy,
 } from './transfer.ts';
@@ -47,7 +47,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   if (writeSet.transfer !== undefined) {
     const transfer = decodeTransfer(writeSet.transfer);
     mustOwnStill(transfer, owned);
-    mustHaveArrivedWhole(transfer);
+    mustHaveArrivedIntact(transfer);
   }
   const leaving = prepared.all.flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
   mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);

@@ -24,7 +24,7 @@ import { listMovedHistory } from '../mvcc/moved-history.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
-import { emptyWriteSet, sinceNothing, type ShardWriteSet } from './write-set.ts';
+import { emptyWriteSet, sinceWithoutReads, type ShardWriteSet } from './write-set.ts';
 
 /**
  * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
@@ -120,7 +120,10 @@ export function rangeGivenBy({ transfer }: ShardWriteSet): TokenRange | undefine
 export function claimOf(owned: OwnedRanges): ShardWriteSet {
   const range = { start: 0n, end: 1n };
   const transfer = { range, before: owned, after: owned, operations: [], counts: [] };
-  return writeSetOfTransfer(encodeTransfer(transfer), { since: sinceNothing, reads: undefined });
+  return writeSetOfTransfer(encodeTransfer(transfer), {
+    since: sinceWithoutReads,
+    reads: undefined,
+  });
 }
 
 export function writeSetOfTransfer(
@@ -279,7 +282,7 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
  * Checks on the target shard that the expected number of records arrived, each with a valid checksum.
  * @throws WRITE_CONFLICT, so that the mover reads the step again.
  */
-export function mustHaveArrivedWhole({ operations, counts }: Transfer): void {
+export function mustHaveArrivedIntact({ operations, counts }: Transfer): void {
   // Reject metadata keys, or a compromised node could use a range move to forge the cluster state in
   // shard 1.
   if (operations.some((operation) => operation.type === 'put' && isMetadataKey(operation.key)))

@@ -80,11 +80,11 @@ export interface EntryWrite {
  * The value of `since` for a write set that read nothing. It is above every real log index, so no earlier
  * write conflicts with the write set; only locks can.
  */
-export const sinceNothing: number = 2 ** 50;
+export const sinceWithoutReads: number = 2 ** 50;
 
 /** A write set that reads and writes nothing. */
 export const emptyWriteSet: ShardWriteSet = {
-  since: sinceNothing,
+  since: sinceWithoutReads,
   reads: undefined,
   guards: [],
   records: [],

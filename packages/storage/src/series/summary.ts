@@ -3,7 +3,7 @@ import { getU32, setU32 } from '../format/codec/integers.ts';
 import type { Points, PointTotals } from '../contract/series.ts';
 import { readIntegers, writeIntegers } from './integer-column.ts';
 import { positionOf } from './points.ts';
-import { addPoints, emptyTotals, riseOver } from './totals.ts';
+import { addPoints, emptyTotals, counterIncrease } from './totals.ts';
 import { readValues, writeValues } from './value-column.ts';
 
 /**
@@ -88,7 +88,7 @@ function addUp(points: Points, length: number): readonly PointTotals[] {
     const part = emptyTotals();
     addPoints(part, points, from, to);
     // With fractional values, the sum would depend on the order of addition.
-    const rise = riseOver(values, [from, to], undefined);
+    const rise = counterIncrease(values, [from, to], undefined);
     const isExact = Number.isSafeInteger(rise) && values.subarray(from, to).every(Number.isInteger);
     part.increase = isExact ? rise : NaN;
     parts.push(part);

@@ -16,7 +16,7 @@ export function emptyTotals(): PointTotals {
 }
 
 /**
- * Adds the points at positions [from, to) to `totals`. Does not update `increase`; use `riseOver` for
+ * Adds the points at positions [from, to) to `totals`. Does not update `increase`; use `counterIncrease` for
  * that.
  */
 export function addPoints(
@@ -79,7 +79,7 @@ export function addTotals(totals: PointTotals, more: PointTotals): void {
  * Returns `already` plus the increase of a counter over positions [from, to). `before` is the preceding
  * value, if any. A decrease is treated as a counter reset to 0.
  */
-export function riseOver(
+export function counterIncrease(
   values: Float64Array,
   [from, to]: readonly [from: number, to: number],
   before: number | undefined,

@@ -10,7 +10,12 @@ import type { ReadRequest, ReadResult, Shard } from '../participant/shard.ts';
 import type { ShardStore } from '../store.ts';
 
 /** The calls that need a leadership check, because their response must be current. */
-const provenCalls: readonly (keyof Shard)[] = ['latest', 'validate', 'outcome', 'commitPrepared'];
+const leadershipCheckedCalls: readonly (keyof Shard)[] = [
+  'latest',
+  'validate',
+  'outcome',
+  'commitPrepared',
+];
 
 /** Delivers a call to a replica, or drops it. */
 export type ReplicaTransport = (name: keyof Shard, run: () => Promise<unknown>) => Promise<unknown>;
@@ -164,7 +169,8 @@ export class ShardReplica implements CommandLog {
     const { participant } = this.store;
     const member = (participant as Shard)[name] as (...given: unknown[]) => Promise<unknown>;
     const result = await member.call(participant, ...given);
-    if (provenCalls.includes(name)) await this.#checkLeadership(term, notLeading(undefined));
+    if (leadershipCheckedCalls.includes(name))
+      await this.#checkLeadership(term, notLeading(undefined));
     return result;
   }
 

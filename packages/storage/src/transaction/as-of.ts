@@ -24,7 +24,7 @@ export async function readRecord(
 ): Promise<CommittedRecord | undefined> {
   await state.settled();
   const { engine, keys } = state.context;
-  const readTimestamp = mustBeKept(state, collection);
+  const readTimestamp = mustHaveHistory(state, collection);
   const snapshot = state.snapshot();
   const key = state.recordKey(collection, uuid);
   const current = await engine.get(key, { snapshot });
@@ -40,7 +40,7 @@ export async function readRecord(
 }
 
 /** Rejects reads from before the last truncation, which deleted the collection's history. */
-function mustBeKept(state: TransactionState, collection: CollectionInfo): Timestamp {
+function mustHaveHistory(state: TransactionState, collection: CollectionInfo): Timestamp {
   const readTimestamp = state.asOf!;
   const start = state.view.catalog.entry(collection.id)?.historyStart ?? 0n;
   if (readTimestamp >= start) return readTimestamp;
@@ -62,7 +62,7 @@ export async function* scanRecords(
     });
   await state.settled();
   const { engine, keys } = state.context;
-  const readTimestamp = mustBeKept(state, collection);
+  const readTimestamp = mustHaveHistory(state, collection);
   const options = { snapshot: state.snapshot(), batchEntries: request.batchRows };
   const current = new Cursor(
     engine.scan(rangeOf(keys.owned(space.record, collection.id)), options),

@@ -42,7 +42,11 @@ export class TransactionProposal implements Proposal {
     command.changes(built.changes);
     const written: Written[] = [built.written];
     const writer = new EffectsWriter(this.#context, this.#effects);
-    const undo = writer.writeKept(command, { timestamp, version: timestamp }, written);
+    const undo = writer.writeCountsAndIdempotencyRecords(
+      command,
+      { timestamp, version: timestamp },
+      written,
+    );
     const { counts } = this.#effects;
     return { command: command.finish(), written, undo, counts, applied: built.applied };
   }

@@ -110,8 +110,8 @@ export function toStored(
   const out = makeObject();
   out['_key'] = key;
   if (collection.type === 'edge') {
-    out['_from'] = mustEnd(document, '_from');
-    out['_to'] = mustEnd(document, '_to');
+    out['_from'] = mustEdgeEndpoint(document, '_from');
+    out['_to'] = mustEdgeEndpoint(document, '_to');
     if (collection.shardKey !== undefined) checkEnds(collection, out, key);
   }
   for (const name of Object.keys(document)) {
@@ -160,7 +160,7 @@ function mustBeOwnUrn(urn: Value): void {
 }
 
 /** Returns the `collection/key` at one end of an edge. @throws INVALID_EDGE */
-function mustEnd(document: ValueObject, name: '_from' | '_to'): string {
+function mustEdgeEndpoint(document: ValueObject, name: '_from' | '_to'): string {
   const value = Object.hasOwn(document, name) ? document[name]! : null;
   if (typeof value === 'string') {
     const id = splitEntityId(value);

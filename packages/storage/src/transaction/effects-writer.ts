@@ -41,14 +41,18 @@ export class EffectsWriter {
     this.#records(command, at, written);
     this.#entries(command, written);
     this.#effects.points?.write(command, at.version, written);
-    return { written, undo: this.writeKept(command, at, written) };
+    return { written, undo: this.writeCountsAndIdempotencyRecords(command, at, written) };
   }
 
   /**
    * Writes the idempotency records and entity counts. This is a separate method because bulk inserts use
    * it too.
    */
-  writeKept(command: CommandWriter, at: CommitTimestamps, written: Written[]): () => void {
+  writeCountsAndIdempotencyRecords(
+    command: CommandWriter,
+    at: CommitTimestamps,
+    written: Written[],
+  ): () => void {
     this.#idempotencyRecords(command, at.version, written);
     return this.#counts(command);
   }

@@ -93,7 +93,10 @@ export class RetryPriority {
   }
 
   /** Resolves when no lock covers the writes of a commit. */
-  async letPass(isTouched: (footprint: Footprint) => boolean, wait: WaitFor): Promise<void> {
+  async waitForPriorityLocks(
+    isTouched: (footprint: Footprint) => boolean,
+    wait: WaitFor,
+  ): Promise<void> {
     for (;;) {
       const holder = this.#holders.find(({ footprint }) => isTouched(footprint));
       if (holder === undefined) return;

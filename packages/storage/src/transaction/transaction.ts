@@ -289,7 +289,7 @@ export class StoreTransaction implements Transaction {
       if (state.idempotencyRecords.size > 0) await checkIdempotencyKeys(state);
       const { retryPriority, keys } = state.context;
       if (retryPriority.isTaken && state.priorityLock === undefined) {
-        await retryPriority.letPass(
+        await retryPriority.waitForPriorityLocks(
           (footprint) => writesInto(state, keys, footprint),
           state.waitFor,
         );

@@ -86,7 +86,7 @@ export class ShardedNode {
       guard,
       settings,
       metadata,
-      orders: deps.signedRequests,
+      jobAuthorizer: deps.signedRequests,
       copy,
       ranges: data.coordinator,
       everyMs: settings.manageMs,

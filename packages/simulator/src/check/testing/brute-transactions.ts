@@ -55,10 +55,10 @@ function hasSnapshotRun(state: SnapshotState, left: readonly Transaction[]): boo
       ending.transaction.steps.filter(({ type }) => type === 'append').map(({ key }) => key),
     );
     // The first committer wins.
-    const isBeaten = versions
+    const hasWriteConflict = versions
       .slice(ending.sawCommits)
       .some((written) => [...keys].some((key) => written.has(key)));
-    if (isBeaten) return false;
+    if (hasWriteConflict) return false;
     const after = new Map(lists);
     for (const key of keys) after.set(key, ending.after.get(key)!);
     const rest = open.filter((other) => other !== ending);

@@ -55,7 +55,7 @@ export function makeRegisterHistory(
   const victim = fault === undefined ? undefined : pickVictim(prng, plans, fault);
   if (fault !== undefined && victim === undefined) return undefined;
   const outputs = execute(effectsOf(prng, plans, fault, victim));
-  if (victim !== undefined && !spoilOutput(outputs, victim, fault!)) return undefined;
+  if (victim !== undefined && !falsifyOutput(outputs, victim, fault!)) return undefined;
   return plans.map((plan) => finish(plan, outputs.get(plan)?.output));
 }
 
@@ -167,7 +167,7 @@ function execute(effects: readonly Effect[]): Map<Plan, Executed> {
 }
 
 /** Falsifies the victim's output. Returns false if the fault does not apply to it. */
-function spoilOutput(outputs: Map<Plan, Executed>, victim: Plan, fault: RegisterFault): boolean {
+function falsifyOutput(outputs: Map<Plan, Executed>, victim: Plan, fault: RegisterFault): boolean {
   const executed = outputs.get(victim);
   if (fault === 'lying-cas' && executed?.output.type === 'cas') {
     executed.output = { type: 'cas', swapped: !executed.output.swapped };

@@ -134,7 +134,7 @@ class System {
       isStale = false;
       return { ...step, values: [...seen, ...own] };
     });
-    const hasConflict = this.#level === 'snapshot' && this.#isBeaten(plan);
+    const hasConflict = this.#level === 'snapshot' && this.#hasWriteConflict(plan);
     const outcome = hasConflict && ending === 'committed' ? 'failed' : ending;
     if (!hasConflict || fault !== undefined) this.#apply(plan, appended, fault);
     return { process, call, returned: plan.returned, outcome, steps, ...pending(ending) };
@@ -150,7 +150,7 @@ class System {
   }
 
   /** Whether another transaction wrote one of the same keys after this transaction took its snapshot. */
-  #isBeaten({ steps, begin }: Plan): boolean {
+  #hasWriteConflict({ steps, begin }: Plan): boolean {
     return steps.some(({ type, key }) => type === 'append' && this.#lists.changedAfter(key, begin));
   }
 

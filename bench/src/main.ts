@@ -22,7 +22,7 @@ import { w11 } from './workloads/w11-series.ts';
 import { w12 } from './workloads/w12-replicated-write.ts';
 import { w12Profile } from './workloads/w12-profile.ts';
 import { w13 } from './workloads/w13-failover.ts';
-import { w14 } from './workloads/w14-move.ts';
+import { w14, w14Split } from './workloads/w14-move.ts';
 import { w15 } from './workloads/w15-router.ts';
 import { processes } from './workloads/processes.ts';
 import { shardScans } from './workloads/shard-scans.ts';
@@ -45,6 +45,7 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w12Profile,
   w13,
   w14,
+  w14Split,
   w15,
   shardScans,
   processes,

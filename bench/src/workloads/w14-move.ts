@@ -7,7 +7,7 @@ import { Latencies } from '../percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../themis-cluster.ts';
 import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
-const [source, target] = [2, 3];
+const source = 2;
 
 /**
  * The minimum interval between a client's writes. Old versions move too, so unthrottled clients would
@@ -35,28 +35,50 @@ interface Traffic {
   readonly failures: readonly string[];
 }
 
-export const w14: ClusterWorkload = {
-  name: 'W14',
-  title: 'all data moves from one shard to another, while clients read and overwrite it',
-  async runClusters(context) {
-    if (context.killsLeaders && context.nodes < 3)
-      throw new Error('--kill-leaders needs three nodes');
-    const cluster = await startThemisCluster(join(context.folder, 'w14'), context.nodes, {
-      shards: 3,
-    });
-    try {
-      return await measure(cluster, context);
-    } finally {
-      await cluster.stop();
-    }
-  },
-};
+type Operation = 'merge' | 'split';
 
-async function measure(cluster: ThemisCluster, context: ClusterContext): Promise<Result[]> {
-  const { megabytes, documentBytes, clients, seconds } = context;
+function workload(name: string, title: string, operation: Operation): ClusterWorkload {
+  return {
+    name,
+    title: `${title}, while clients read and overwrite it`,
+    async runClusters(context) {
+      if (context.killsLeaders && context.nodes < 3)
+        throw new Error('--kill-leaders needs three nodes');
+      const folder = join(context.folder, name);
+      const cluster = await startThemisCluster(folder, context.nodes, { shards: 3 });
+      try {
+        return await measure(cluster, context, operation);
+      } finally {
+        await cluster.stop();
+      }
+    },
+  };
+}
+
+export const w14: ClusterWorkload = workload(
+  'W14',
+  'all data moves from one shard to another',
+  'merge',
+);
+export const w14Split: ClusterWorkload = workload('W14-split', 'a shard splits in place', 'split');
+
+async function measure(
+  cluster: ThemisCluster,
+  context: ClusterContext,
+  operation: Operation,
+): Promise<Result[]> {
+  const { documentBytes, clients, seconds } = context;
   const { client } = cluster;
-  for (const shard of [1, target]) await merge(client, shard, source);
-  const ledger = new Ledger(client, Math.ceil((megabytes * 1e6) / documentBytes), documentBytes);
+  // A split moves half of the data, to a new shard.
+  const megabytes = operation === 'split' ? context.megabytes / 2 : context.megabytes;
+  const target = operation === 'split' ? 4 : 3;
+  for (const shard of [1, 3]) await reshard(client, 'merge', shard, source);
+  if (operation === 'split') await client.request('POST', '/api/admin/shards');
+  const ledger = new Ledger(
+    client,
+    Math.ceil((context.megabytes * 1e6) / documentBytes),
+    documentBytes,
+  );
   await ledger.create();
   console.log(
     `  ${ledger.rows} documents of ${documentBytes} bytes are on shard ${source}; ${clients} clients`,
@@ -72,7 +94,7 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
     : [];
   const forecasts: Forecast[] = [];
   const beganMs = performance.now();
-  const moving = merge(client, source, target, async (forecast) => {
+  const moving = reshard(client, operation, source, target, async (forecast) => {
     if (Math.floor(10 * forecast.done) > Math.floor(10 * (forecasts.at(-1)?.done ?? 0)))
       console.log(`  ${percent(forecast)} after ${Math.round((forecast.atMs - beganMs) / 1000)} s`);
     forecasts.push(forecast);
@@ -116,13 +138,14 @@ async function measure(cluster: ThemisCluster, context: ClusterContext): Promise
 }
 
 /** Runs the move and returns the time at which its completion was observed. */
-async function merge(
+async function reshard(
   client: ThemisClient,
+  operation: Operation,
   from: number,
   to: number,
   watch?: (forecast: Forecast) => Promise<void>,
 ): Promise<number> {
-  await client.request('POST', '/api/v1/reshard/merge', {
+  await client.request('POST', `/api/v1/reshard/${operation}`, {
     json: { from: `shard-${from}`, to: `shard-${to}` },
   });
   for (let lastProblem; ; await sleep(250)) {

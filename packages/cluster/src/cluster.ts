@@ -16,6 +16,7 @@ import { statusOfNode, type Readiness } from './nodes/topology.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
 import { RequestRouter } from './requests/request-router.ts';
 import type { ShardDirectory } from './state/shard-directory.ts';
+import { handleCopyCall } from './manager/split-nodes.ts';
 
 export interface ClusterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
@@ -106,11 +107,16 @@ export class Cluster {
   /** The handlers for cluster management RPCs from other nodes. */
   get service(): Pick<
     NodeService,
-    'changeMembers' | 'awaitState' | 'leads' | 'peers' | 'peerDown'
+    'changeMembers' | 'copyForSplit' | 'awaitState' | 'leads' | 'peers' | 'peerDown'
   > {
     return {
       changeMembers: (body, context) =>
         handleMemberChange({ shards: this.shards, guard: this.#guard }, body, context),
+      copyForSplit: (request, node) => {
+        // Only the manager may start a copy, which takes disk space.
+        if (node !== this.leadership.leader) throw this.leadership.notLeader();
+        return handleCopyCall(this.#ranges, request);
+      },
       awaitState: async (version) => this.#follower?.awaitState(version),
       leads: (shard) => this.shards.get(shard)?.isLeading === true,
       peers: () => this.#peers.peers,

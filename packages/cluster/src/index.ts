@@ -58,3 +58,5 @@ export { nodeChangeOf } from './state/node-change.ts';
 export { ClusterClock, type ClockPeers, type ClockReading } from './time/cluster-clock.ts';
 
 export { firstReplicaOf } from './shards/first-replica.ts';
+
+export { spreadShare } from './placement/advice.ts';

@@ -11,6 +11,8 @@ import {
   type ChangesRequest,
   type CollectionInfo,
   type CollectionSpec,
+  type CopyReport,
+  type CopyRequest,
   type GraphInfo,
   type GraphOptions,
   type GraphSpec,
@@ -50,6 +52,7 @@ import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
 import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
+import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 import {
   allOrFirstError,
@@ -201,6 +204,27 @@ export class Coordinator implements Store, ChangeFeed {
       yield step;
       await env.timers.sleep(0);
     }
+  }
+
+  /**
+   * Like `moveRange`, but splits the shard in place if that is possible (see `InPlaceSplit`). The target must be a
+   * new shard, and every node that holds it must also hold the source.
+   */
+  async *splitRange(
+    move: RangeMove,
+    { nodes, stepBytes }: { readonly nodes: SplitNodes; readonly stepBytes: () => number },
+  ): AsyncGenerator<MoveStep, void> {
+    const split = new InPlaceSplit({ env: this.#options.env, shards: this.#shards, nodes }, move);
+    if (yield* split.run(stepBytes)) await this.refreshMap();
+    else yield* this.moveRange(move, { stepBytes });
+  }
+
+  /** Performs this node's part of `splitRange`. */
+  async copyForSplit(from: number, to: number, request: CopyRequest): Promise<CopyReport> {
+    const [source, target] = [from, to].map((shard) => this.#replicas.get(shard)?.context);
+    if (source === undefined || target === undefined || source.pipeline.applied.index === 0)
+      return { type: 'impossible', reason: 'a node with the target has no replica of the source' };
+    return await source.splits.copyTo(target.splits, request);
   }
 
   /**

@@ -77,3 +77,5 @@ export { hasTarget, referencesTo } from './catalog/references.ts';
 export { metadataOf, type MetadataRecords } from './metadata.ts';
 export { publicVersionOf } from './catalog/schema-version.ts';
 export { readsGlobalEntries } from './index/range.ts';
+
+export type { CopyReport, CopyRequest } from './participant/splits.ts';

@@ -100,6 +100,7 @@ export class ShardMachine implements StateMachine {
   async install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void> {
     const { engine, keys, views } = this.#context;
     assert(!this.#context.pipeline.isLeading, 'a leader does not take a snapshot');
+    await this.#context.splits.suspend();
     views.freeze();
     const { gte, lt } = rangeOf(keys.prefix());
     await this.#checkpointer.suspendDuring(async () => {
@@ -152,6 +153,7 @@ export class ShardMachine implements StateMachine {
     this.#context.catalogs.restart(applied.index, renumbered);
     views.replace(new ReadView(engine, { index, timestamp, catalog: renumbered }));
     inMemoryIndexes.restart();
+    this.#context.splits.resume(recovered.hasDisowned);
     pipeline.restart(applied, recovered.membership);
     this.#changes.noteApplied(await lastChange(engine, keys));
   }

@@ -48,6 +48,7 @@ import { checkInsert } from './transaction/check-insert.ts';
 import { buildIndex } from './transaction/index-build.ts';
 import { KeyMaker } from './transaction/key-maker.ts';
 import { RetryPriority } from './transaction/retry-priority.ts';
+import { ShardSplits } from './participant/splits.ts';
 
 export interface OpenMachineOptions {
   readonly env: Env;
@@ -176,9 +177,13 @@ function makeContext(
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
-  const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'shard' | 'home' | 'indexReader'> & {
+  const context: Omit<
+    StoreContext,
+    'pipeline' | 'sealer' | 'splits' | 'shard' | 'home' | 'indexReader'
+  > & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
+    splits?: ShardSplits;
     shard?: StoreContext;
     home?: StoreContext;
     indexReader?: IndexReader;
@@ -240,6 +245,8 @@ function makeContext(
   context.indexReader = new InMemoryReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);
+  context.splits = new ShardSplits(whole);
+  context.splits.resume(recovered.hasDisowned);
   return whole;
 }
 

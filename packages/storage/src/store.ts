@@ -228,6 +228,7 @@ export class ShardStore implements Store {
   async close(): Promise<void> {
     await this.context.sealer.close();
     await this.context.pipeline.close();
+    await this.context.splits.suspend();
     // A running index build fails at its next commit. Its index is removed when the store reopens.
     await this.schema.idle();
     await this.#checkpointer.close();

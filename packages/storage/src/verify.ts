@@ -241,9 +241,10 @@ class Verifier {
     expected: number,
   ): Promise<void> {
     let count = 0;
-    for await (const batch of scan(shard, shard.context.keys.owned(space.index, index.id))) {
-      count += batch.length;
-    }
+    const prefix = shard.context.keys.owned(space.index, index.id);
+    const isOwned = shard.context.splits.disowned.filterFor(shard.view, prefix);
+    for await (const batch of scan(shard, prefix))
+      count += (isOwned === undefined ? batch : batch.filter(isOwned)).length;
     this.#entries += count;
     if (count !== expected)
       this.#fault(collection, `there are ${count} entries instead of ${expected}`, index);

@@ -17,7 +17,13 @@ export interface ManagerContext {
   readonly shards: ReadonlyMap<number, Leadership>;
   readonly ranges: Pick<
     Coordinator,
-    'shardMap' | 'shardCount' | 'refreshMap' | 'recordOwners' | 'moveRange'
+    | 'shardMap'
+    | 'shardCount'
+    | 'refreshMap'
+    | 'recordOwners'
+    | 'moveRange'
+    | 'splitRange'
+    | 'copyForSplit'
   >;
   readonly copy: StateCopy;
   /** Verifies the signed requests behind jobs. Absent in a cluster without certificates. */

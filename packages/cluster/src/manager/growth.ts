@@ -98,12 +98,14 @@ export function pendingInitialVoter(
  * others learn of it from shard 1 when they return. Idempotent.
  * @param signedRequest The operator's signed request, in a secured cluster.
  * @throws MOVE_REFUSED, REQUEST_TIMEOUT
+ * @param near The shard that is about to be split. The new shard is placed on nodes that hold it.
  */
 export async function addShard(
   context: ManagerContext,
   shard: number,
   wait: WaitOptions,
   signedRequest?: string,
+  near?: number,
 ): Promise<void> {
   const { keeper, survey, shards, ranges, settings } = context;
   const before = await keeper.read();
@@ -121,8 +123,12 @@ export async function addShard(
         `node ${absent} has not opened ${shardName(before.shards)} yet, of which it is an initial voter: start it, or remove it with themisdb node remove ${absent}`,
       );
     const foundedBefore = shards.get(1)!.replica.status().nextReplica;
+    const { voters, learners } = seen.lastPlacementOf(near ?? 1);
+    const holders = [...voters, ...learners];
     const initialVoters = initialVotersOf({
-      nodes: seen.placedNodes([...leaving, ...joining]),
+      nodes: seen
+        .placedNodes([...leaving, ...joining])
+        .filter(({ id }) => near === undefined || holders.includes(id)),
       shards: [...shards.keys()].map((id) => seen.lastPlacementOf(id)),
       replicas: settings.replicas,
     });

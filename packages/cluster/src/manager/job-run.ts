@@ -4,6 +4,7 @@ import { movesOfRange } from '../placement/range-moves.ts';
 import { moveOf, runningJob, withJob, type Job } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext } from './context.ts';
 import { Throttle } from './throttle.ts';
+import { splitNodesOf } from './split-nodes.ts';
 
 /** The progress of a running job. */
 export interface JobProgress extends Pick<Job, 'entities' | 'bytes' | 'done'> {
@@ -84,9 +85,12 @@ export class JobRun {
     signal.throwIfAborted();
     env.log.write('info', 'moving a range of tokens', { job: this.job.id, from, to });
     let beganMs = env.clock.monotonicMs();
-    for await (const part of ranges.moveRange(move, {
-      stepBytes: () => this.#throttle.stepBytes,
-    })) {
+    const stepBytes = (): number => this.#throttle.stepBytes;
+    const steps =
+      this.job.type === 'split'
+        ? ranges.splitRange(move, { stepBytes, nodes: splitNodesOf(this.#context, move, signal) })
+        : ranges.moveRange(move, { stepBytes });
+    for await (const part of steps) {
       this.#count(part);
       onStep();
       const pauseMs = this.#throttle.pauseMs(part.bytes, env.clock.monotonicMs() - beganMs);

@@ -2,7 +2,7 @@ import { isThemisError } from '@themisdb/base';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { LogFollower } from '../directory/log-follower.ts';
-import { suggestionsFor, type Suggestion } from '../placement/advice.ts';
+import { splitForSize, suggestionsFor, type Suggestion } from '../placement/advice.ts';
 import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
 import { runningJob, storedRange, type ClusterState } from '../state/cluster-state.ts';
@@ -42,6 +42,8 @@ export class Manager {
   readonly #follower: ManagerOptions['follower'];
   readonly #directory: DirectoryWriter;
   #lastSurvey: Survey | undefined;
+  /** The split that the sizes of the shards suggest. */
+  #forSize: Suggestion | undefined;
   /**
    * The inputs from which the cluster state was last cleaned up. The cleanup is skipped until one of them
    * changes, so an idle manager does not access the metadata store.
@@ -123,8 +125,14 @@ export class Manager {
     const moves = await this.plan(wanted);
     const [first] = moves;
     if (first === undefined) return;
-    if (first.to > ranges.shardCount) await this.addShard(first.to, options, signedRequest);
-    await this.jobs.begin(wanted.type, moves, options);
+    this.placer.upcoming = wanted.type === 'split' ? first : undefined;
+    try {
+      if (first.to > ranges.shardCount)
+        await addShard(this.#context, first.to, options, signedRequest, this.placer.upcoming?.from);
+      await this.jobs.begin(wanted.type, moves, options);
+    } finally {
+      this.placer.upcoming = undefined;
+    }
   }
 
   close(): void {
@@ -148,14 +156,14 @@ export class Manager {
   }
 
   async #oversee(signal: AbortSignal): Promise<void> {
-    const { ranges, settings } = this.#context;
+    const { ranges } = this.#context;
     const seen = await this.#survey();
     if (await this.#handOver(seen)) return;
     await ranges.recordOwners();
     const state = await this.#tidy(seen);
     this.#measure(state, seen);
     const [first] = this.suggestions;
-    if (first === undefined || !settings.autoReshard || state.isPaused) return;
+    if (first === undefined || state.isPaused || !this.#isAutomatic(first, seen)) return;
     await this.reshard(first, { isAutomatic: true, timeoutMs: addShardMsMax, signal });
   }
 
@@ -216,6 +224,34 @@ export class Manager {
       nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
-    this.suggestions = this.load.isSettled ? suggestionsFor(load) : [];
+    const bytes = new Map(
+      responses.flatMap(({ shard_bytes = {} }) =>
+        Object.entries(shard_bytes).map(([shard, size]) => [Number(shard), size] as const),
+      ),
+    );
+    this.#forSize = runningJob(state) ? undefined : splitForSize({ ...load, ...settings, bytes });
+    const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
+    // A merge could undo a split that was made for size.
+    const isLarge = (id = 0): boolean => (bytes.get(id) ?? 0) > settings.shardBytesMax / 4;
+    this.suggestions = [
+      ...(this.#forSize === undefined ? [] : [this.#forSize]),
+      ...forLoad.filter(
+        ({ type, from, to }) => type === 'split' || !(isLarge(from) || isLarge(to)),
+      ),
+    ];
+  }
+
+  /**
+   * Whether the manager follows a suggestion without an operator. In a secured cluster that needs `autoReshard`,
+   * because all nodes then have to accept new shards and range moves that nobody has signed.
+   */
+  #isAutomatic(suggestion: Suggestion, { responses }: Survey): boolean {
+    const { settings, jobAuthorizer } = this.#context;
+    if (settings.autoReshard) return true;
+    if (!settings.autoSplit || jobAuthorizer !== undefined || suggestion.type !== 'split')
+      return false;
+    // While every node holds every shard, splitting a hot one adds no capacity.
+    const nodes = responses.filter((status) => hasRole(status, 'shard')).length;
+    return suggestion === this.#forSize || nodes > settings.replicas;
   }
 }

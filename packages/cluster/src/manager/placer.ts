@@ -7,7 +7,7 @@ import { nodeChangeOf } from '../state/node-change.ts';
 import { canSpare, movesFrom, type Move, type Placement } from '../placement/next-move.ts';
 import { movesToStart } from '../placement/concurrent-moves.ts';
 import { mayHold } from '../state/node-limits.ts';
-import type { ClusterState } from '../state/cluster-state.ts';
+import { runningJob, type ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { memberRefused } from '../state/errors.ts';
@@ -58,6 +58,8 @@ const refusalsMax = 20;
  */
 export class Placer {
   readonly task: PeriodicTask;
+  /** The split whose job is about to start. */
+  upcoming: { readonly from: number; readonly to: number } | undefined;
   readonly #context: ManagerContext;
   readonly #steps = new Serial();
   /** For each member that this manager cannot reach, the time at which it became unreachable. */
@@ -302,9 +304,10 @@ export class Placer {
         .filter((each) => each.leaving === leaving && canContinue(placement, each.move))
         .map(({ move }) => move);
       const running = [...this.#begun.values()].map(({ move }) => move);
-      const started = movesToStart(placement, [...running, ...resumed]);
+      const wanted = movesToStart(placement, [...running, ...resumed]);
+      const started = wanted.filter(({ shard }) => !this.#isSplitting(shard, placement));
       if (running.length + resumed.length + started.length === 0) {
-        this.#idleAt = fingerprint;
+        if (wanted.length === 0) this.#idleAt = fingerprint;
         return false;
       }
       // Stop if the list of leaving nodes has changed. This read also fails if a newer manager has taken
@@ -316,6 +319,20 @@ export class Placer {
       await Promise.race([...this.#begun.values()].map(({ slice }) => slice));
       return true;
     });
+  }
+
+  /**
+   * Whether the replicas of a shard have to stay where they are, because a split in place needs its source and its
+   * target on the same nodes. Replacing a lost or leaving replica takes precedence.
+   */
+  #isSplitting(shard: number, { nodes, shards }: Placement): boolean {
+    const job = runningJob(this.#context.copy.state!);
+    const split = this.upcoming ?? (job?.type === 'split' ? job.moves[0] : undefined);
+    if (split?.from !== shard && split?.to !== shard) return false;
+    const { voters } = shards.find((each) => each.shard === shard)!;
+    return nodes.every(
+      (node) => !voters.includes(node.id) || (node.isReachable && !node.isLeaving),
+    );
   }
 
   #begin(move: Move, leaving: string, signal: AbortSignal): void {

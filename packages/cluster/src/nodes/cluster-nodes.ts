@@ -71,6 +71,8 @@ export interface NodeService {
   status(knownShardsVersion?: string): unknown;
   awaitState(version: number): Promise<void>;
   leads(shard: number): boolean;
+  /** Advances the copy of an in-place split; see `manager/split-nodes.ts`. */
+  copyForSplit(request: unknown, from: number): Promise<unknown>;
   peers(): PeerList;
   /** Called when the connection to a node breaks. */
   peerDown(node: number): void;
@@ -85,6 +87,7 @@ export interface NodeService {
 }
 
 const loginsMsMax = 10_000;
+const copyMsMax = 30_000;
 const hintMsMax = 1000;
 /**
  * The operations that reveal data or act on behalf of a user. A node that is not a member refuses them,
@@ -94,6 +97,7 @@ const forMembersOnly: ReadonlySet<string> = new Set([
   'request',
   'logins',
   'snapshot',
+  'split',
   shardCall,
   shardStream,
 ]);
@@ -336,6 +340,12 @@ export class ClusterNodes {
     await this.#ask(node, 'introduce', members);
   }
 
+  /** Calls `NodeService.copyForSplit` on another node. */
+  async copyForSplitAt<Response>(node: number, request: unknown): Promise<Response> {
+    const options = { deadlineMs: copyMsMax };
+    return parsed(await this.#mustPeer(node).call('split', jsonOf(request), options));
+  }
+
   peersAt(node: number): Promise<PeerList> {
     return this.#ask(node, 'peers');
   }
@@ -498,6 +508,8 @@ export class ClusterNodes {
         leads: (body) =>
           jsonOf(parsed<number[]>(body).filter((shard) => this.#mustServe().leads(shard))),
         members: (body, context) => this.#mustServe().changeMembers(body, context),
+        split: async (body, { peer }) =>
+          jsonOf(await this.#mustServe().copyForSplit(parsed(body), peer.nodeId)),
         ...shards.call,
       },
       stream: { ...raft.stream, ...shards.stream },

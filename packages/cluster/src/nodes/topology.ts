@@ -34,6 +34,8 @@ export interface NodeReport {
    * shard 1.
    */
   readonly shard_requests: readonly number[];
+  /** The approximate size in bytes of each shard that the node leads, by shard number. Small shards are left out. */
+  readonly shard_bytes: Readonly<Record<number, number>>;
 }
 
 /** The Raft status of a replica. */

@@ -1,6 +1,6 @@
 import { equalArcs } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
-import { suggestionsFor } from './advice.ts';
+import { splitForSize, suggestionsFor } from './advice.ts';
 
 test.each([
   ['an even load', 3, [2000, 2100, 1900, 2000], []],
@@ -15,4 +15,23 @@ test.each([
   expect(suggestionsFor({ map: equalArcs(rates.size), rates, nodes, hotRate: 1000 })).toMatchObject(
     wanted,
   );
+});
+
+test.each([
+  ['small shards', 9, [0, 10, 15], undefined],
+  ['a shard above the limit', 3, [900, 1100, 1050], { from: 2 }],
+  ['large shards that every node holds anyway', 3, [900, 900], undefined],
+  ['a first shard that spare nodes would have to store', 4, [20, 900], { from: 1, isWhole: true }],
+  ['more nodes than shards', 4, [0, 20, 30], { from: 3 }],
+  ['as many shards as nodes', 4, [0, 20, 30, 20], undefined],
+])('%s', (_, nodes, sizes, wanted) => {
+  const bytes = new Map(sizes.map((size, n) => [n + 1, size]));
+  const found = splitForSize({
+    map: equalArcs(bytes.size),
+    bytes,
+    nodes,
+    replicas: 3,
+    shardBytesMax: 1000,
+  });
+  expect(found).toEqual(wanted && expect.objectContaining(wanted));
 });

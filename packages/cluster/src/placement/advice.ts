@@ -6,6 +6,8 @@ export interface Suggestion {
   /** The target shard. Undefined for a split, whose target is an empty or new shard. */
   readonly to: number | undefined;
   readonly reason: string;
+  /** For a split of shard 1: whether it gives away everything except the system range, instead of half. */
+  readonly isWhole?: boolean;
 }
 
 export interface Load {
@@ -54,4 +56,57 @@ export function suggestionsFor({ map, rates, nodes, hotRate }: Load): readonly S
     suggestions.push({ type: 'merge', from, to, reason });
   }
   return suggestions;
+}
+
+export interface Sizes {
+  readonly map: ShardMap;
+  /** The size in bytes, by shard. */
+  readonly bytes: ReadonlyMap<number, number>;
+  /** The number of nodes that hold shards. */
+  readonly nodes: number;
+  readonly replicas: number;
+  readonly shardBytesMax: number;
+}
+
+/** Shards are split to fill idle nodes only if they are at least this fraction of `shardBytesMax`. */
+export const spreadShare: number = 1 / 64;
+/** A shard with fewer ring tokens is not split for its size, which then comes from a few large tenants or series. */
+const largeTokensMin = tokensEnd / 2048n;
+
+/**
+ * Suggests a split from the sizes of the shards:
+ *
+ * - Every node has a replica of shard 1. Once there are more nodes than replicas, its data therefore moves to a shard
+ *   of its own, so that each node stores only a part.
+ * - The largest shard is split if it exceeds `shardBytesMax`, or if some nodes would otherwise have no shard to lead.
+ */
+export function splitForSize({
+  map,
+  bytes,
+  nodes,
+  replicas,
+  shardBytesMax,
+}: Sizes): Suggestion | undefined {
+  const split = { type: 'split', to: undefined } as const;
+  const tokensOf = (id: number): bigint => sizeOf(map.rangesOf(id));
+  const [largest] = [...bytes]
+    .filter(([id, size]) => size >= shardBytesMax * spreadShare && tokensOf(id) >= largeTokensMin)
+    .sort(([, a], [, b]) => b - a);
+  if (largest === undefined) return undefined;
+  const isSpread = nodes > replicas;
+  if (
+    isSpread &&
+    (bytes.get(1) ?? 0) >= shardBytesMax * spreadShare &&
+    tokensOf(1) >= largeTokensMin
+  ) {
+    const reason = `all ${nodes} nodes store the data of ${shardName(1)}`;
+    return { ...split, from: 1, reason, isWhole: true };
+  }
+  const [from, size] = largest;
+  const holds = `${shardName(from)} holds ${Math.round(size / 1e6)} MB`;
+  if (size > shardBytesMax)
+    return { ...split, from, reason: `${holds}, more than cluster.shardBytesMax` };
+  const withData = map.shards.filter((id) => tokensOf(id) >= largeTokensMin).length;
+  if (!isSpread || withData >= nodes) return undefined;
+  return { ...split, from, reason: `${holds}, and there are fewer shards with data than nodes` };
 }

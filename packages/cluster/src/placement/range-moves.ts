@@ -11,6 +11,8 @@ import { moveRefused } from '../state/errors.ts';
 
 /** An imbalance smaller than the ring size divided by this number is not worth a move. */
 const negligible = 10_000n;
+/** The system collections occupy the ring tokens below this one. */
+const systemRangeEnd = 2n ** 32n;
 
 /**
  * A resharding requested by an operator or suggested by the load. A split without `to` targets an empty
@@ -18,7 +20,12 @@ const negligible = 10_000n;
  */
 export type Resharding =
   | { readonly type: 'rebalance' }
-  | { readonly type: 'split' | 'merge'; readonly from: number; readonly to: number | undefined }
+  | {
+      readonly type: 'split' | 'merge';
+      readonly from: number;
+      readonly to: number | undefined;
+      readonly isWhole?: boolean;
+    }
   | ({ readonly type: 'move' } & RangeMove);
 
 export interface Ownership {
@@ -53,7 +60,9 @@ export function movesFor(
   const moves =
     wanted.type === 'move'
       ? movesOfRange(map, wanted)
-      : (wanted.type === 'split' ? movesToSplit : movesToMerge)(map, from, to);
+      : wanted.isWhole === true
+        ? movesOfRange(map, { from, to, range: { start: systemRangeEnd, end: tokensEnd } })
+        : (wanted.type === 'split' ? movesToSplit : movesToMerge)(map, from, to);
   if (moves.length > 0) return moves;
   if (wanted.type !== 'move')
     throw moveRefused(

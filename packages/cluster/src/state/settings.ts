@@ -5,4 +5,6 @@ export interface ManagerSettings {
   readonly moveLatencyMs: number;
   readonly hotRequestsPerSecond: number;
   readonly autoReshard: boolean;
+  readonly autoSplit: boolean;
+  readonly shardBytesMax: number;
 }

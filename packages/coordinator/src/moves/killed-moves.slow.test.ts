@@ -14,3 +14,7 @@ const cases = together.flatMap((dying, n) =>
 for (const { who, ...options } of cases)
   test(`a shard moves as a whole, killing ${who} at every step; of the open log ${options.keeps} is kept`, () =>
     killAtEveryStep({ ...options, moves: 'all' }));
+
+for (const { who, ...options } of cases)
+  test(`a shard splits in place, killing ${who} at every step; of the open log ${options.keeps} is kept`, () =>
+    killAtEveryStep({ ...options, moves: 'half, by a split in place' }));

@@ -309,7 +309,7 @@ function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefi
   return undefined;
 }
 
-async function currentState(shard: Shard): Promise<ShardSnapshot> {
+export async function currentState(shard: Shard): Promise<ShardSnapshot> {
   return shard.open(await shard.latest(), []);
 }
 
@@ -317,7 +317,7 @@ async function currentState(shard: Shard): Promise<ShardSnapshot> {
  * Reads the collection definitions that the source shard has. The shard holds no data of any other
  * collection.
  */
-async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<CatalogView> {
+export async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<CatalogView> {
   const entries: CatalogEntry[] = [];
   for await (const batch of source.scan(rangeOf(keys.meta(metaName.collection)), {}))
     for (const { key, value } of batch) entries.push(decodeEntry(idAtEnd(key), value));
@@ -337,7 +337,7 @@ async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promise<Catal
  * @param withNamed Whether to include graphs and analyzers. A shard that owns no data is not told about
  * changes to them, so its copies may be out of date.
  */
-function definitionsOf(
+export function definitionsOf(
   { content: { entries, named } }: CatalogView,
   withNamed: boolean,
 ): Uint8Array[] {

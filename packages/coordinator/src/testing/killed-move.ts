@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { loadTokenHash, tokensEnd } from '@themisdb/sharding';
-import { runTransaction, type Shard } from '@themisdb/storage';
+import { runTransaction, type CopyReport } from '@themisdb/storage';
 import {
   attempt,
   checkHistory,
@@ -16,9 +16,11 @@ import {
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import type { Coordinator } from '../coordinator.ts';
 import type { RangeMove } from '../moves/range-mover.ts';
-import { openOverGroups, type Carry } from './coordinators.ts';
-import { checkTransfers } from './logged-transfers.ts';
+import { openOverGroups } from './coordinators.ts';
+import { checkTransfers, recordsLoggedBySplit } from './logged-transfers.ts';
 import { checkSettled } from './settled.ts';
+import type { SplitNodes } from '../moves/in-place-split.ts';
+import { makeMemoryEngine } from '@themisdb/kv';
 
 // Strategy: a range moves from one shard to the other while clients run transactions on both. Each call
 // that the mover makes passes up to three crash points: the call is sent, its entry is logged but not
@@ -43,11 +45,11 @@ export interface KillOptions {
    * What to move: the ring token of one entity that the clients use, or all tokens of that entity's
    * shard.
    */
-  readonly moves: 'one token' | 'all';
+  readonly moves: 'one token' | 'all' | 'half, by a split in place';
 }
 
 const tokenOf = await loadTokenHash();
-const writingCalls: readonly (keyof Shard)[] = ['prepare', 'decide', 'commitPrepared', 'forget'];
+const writingCalls: readonly string[] = ['prepare', 'decide', 'commitPrepared', 'forget'];
 const stepsOfAMove = [
   ...['latest', 'open', 'expect', ...writingCalls].flatMap((name) => [
     `${name} sent`,
@@ -81,19 +83,39 @@ async function runMove(
   fatal: number,
 ): Promise<string | undefined> {
   const { timers } = env;
-  const groups = await Promise.all([1, 2].map((id) => ShardGroup.open(env, id, 2, 2)));
+  const isSplit = options.moves === 'half, by a split in place';
+  const engines = [makeMemoryEngine(), makeMemoryEngine()];
+  const groups = await Promise.all(
+    [1, 2].map((id) => ShardGroup.open(env, id, 2, isSplit ? 1 : 2, engines)),
+  );
   const open = (node: number): Promise<Coordinator> =>
     openOverGroups(groups, node, (_, run) => run());
   const [other, store] = [await open(1), await open(0)];
+  await Promise.all([other.refreshMap(), store.refreshMap()]);
   const workplace = await makeWorkplace(store, true);
   const attempts = await writeHistory(store, workplace);
   const token = tokenOf(idOf(workplace.collection, 'a'));
   const from = store.shardMap.shardOf(token);
-  const range =
-    options.moves === 'all' ? { start: 0n, end: tokensEnd } : { start: token, end: token + 1n };
+  const half = tokensEnd / 2n;
+  const range = {
+    'one token': { start: token, end: token + 1n },
+    all: { start: 0n, end: tokensEnd },
+    'half, by a split in place':
+      token < half ? { start: 0n, end: half } : { start: half, end: tokensEnd },
+  }[options.moves];
   const move = { from, to: 3 - from, range };
   const killer = new Killer(groups, { ...options, move, fatal });
   const mover = await openOverGroups(groups, 0, killer.carry);
+
+  const run = (by: Coordinator, carry: Killer['carry']): AsyncIterable<unknown> => {
+    if (!isSplit) return by.moveRange(move);
+    const copy: SplitNodes['copy'] = (node, request) =>
+      carry({ shard: 0, name: request.sealFor ? 'seal' : 'copy' }, () =>
+        [store, other][node]!.copyForSplit(1, 2, request),
+      ) as Promise<CopyReport>;
+    const nodes = { members: () => Promise.resolve([0, 1]), copy };
+    return by.splitRange(move, { nodes, stepBytes: () => 100_000 });
+  };
 
   let isMoved = false;
   const isOver = (): boolean => isMoved;
@@ -106,15 +128,17 @@ async function runMove(
     }
   });
   const moving = async (): Promise<void> => {
-    await Promise.race([tryMove(mover, move), killer.moverDied]);
-    while (!(await tryMove(other, move)));
+    await Promise.race([tryMove(run(mover, killer.carry)), killer.moverDied]);
+    while (!(await tryMove(run(other, (_, call) => call()))));
     isMoved = true;
   };
   await Promise.all([moving(), ...clients]);
   await timers.sleep(6000);
 
   await checkSettled(groups, other);
-  const left = checkTransfers(groups).rangesOf(from);
+  // The data of a split is in no log, so the logs cannot be compared.
+  if (isSplit) expect(recordsLoggedBySplit(groups[1]!)).toBe(0);
+  const left = (isSplit ? other.shardMap : checkTransfers(groups)).rangesOf(from);
   expect(left.filter(({ start, end }) => start < range.end && range.start < end)).toEqual([]);
   expect(other.shardMap.rangesOf(from)).toMatchObject(left);
   await checkHistory(other, workplace, attempts, true);
@@ -143,9 +167,9 @@ async function writeHistory(
 }
 
 /** Runs a move, and returns false if a leader change interrupted it. */
-async function tryMove(store: Coordinator, move: RangeMove): Promise<boolean> {
+async function tryMove(steps: AsyncIterable<unknown>): Promise<boolean> {
   try {
-    for await (const _ of store.moveRange(move));
+    for await (const _ of steps);
     return true;
   } catch (error) {
     if (!hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
@@ -170,7 +194,11 @@ class Killer {
     this.#options = options;
   }
 
-  readonly carry: Carry = async ({ shard, name }, run) => {
+  /** `shard` is 0 for the calls of a split that go to a node instead of a leader. */
+  readonly carry = async (
+    { shard, name }: { readonly shard: number; readonly name: string },
+    run: () => Promise<unknown>,
+  ): Promise<unknown> => {
     const group = this.#groups[shard - 1]!;
     this.#step(`${name} sent`);
     await this.#survive();

@@ -66,6 +66,13 @@ export function checkTransfers(groups: readonly ShardGroup[]): ShardMap {
   return map;
 }
 
+/** Returns the number of records in the command that gave a shard its first ring tokens. */
+export function recordsLoggedBySplit(group: ShardGroup): number {
+  return [...sidesIn(group)[0]!.after.keys()].filter(
+    (key) => spaceOf(keyBytes(key)) === space.record,
+  ).length;
+}
+
 function sidesIn(group: ShardGroup): Side[] {
   const keys = new KeySpace(group.id);
   const ownedKey = keyText(keys.meta(metaName.ownedRanges));

@@ -50,6 +50,8 @@ const usedAlone = [
   'node',
   'shards',
   'manageMs',
+  'autoSplit',
+  'shardBytesMax',
   'moveLatencyMs',
   'diskReserveBytes',
   'maxClockOffsetMs',

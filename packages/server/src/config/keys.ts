@@ -445,6 +445,19 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Whether the manager automatically performs the splits and merges that `themisdb rebalance-status` suggests.',
   },
+  'cluster.autoSplit': {
+    type: 'switch',
+    default: true,
+    summary:
+      'Whether the manager splits shards that are too large, and splits large or hot shards to make use of added nodes. A cluster with certificates also needs `cluster.autoReshard` for this.',
+  },
+  'cluster.shardBytesMax': {
+    type: 'bytes',
+    default: 4 * 1024 ** 3,
+    min: 65_536,
+    max: 1024 ** 5,
+    summary: 'Size on disk, without local indexes, above which a shard is split.',
+  },
   'cluster.tickMs': {
     type: 'duration',
     default: defaultTiming.tickMs,

@@ -4,7 +4,11 @@ import type { ServerCluster } from './server-cluster.ts';
 import { addressOf, urlOf, type SimServer } from './sim-server.ts';
 
 interface Topology {
-  readonly shards: readonly { readonly shard_id: string; readonly leader: number | null }[];
+  readonly shards: readonly {
+    readonly shard_id: string;
+    readonly leader: number | null;
+    readonly ranges: readonly { readonly first: string; readonly last: string }[];
+  }[];
   readonly nodes: readonly {
     readonly id: number;
     readonly members?: readonly { readonly id: number }[];
@@ -51,13 +55,15 @@ export class Operator {
     if (type === 'remove') {
       await this.#command('/api/admin/members', { type, id: leaving.id });
       this.#retire(leaving);
-    } else {
-      const { id } = this.#cluster.startJoining();
-      await this.#command('/api/admin/nodes', { id, address: addressOf(id), url: urlOf(id) });
-      const change = type === 'add' ? { type, id } : { type, id: leaving.id, by: id };
-      await this.#command('/api/admin/members', change);
-    }
+    } else await this.addNode(type === 'replace' ? leaving : undefined);
     marks.hit(`the manager completed a node change: ${type}`);
+  }
+
+  async addNode(replaced?: SimServer): Promise<void> {
+    const { id } = this.#cluster.startJoining();
+    await this.#command('/api/admin/nodes', { id, address: addressOf(id), url: urlOf(id) });
+    const change = replaced ? { type: 'replace', id: replaced.id, by: id } : { type: 'add', id };
+    await this.#command('/api/admin/members', change);
   }
 
   /** Adds a shard, and moves its share of the ring to it. */
@@ -68,14 +74,40 @@ export class Operator {
     this.#cluster.marks.hit('the manager added a shard');
   }
 
-  /** Waits until the manager has no work left, and checks the placement. */
-  async checkPlacement(): Promise<void> {
-    const { violations } = this.#cluster;
+  /** Starts to split the shard that owns the most ring tokens. */
+  async split(): Promise<void> {
+    if (this.#shards === shardsMax) return;
+    await this.untilBalanced();
+    const jobs = await this.#lastJob();
+    await this.#until('a split', async () => {
+      // The response to an earlier attempt may have been lost.
+      if ((await this.#lastJob()) > jobs) return undefined;
+      const { shards } = await this.#client().request<Topology>('GET', '/api/admin/cluster');
+      const [largest] = shards.toSorted((a, b) => tokensOf(b) - tokensOf(a));
+      const json = { from: largest!.shard_id };
+      await this.#client().request('POST', '/api/v1/reshard/split', { json });
+      return undefined;
+    });
+    await this.#until('the number of shards', async () => {
+      const { shards } = await this.#client().request<Topology>('GET', '/api/admin/cluster');
+      this.#shards = Math.max(this.#shards, shards.length);
+      return undefined;
+    });
+    this.#cluster.marks.hit('the manager began a split');
+  }
+
+  untilBalanced(): Promise<void> {
     const path = '/api/admin/rebalance';
-    await this.#until(path, async () => {
+    return this.#until(path, async () => {
       const balance = await this.#client().request<{ state: string }>('GET', path);
       return balance.state === 'balanced' ? undefined : JSON.stringify(balance);
     });
+  }
+
+  /** Waits until the manager has no work left, and checks the placement. */
+  async checkPlacement(): Promise<void> {
+    const { violations } = this.#cluster;
+    await this.untilBalanced();
     await this.#until('the placement', async () =>
       this.#faultOf(await this.#client().request<Topology>('GET', '/api/admin/cluster')),
     );
@@ -86,6 +118,19 @@ export class Operator {
       const faults = shards.flatMap((shard) => shard.faults);
       violations.check(faults.length === 0, 'replicas are intact', () => faults.join('; '));
     }
+  }
+
+  async #lastJob(): Promise<number> {
+    let id = 0;
+    await this.#until('the last job', async () => {
+      const { job } = await this.#client().request<{ job?: { id: number } }>(
+        'GET',
+        '/api/admin/rebalance',
+      );
+      id = job?.id ?? 0;
+      return undefined;
+    });
+    return id;
   }
 
   #faultOf({ shards, nodes }: Topology): string | undefined {
@@ -139,4 +184,8 @@ export class Operator {
     const urls = [urlOf(this.#prng.pick(this.members).id)];
     return this.#cluster.client({ urls, timeoutMs: 20_000 });
   }
+}
+
+function tokensOf({ ranges }: Topology['shards'][number]): number {
+  return ranges.reduce((sum, { first, last }) => sum + parseInt(last, 16) - parseInt(first, 16), 0);
 }

@@ -54,9 +54,10 @@ export class ServerRun {
   async #operate(): Promise<void> {
     const { churn, moveRange } = this.#settings;
     // Every run makes some cluster changes, because the main purpose of these seeds is to test the manager.
-    await this.#repeat(10 + churn + moveRange, (prng) =>
-      prng.chance(0.6) ? this.#operator.changeNodes() : this.#operator.addShard(),
-    );
+    await this.#repeat(10 + churn + moveRange, (prng) => {
+      if (prng.chance(0.5)) return this.#operator.changeNodes();
+      return prng.chance(0.5) ? this.#operator.addShard() : this.#operator.split();
+    });
   }
 
   #faults(): Promise<void>[] {

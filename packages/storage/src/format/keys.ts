@@ -96,6 +96,12 @@ export const metaName = {
   metadata: 'x',
   /** `w` + version u64: the history keys that arrived with a range move (`mvcc/moved-history.ts`). */
   movedHistory: 'w',
+  /** `W` + history key: an old version that arrived with a split (`mvcc/moved-history.ts`). */
+  inheritedHistory: 'W',
+  /** Present while a new shard holds the copy that a split is making (`participant/splits.ts`). */
+  stagedCopy: 'p',
+  /** Present while index entries remain that a split gave away (`participant/disowned-entries.ts`). */
+  disowned: 'z',
   /** `e` + collection u32: a virtual key, served from memory (`mvcc/collection-versions.ts`). */
   collectionVersion: 'e',
 } as const;

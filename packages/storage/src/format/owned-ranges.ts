@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, concatBytes } from '@themisdb/base';
+import { ByteReader, ByteWriter } from '@themisdb/base';
 import { tokensEnd, type TokenRange } from '@themisdb/sharding';
 import type { OwnedRanges } from '../contract/shard.ts';
 
@@ -29,20 +29,36 @@ export interface Ownership {
   readonly moved: TokenRange;
   /** Whether that range went to a shard that owned no data before; see `Transfer.addsOwner`. */
   readonly addsOwner?: boolean | undefined;
+  /** Set if the range changed its owner in a split; see `Transfer`. */
+  readonly split?: { readonly checksum: number } | undefined;
 }
 
-export function encodeOwnership({ owned, moved, addsOwner }: Ownership): Uint8Array {
-  return concatBytes(
-    encodeOwned([moved]),
-    encodeOwned(owned),
-    Uint8Array.of(addsOwner === true ? 1 : 0),
-  );
+export function encodeOwnership({ owned, moved, ...kind }: Ownership): Uint8Array {
+  const out = new ByteWriter(64);
+  out.raw(encodeOwned([moved]));
+  out.raw(encodeOwned(owned));
+  writeTransferKind(out, kind);
+  return out.slice();
 }
 
 export function decodeOwnership(bytes: Uint8Array): Ownership {
   const from = new ByteReader(bytes);
   const [moved] = readOwned(from);
-  return { moved: moved!, owned: readOwned(from), addsOwner: from.u8() === 1 };
+  return { moved: moved!, owned: readOwned(from), ...readTransferKind(from) };
+}
+
+type TransferKind = Pick<Ownership, 'addsOwner' | 'split'>;
+
+/** Writes a byte of flags (1: `addsOwner`, 2: `split`), followed by the checksum of a split. */
+export function writeTransferKind(out: ByteWriter, { addsOwner, split }: TransferKind): void {
+  out.u8((addsOwner === true ? 1 : 0) | (split === undefined ? 0 : 2));
+  if (split !== undefined) out.u32(split.checksum);
+}
+
+export function readTransferKind(from: ByteReader): TransferKind {
+  const flags = from.u8();
+  const addsOwner = (flags & 1) !== 0;
+  return (flags & 2) === 0 ? { addsOwner } : { addsOwner, split: { checksum: from.u32() } };
 }
 
 export function ownsStill(before: OwnedRanges, now: OwnedRanges): boolean {

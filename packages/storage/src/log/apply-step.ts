@@ -11,6 +11,7 @@ import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
 import type { Proposals, Proposed } from './proposals.ts';
 import { ReplicatedEffects } from './replicated-effects.ts';
+import { decodeOwnership, type Ownership } from '../format/owned-ranges.ts';
 
 /** Collects the engine writes of one `apply` call, and the updates to memory that follow them. */
 export class ApplyStep {
@@ -21,6 +22,8 @@ export class ApplyStep {
   catalog: CatalogView;
   /** The catalog changes in this batch, by log index. */
   readonly catalogs: { readonly index: number; readonly catalog: CatalogView }[] = [];
+  /** The change of ownership that ends this batch, if there is one. */
+  ownership: Ownership | undefined;
   lastChange: LastChange | undefined;
   membership: Uint8Array | undefined;
   bytes = 0;
@@ -127,8 +130,16 @@ export class ApplyStep {
 
   #setCatalog(index: number, catalog: CatalogView): void {
     if (catalog === this.catalog) return;
+    if (catalog.owned !== this.catalog.owned) this.ownership = this.#ownershipWritten();
     this.catalog = catalog;
     this.catalogs.push({ index, catalog });
+  }
+
+  #ownershipWritten(): Ownership | undefined {
+    const put = this.operations.findLast(
+      (each) => each.type === 'put' && isMeta(each.key, metaName.ownedRanges),
+    );
+    return put?.type === 'put' ? decodeOwnership(put.value) : undefined;
   }
 
   #addChanges({ index, timestamp }: Proposed, changes: Uint8Array): void {

@@ -232,9 +232,9 @@ export class CommitPipeline implements Proposer {
     this.mustBeAlive();
     if (this.#hasGivenUp) throw closingError();
     const step = new ApplyStep(this.#context, this.#applied);
-
+    let rest: readonly LogEntry[];
     try {
-      await this.#apply(step, entries);
+      rest = await this.#apply(step, entries);
     } catch (error) {
       this.fail(error);
       const reason = this.#hasGivenUp ? closedBefore() : stoppedBefore();
@@ -244,6 +244,7 @@ export class CommitPipeline implements Proposer {
       this.#ownInFlight = [];
       this.#wakeIdlers();
     }
+    if (rest.length > 0) await this.apply(rest);
   }
 
   /**
@@ -391,18 +392,26 @@ export class CommitPipeline implements Proposer {
     recent.forget(Math.min(oldest, this.#marks.older));
   }
 
-  async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<void> {
-    const { views, engine, inMemoryIndexes, collectionVersions, catalogs } = this.#context;
-    for (const entry of entries) step.add(entry, this.#proposals, this.#parts);
+  /** Applies entries up to the first change of ownership, and returns the remaining ones. */
+  async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<readonly LogEntry[]> {
+    const { views, engine, inMemoryIndexes, collectionVersions, catalogs, splits } = this.#context;
+    let count = 0;
+    while (count < entries.length && step.ownership === undefined)
+      step.add(entries[count++]!, this.#proposals, this.#parts);
     step.finish();
     this.#ownInFlight = step.own;
+    const { ownership } = step;
+    const owned = ownedIn(this.#context, views.current.catalog);
+    if (ownership !== undefined) await splits.beforeOwnership(ownership);
     views.freeze();
     await this.#write(step);
+    splits.note(step.operations);
     const { index, timestamp } = step.applied;
     inMemoryIndexes.note(step.operations, index);
     collectionVersions.note(step.operations, index);
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));
+    if (ownership !== undefined) splits.afterOwnership(ownership, owned);
     inMemoryIndexes.follow();
     this.#recordStates(step);
     this.#applied = step.applied;
@@ -414,6 +423,7 @@ export class CommitPipeline implements Proposer {
     for (const each of step.own) each.resolve({ index: each.index, timestamp: each.timestamp });
     this.#forgetOldWrites(index);
     for (const listener of this.#listeners) listener(step.lastChange);
+    return entries.slice(count);
   }
 
   /**

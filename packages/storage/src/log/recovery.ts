@@ -29,6 +29,8 @@ export interface Recovered {
   readonly membership: Uint8Array | undefined;
   /** See `ReadTimestampLimit`. */
   readonly readLimit: Timestamp;
+  /** See `DisownedEntries`. */
+  readonly hasDisowned: boolean;
 }
 
 /**
@@ -42,6 +44,7 @@ export async function recover(engine: KvEngine, keys: KeySpace): Promise<Recover
     applied: await readApplied(engine, keys),
     membership: await engine.get(keys.meta(metaName.membership)),
     readLimit: decodeReadLimit(await engine.get(keys.meta(metaName.readLimit))),
+    hasDisowned: (await engine.get(keys.meta(metaName.disowned))) !== undefined,
     ...catalog,
     retained: decodeRetained(await engine.get(keys.meta(metaName.retention))),
     statistics: await readStatistics(engine, keys),

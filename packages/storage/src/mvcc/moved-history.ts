@@ -1,9 +1,9 @@
-import { ByteReader, ByteWriter, concatBytes } from '@themisdb/base';
-import type { KvOperation } from '@themisdb/kv';
+import { ByteReader, ByteWriter, concatBytes, emptyBytes } from '@themisdb/base';
+import type { KvEngine, KvOperation } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import type { CommandWriter } from '../format/command.ts';
-import { metaName, space, spaceOf, type KeySpace } from '../format/keys.ts';
+import { metaName, rangeOf, space, spaceOf, type KeySpace } from '../format/keys.ts';
 import { timestampBytes } from '../format/timestamp.ts';
 import type { ShardState } from './shard-state.ts';
 
@@ -39,10 +39,39 @@ export async function* movedHistoryUpTo(
   const range = { gte: listKey(keys, 0n), lt: listKey(keys, cutoff + 1n) };
   for await (const batch of engine.scan(range, { batchEntries: 8 }))
     for (const { key, value } of batch) {
+      const version = getU64(key, key.length - 8);
+      if (value.length === 0)
+        for await (const dead of inheritedHistory(engine, keys)) yield { version, dead };
       const dead = [key];
       for (const from = new ByteReader(value); !from.isAtEnd;) dead.push(from.sized());
-      yield { version: getU64(key, key.length - 8), dead };
+      yield { version, dead };
     }
+}
+
+/**
+ * Records that old versions arrived with a split. They are too many for one list, so the list is empty, and each
+ * version has an entry of its own (`inheritedHistoryKey`).
+ */
+export function listInheritedHistory(
+  command: CommandWriter,
+  keys: KeySpace,
+  version: Timestamp,
+): void {
+  command.put(listKey(keys, version), emptyBytes);
+}
+
+export function inheritedHistoryKey(keys: KeySpace, historyKey: Uint8Array): Uint8Array {
+  return concatBytes(keys.meta(metaName.inheritedHistory), historyKey);
+}
+
+/** Yields batches of the history keys that arrived with a split, together with their entries. */
+async function* inheritedHistory(
+  engine: KvEngine,
+  keys: KeySpace,
+): AsyncGenerator<Uint8Array[], void> {
+  const prefix = keys.meta(metaName.inheritedHistory);
+  for await (const batch of engine.scan(rangeOf(prefix), { batchEntries: 1000 }))
+    yield batch.flatMap(({ key }) => [key, key.subarray(prefix.length)]);
 }
 
 function listKey(keys: KeySpace, version: Timestamp): Uint8Array {

@@ -4,6 +4,7 @@ import type { OwnedRanges } from '../contract/shard.ts';
 import type { ShardContext } from '../transaction/context.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
 import type { RecentStates } from './recent-states.ts';
+import type { ShardSplits } from './splits.ts';
 
 /** The parts of one open shard that its side of two-phase commit needs. */
 export interface ParticipantContext extends ShardContext {
@@ -11,6 +12,7 @@ export interface ParticipantContext extends ShardContext {
   readonly catalogs: CatalogHistory;
   readonly ids: StoredIds;
   readonly recentStates: RecentStates;
+  readonly splits: ShardSplits;
   /** The ring ranges that the shard owns until a change of ownership is logged. */
   readonly initialRanges: OwnedRanges;
 }

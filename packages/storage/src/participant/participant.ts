@@ -40,7 +40,7 @@ import type {
   ShardSnapshot,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
-import { headOfTransfer } from './transfer.ts';
+import { headOfTransfer, rangeSplitOffBy } from './transfer.ts';
 import { writesAnything, type ShardWriteSet } from './write-set.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
@@ -66,6 +66,8 @@ export class Participant implements Shard {
    * refused.
    */
   #changing: SchemaVersions | undefined;
+  /** Settles when a split that is waiting for locks has prepared or failed. New prepares wait for it. */
+  #splitting: Promise<unknown> | undefined;
 
   constructor(context: ParticipantContext, changes: ChangeLog) {
     this.#context = context;
@@ -104,6 +106,11 @@ export class Participant implements Shard {
   /** The ring ranges that this replica owns in its current state. */
   get owned(): OwnedRanges {
     return ownedIn(this.#context, this.#context.views.current.catalog);
+  }
+
+  /** See `ShardSplits.ownedBytes`. */
+  ownedBytes(): Promise<number> {
+    return this.#context.splits.ownedBytes();
   }
 
   /** Discards the state that only a leader may rely on. */
@@ -252,10 +259,20 @@ export class Participant implements Shard {
   async prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
     for (const collection of this.#changing?.keys() ?? [])
       if (writeSet.schema.has(collection)) throw schemaChanged();
-    return await this.#submit(
-      writeSet,
-      prepareProposal(this.#context, { id, primaryShard }, writeSet),
-    );
+    const { prepared } = this.#context;
+    const submit = (): Promise<Timestamp> =>
+      this.#submit(writeSet, prepareProposal(this.#context, { id, primaryShard }, writeSet));
+    if (rangeSplitOffBy(writeSet) !== undefined) {
+      // A split locks half of the shard, so a steady stream of transactions would starve it.
+      const preparing = this.#ended(prepared.all, lockWaitMsMax).then(submit, submit);
+      this.#splitting = Promise.allSettled([preparing]).then(() => (this.#splitting = undefined));
+      return await preparing;
+    }
+    // Waiting for a split cannot deadlock, because its other participant is a shard that has no transactions yet.
+    if (this.#splitting !== undefined) await this.#splitting;
+    if (prepared.all.some(isSplit))
+      await this.#ended(prepared.all.filter(isSplit), lockWaitMsMax).catch(() => undefined);
+    return await submit();
   }
 
   async decide(id: string, { others, own }: DecideRequest): Promise<Timestamp> {
@@ -277,7 +294,15 @@ export class Participant implements Shard {
 
   async commitPrepared(id: string, version: Timestamp): Promise<boolean> {
     this.#mustLead();
-    const entry = this.#context.prepared.get(id);
+    const { prepared, splits } = this.#context;
+    const entry = prepared.get(id);
+    const range = entry && rangeSplitOffBy(entry.writeSet);
+    if (range !== undefined && entry!.leaving === undefined) {
+      const counts = await splits.countsIn(range, id);
+      // If another call has committed meanwhile, its counts were the correct ones.
+      entry!.leaving ??= counts;
+      return await this.commitPrepared(id, version);
+    }
     if (entry !== undefined) await this.#end(entry, version);
     return entry !== undefined;
   }
@@ -330,7 +355,9 @@ export class Participant implements Shard {
   async #awaitLocksOn({ records, entries, schema }: ShardWriteSet): Promise<void> {
     const context = this.#context;
     const target = { keys: [...records, ...entries].map(({ key }) => key) };
-    const holders = context.prepared.all.filter((entry) => affects(context, entry, target, schema));
+    const holders = context.prepared.all.filter(
+      (entry) => isSplit(entry) || affects(context, entry, target, schema),
+    );
     await this.#ended(holders, lockWaitMsMax).catch(() => undefined);
   }
 
@@ -352,6 +379,10 @@ export class Participant implements Shard {
 }
 
 const noSchema: SchemaVersions = new Map();
+
+function isSplit({ writeSet }: Prepared): boolean {
+  return rangeSplitOffBy(writeSet) !== undefined;
+}
 
 function changesMetadata(entry: Prepared): boolean {
   return entry.changesMetadata;

@@ -17,6 +17,7 @@ import type { Effects, Locks } from '../transaction/validation.ts';
 import type { AppliedCommand } from './recent-states.ts';
 import { isAwaited, isLockedOut } from './rules.ts';
 import { decodeWriteSet, indexOfEntry, type ShardWriteSet } from './write-set.ts';
+import type { Transfer } from './transfer.ts';
 
 /** The writes of a prepared transaction that this replica committed while it was the leader. */
 export type CommittedWrites = Pick<AppliedCommand, 'version' | 'operations' | 'counts'>;
@@ -33,6 +34,8 @@ export class Prepared {
    * which later commits are validated against the writes as usual.
    */
   isLocking = true;
+  /** For the source of a split: the entities that leave, by collection. They are counted once the range is locked. */
+  leaving: Transfer['counts'] | undefined;
   /** The in-flight proposal that commits or aborts the transaction, if any. Concurrent callers share it. */
   ending: Promise<unknown> | undefined;
   /** Set when the transaction has ended. `unknown` means that another leader's command ended it. */

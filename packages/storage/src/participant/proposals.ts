@@ -35,6 +35,8 @@ interface Validated {
   readonly effects: Effects;
   /** The definitions that the shard must add before it applies the write set. */
   readonly missing: readonly SchemaStep[];
+  /** See `Prepared.leaving`. */
+  readonly leaving?: Prepared['leaving'];
 }
 
 /**
@@ -90,7 +92,7 @@ function applyWriteSet(
   context: ParticipantContext,
   command: CommandWriter,
   writeSet: ShardWriteSet,
-  { effects, missing }: Validated,
+  { effects, missing, leaving }: Validated,
   at: CommitTimestamps,
 ): Built {
   const { version } = at;
@@ -99,7 +101,9 @@ function applyWriteSet(
     return { ...schema.build(command, decodeStep(writeSet.schemaStep), at), version };
   const { catalog, written } = schema.addDefinitions(command, missing);
   if (writeSet.transfer !== undefined) {
-    const transfer = decodeTransfer(writeSet.transfer);
+    const decoded = decodeTransfer(writeSet.transfer);
+    const counts = leaving?.map(([id, count]) => [id, -count] as const) ?? decoded.counts;
+    const transfer = { ...decoded, counts };
     const base = catalog ?? context.pipeline.catalog;
     const built = buildTransfer(context, command, transfer, { version, catalog: base });
     return { ...built, written: [...written, ...built.written], version };
@@ -202,7 +206,11 @@ export function endProposal(
   const apply = (command: CommandWriter, timestamp: Timestamp): Built => {
     if (version === undefined) return { written: [] };
     assert(version >= entry.prepareTimestamp, 'a version is not below a prepare timestamp');
-    const validated = { effects: effectsOf(pipeline.catalog, entry.writeSet), missing: [] };
+    const validated = {
+      effects: effectsOf(pipeline.catalog, entry.writeSet),
+      missing: [],
+      leaving: entry.leaving,
+    };
     return applyWriteSet(context, command, entry.writeSet, validated, { timestamp, version });
   };
   const build = (timestamp: Timestamp): BuiltCommand => {

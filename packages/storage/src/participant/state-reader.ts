@@ -96,11 +96,13 @@ export class StateReader implements ShardSnapshot {
   ): AsyncIterableIterator<KvEntry[]> {
     await this.#pinned.settle({ range }, this.#schema);
     const { view, patches } = this.#pinned.state;
-    const { engine } = this.#context;
+    const { engine, splits } = this.#context;
     const snapshot = view.snapshot();
     const { gte = emptyBytes, lt } = range;
     const own = patches?.slice(keyText(gte), lt && keyText(lt)) ?? [];
-    if (own.length === 0) return yield* engine.scan(range, { ...options, snapshot });
+    const isOwned = splits.disowned.filterFor(view, range.gte);
+    if (own.length === 0 && isOwned === undefined)
+      return yield* engine.scan(range, { ...options, snapshot });
     const { limit, ...rest } = options;
     let left = limit ?? Infinity;
     const sources = {
@@ -109,7 +111,9 @@ export class StateReader implements ShardSnapshot {
       fromOwn: ({ key, value }: Patch): KvEntry | undefined => value && { key, value },
     };
     const batches = engine.scan(range, { ...rest, snapshot });
-    for await (const { rows } of mergeScan(batches, sources, options.reverse ?? false)) {
+    for await (const merged of mergeScan(batches, sources, options.reverse ?? false)) {
+      const rows = isOwned === undefined ? merged.rows : merged.rows.filter(isOwned);
+      if (rows.length === 0) continue;
       yield rows.length > left ? rows.slice(0, left) : rows;
       left -= rows.length;
       if (left <= 0) return;

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, hasCode } from '@themisdb/base';
+import { ByteReader, ByteWriter, emptyBytes, hasCode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { sizeOf, type TokenRange } from '@themisdb/sharding';
@@ -19,8 +19,15 @@ import {
   type KeySpace,
   type TextRange,
 } from '../format/keys.ts';
-import { encodeOwned, encodeOwnership, ownsStill, readOwned } from '../format/owned-ranges.ts';
-import { listMovedHistory } from '../mvcc/moved-history.ts';
+import {
+  encodeOwned,
+  encodeOwnership,
+  ownsStill,
+  readOwned,
+  readTransferKind,
+  writeTransferKind,
+} from '../format/owned-ranges.ts';
+import { listInheritedHistory, listMovedHistory } from '../mvcc/moved-history.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
@@ -45,6 +52,11 @@ export interface Transfer {
    * which makes such transactions conflict.
    */
   readonly addsOwner?: boolean | undefined;
+  /**
+   * Set if the range is split off in place (see `ShardSplits`). Such a transfer has no operations, because every
+   * replica of the target already holds a copy of the data with this checksum.
+   */
+  readonly split?: { readonly checksum: number } | undefined;
 }
 
 const type = { put: 1, delete: 2, deleteRange: 3 } as const;
@@ -55,7 +67,7 @@ export function encodeTransfer(transfer: Transfer): Uint8Array {
   out.u64(transfer.range.end - 1n);
   out.sized(encodeOwned(transfer.before));
   out.sized(encodeOwned(transfer.after));
-  out.u8(transfer.addsOwner === true ? 1 : 0);
+  writeTransferKind(out, transfer);
   out.varint(transfer.counts.length);
   for (const [id, change] of transfer.counts) {
     out.varint(id);
@@ -92,7 +104,7 @@ export function headOfTransfer(bytes: Uint8Array): ReturnType<typeof readHead> {
 export function decodeTransfer(bytes: Uint8Array): Transfer {
   const from = new ByteReader(bytes);
   const { range, before, after } = readHead(from);
-  const addsOwner = from.u8() === 1;
+  const kind = readTransferKind(from);
   const counts = Array.from({ length: from.varint() }, () => {
     const id = from.varint();
     const sign = from.u8() === 1 ? -1 : 1;
@@ -100,13 +112,22 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
   });
   const operations: KvOperation[] = [];
   while (!from.isAtEnd) {
-    const kind = from.u8();
+    const tag = from.u8();
     const key = from.sized();
-    if (kind === type.put) operations.push({ type: 'put', key, value: from.sized() });
-    else if (kind === type.delete) operations.push({ type: 'delete', key });
+    if (tag === type.put) operations.push({ type: 'put', key, value: from.sized() });
+    else if (tag === type.delete) operations.push({ type: 'delete', key });
     else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
   }
-  return { range, before, after, operations, counts, addsOwner };
+  return { range, before, after, operations, counts, ...kind };
+}
+
+/** Returns the ring tokens that the shard gives away in this write set, if it is the source of a split. */
+export function rangeSplitOffBy(writeSet: ShardWriteSet): TokenRange | undefined {
+  const range = rangeGivenBy(writeSet);
+  if (range === undefined) return undefined;
+  const from = new ByteReader(writeSet.transfer!);
+  readHead(from);
+  return readTransferKind(from).split && range;
 }
 
 /** Returns the ring tokens that the shard gives up in this write set, if any. */
@@ -224,8 +245,9 @@ export function buildTransfer(
   transfer: Transfer,
   { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
 ): Omit<BuiltCommand, 'command'> {
-  const { range, after, operations, counts, addsOwner } = transfer;
+  const { range, after, operations, counts, addsOwner, split } = transfer;
   const { keys, pages, keyFilters, counters, statistics } = context;
+  if (split !== undefined) buildSplit(context, command, transfer, { version, catalog });
   for (const operation of operations) {
     if (operation.type === 'deleteRange') {
       command.deleteRange(operation.gte, operation.lt);
@@ -249,7 +271,7 @@ export function buildTransfer(
   }
   command.put(
     keys.meta(metaName.ownedRanges),
-    encodeOwnership({ owned: after, moved: range, addsOwner }),
+    encodeOwnership({ owned: after, moved: range, addsOwner, split }),
   );
   return {
     written: [{ text: keyText(keys.meta(metaName.ownedRanges)) }],
@@ -282,13 +304,14 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
  * Checks on the target shard that the expected number of records arrived, each with a valid checksum.
  * @throws WRITE_CONFLICT, so that the mover reads the step again.
  */
-export function mustHaveArrivedIntact({ operations, counts }: Transfer): void {
+export function mustHaveArrivedIntact({ operations, counts, split }: Transfer): void {
   // Reject metadata keys, or a compromised node could use a range move to forge the cluster state in
   // shard 1.
   if (operations.some((operation) => operation.type === 'put' && isMetadataKey(operation.key)))
     throw themisError('MOVE_REFUSED', {
       message: "a range move cannot write the cluster's metadata",
     });
+  if (split !== undefined && operations.length === 0) return;
   let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
   for (const operation of operations)
     if (operation.type === 'put' && spaceOf(operation.key) === space.record)
@@ -311,4 +334,25 @@ function isWhole(envelope: Uint8Array): boolean {
     if (hasCode(error, 'DATA_CORRUPT')) return false;
     throw error;
   }
+}
+
+/** Writes the part of a split command that replaces the operations of a range move. */
+function buildSplit(
+  { keys, pages, keyFilters }: ParticipantContext,
+  command: CommandWriter,
+  { range, before }: Transfer,
+  { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
+): void {
+  if (before.length === 0) {
+    // The Bloom filters of the new definitions assume that their collections are empty.
+    keyFilters.clear();
+    command.delete(keys.meta(metaName.stagedCopy));
+    listInheritedHistory(command, keys, version);
+    return;
+  }
+  for (const { gte, lt } of keyRangesOf(keys, catalog, range)) {
+    if (spaceOf(gte) === space.record) pages.drop(ownerOf(gte));
+    command.deleteRange(gte, lt);
+  }
+  command.put(keys.meta(metaName.disowned), emptyBytes);
 }

@@ -1,5 +1,5 @@
 import { hasCode, type Env } from '@themisdb/base';
-import { makeMemoryEngine } from '@themisdb/kv';
+import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { equalArcs } from '@themisdb/sharding';
 import type { SimEnv } from '@themisdb/testing';
@@ -40,13 +40,19 @@ export class ShardGroup {
     this.id = id;
   }
 
-  /** The first replica leads. */
-  static async open(env: SimEnv, id: number, nodes: number, shards = 1): Promise<ShardGroup> {
+  /** The first replica leads. `engines` lets the shards of each node share an engine, as on a real node. */
+  static async open(
+    env: SimEnv,
+    id: number,
+    nodes: number,
+    shards = 1,
+    engines: readonly KvEngine[] = [],
+  ): Promise<ShardGroup> {
     const group = new ShardGroup(env, id);
     for (let node = 0; node < nodes; node++) {
       const options = {
         env,
-        engine: makeMemoryEngine(),
+        engine: engines[node] ?? makeMemoryEngine(),
         shard: id,
         initialRanges: equalArcs(shards).rangesOf(id),
       };

@@ -5,6 +5,7 @@ import { isThemisError, type TimerHandle } from '@themisdb/base';
 import {
   Admissions,
   ShardGuard,
+  spreadShare,
   type Cluster,
   type ClusterState,
   type NodeReport,
@@ -19,6 +20,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import { RecentLatencies } from './recent-latencies.ts';
+import { ShardSizes } from './shard-sizes.ts';
 
 export interface ShardedNodeDeps {
   readonly config: ServerConfig;
@@ -60,6 +62,7 @@ export class ShardedNode {
   readonly #deps: ShardedNodeDeps;
   readonly #admissions: Admissions | undefined;
   #reviewTimer: TimerHandle | undefined;
+  readonly #sizes: ShardSizes;
   #isFull = false;
   #timer: TimerHandle | undefined;
 
@@ -67,6 +70,7 @@ export class ShardedNode {
     const { config, data, cluster, copy, external } = deps;
     const settings = config.cluster;
     this.#deps = deps;
+    this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
     copy.onAdopt((state) => this.#follow(state));
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
     const embedded = cluster.embeddedMetadata;
@@ -108,6 +112,7 @@ export class ShardedNode {
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
+      shard_bytes: this.#sizes.report(data.shards),
       shard_count: data.coordinator.shardCount,
     };
   }

@@ -154,7 +154,7 @@ export async function balanceOf({ cluster: { manager }, data }: Services): Promi
     unreachable: [...placing.unreachable],
     problem,
     warning: placing.warning,
-    suggestions: (running ? [] : suggestions).map(({ from, to, ...rest }) => {
+    suggestions: (running ? [] : suggestions).map(({ from, to, isWhole: _, ...rest }) => {
       return { ...rest, from: shardName(from), to: to === undefined ? to : shardName(to) };
     }),
     metadata: { store: metadata.store.description, is_usable: noMetadata === undefined },

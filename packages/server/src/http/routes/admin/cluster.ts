@@ -78,6 +78,11 @@ const status = {
   shard_requests: z
     .array(z.int())
     .meta({ description: 'Requests that the node has served as leader since startup, per shard.' }),
+  shard_bytes: z
+    .record(z.string(), z.number())
+    .meta({
+      description: 'The approximate size of each large shard that the node leads, by shard number.',
+    }),
   failure: z.string().optional(),
   audit: z.object({ n: z.int(), hash: z.string(), opened_ms: z.int() }).optional().meta({
     description:

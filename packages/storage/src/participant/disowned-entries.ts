@@ -1,0 +1,101 @@
+import { hasCode } from '@themisdb/base';
+import type { KvEntry } from '@themisdb/kv';
+import type { OwnedRanges } from '../contract/shard.ts';
+import { metaName, ownerOf, rangeOf, space, spaceOf } from '../format/keys.ts';
+import { hasToken } from '../format/owned-ranges.ts';
+import { tokenOfKey } from '../format/ring-keys.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
+import type { ShardContext } from '../transaction/context.ts';
+
+const batchEntries = 512;
+const retryMs = 1000;
+
+/**
+ * Hides and then deletes the index entries of the entities that a shard gave away in a split.
+ *
+ * Index entries are ordered by value, so the split command cannot delete them with a range deletion. It only
+ * sets the meta key `disowned`. Each replica then deletes the entries in the background, without log
+ * commands, and finally deletes that key. The key makes the work resume after a restart, and on any replica that
+ * receives a Raft snapshot in the meantime.
+ *
+ * Invariants:
+ * 1. No read returns a disowned entry.
+ * 2. A shard gains no ring tokens while it has disowned entries, which would otherwise become visible again.
+ */
+export class DisownedEntries {
+  readonly #context: ShardContext;
+  /** Views up to this log index may contain disowned entries. */
+  #lastIndex = -1;
+  #work: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(context: ShardContext) {
+    this.#context = context;
+  }
+
+  /** Resolves when the entries are deleted. Undefined if there are none. */
+  get pending(): Promise<void> | undefined {
+    return this.#work;
+  }
+
+  /** Returns a filter for scans from `key` in `view`, or undefined if such a scan finds no disowned entries. */
+  filterFor(
+    view: ReadView,
+    key: Uint8Array | undefined,
+  ): ((entry: KvEntry) => boolean) | undefined {
+    if (view.index > this.#lastIndex || key === undefined || spaceOf(key) !== space.index)
+      return undefined;
+    const { owned } = view.catalog;
+    return owned && ((entry) => isOwned(owned, entry));
+  }
+
+  /** Starts the deletion. The current view must include the split. */
+  start(): void {
+    this.#lastIndex = Infinity;
+    this.#isStopped = false;
+    this.#work ??= this.#run()
+      .catch((error: unknown) => this.#context.pipeline.fail(error))
+      .finally(() => (this.#work = undefined));
+  }
+
+  /** Abandons the deletion, because the store is closing or a Raft snapshot is replacing its state. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#work;
+  }
+
+  async #run(): Promise<void> {
+    const { env, views } = this.#context;
+    while (!this.#isStopped) {
+      try {
+        if (await this.#deleteAll()) this.#lastIndex = views.current.index;
+        return;
+      } catch (error) {
+        if (!hasCode(error, 'DISK_FULL')) throw error;
+        await env.timers.sleep(retryMs);
+      }
+    }
+  }
+
+  /** Returns false if it was stopped. */
+  async #deleteAll(): Promise<boolean> {
+    const { engine, keys, views, statistics } = this.#context;
+    const owned = views.current.catalog.owned!;
+    for await (const batch of engine.scan(rangeOf(keys.whole(space.index)), {
+      keysOnly: true,
+      batchEntries,
+    })) {
+      if (this.#isStopped) return false;
+      const dead = batch.filter((entry) => !isOwned(owned, entry));
+      await engine.write(dead.map(({ key }) => ({ type: 'delete', key })));
+      for (const { key } of dead) statistics.note(ownerOf(key), key, false, -1);
+    }
+    if (this.#isStopped) return false;
+    await engine.write([{ type: 'delete', key: keys.meta(metaName.disowned) }]);
+    return true;
+  }
+}
+
+function isOwned(owned: OwnedRanges, { key }: KvEntry): boolean {
+  return hasToken(owned, tokenOfKey(key)!);
+}

@@ -1,0 +1,231 @@
+import { concatBytes, crc32c, emptyBytes, equalBytes } from '@themisdb/base';
+import { eachOperation, type KvBatch, type KvOperation, type KvSnapshot } from '@themisdb/kv';
+import type { TokenRange } from '@themisdb/sharding';
+import { decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
+import {
+  keyBytes,
+  keyText,
+  ownerOf,
+  rangeOf,
+  space,
+  spaceOf,
+  type KeyText,
+  type TextRange,
+} from '../format/keys.ts';
+import { onShard, tokenOfKey } from '../format/ring-keys.ts';
+import { inheritedHistoryKey } from '../mvcc/moved-history.ts';
+import { mergeOverlapping } from '../transaction/read-set.ts';
+import type { ShardContext } from '../transaction/context.ts';
+import { textRangesOf } from './transfer.ts';
+import type { ReadView } from '../mvcc/read-views.ts';
+
+/** The number of keys per engine call, which takes the event loop a millisecond or two. */
+const batchEntries = 256;
+
+/** One key whose value changes in the copy. An undefined value means that the key is absent. */
+interface Difference {
+  readonly key: Uint8Array;
+  readonly before: Uint8Array | undefined;
+  readonly after: Uint8Array | undefined;
+}
+
+/** The work of one call to `SplitCopy.next`. */
+export interface CopiedBatch {
+  /** The writes that bring the copy up to date, with the keys of the target shard. */
+  readonly operations: readonly KvOperation[];
+  readonly bytes: number;
+  /** The change in the number of copied entities. */
+  readonly entities: number;
+}
+
+/**
+ * Computes a copy of one ring range of a replica while that replica keeps applying commands.
+ *
+ * The copy proceeds in rounds, and each round reads one view of the replica. The first round copies the whole
+ * range. Each later round copies the keys that were written during the round before, so the rounds get shorter.
+ *
+ * Invariant: after a round, the copy equals the ring range in the view of that round.
+ */
+export class SplitCopy {
+  readonly range: TokenRange;
+  /** The number of copied entities, by collection. */
+  readonly counts: Map<number, number> = new Map<number, number>();
+  /** The sum of the checksums of all copied keys and values. It does not depend on the order of copying. */
+  checksum = 0;
+  readonly #source: ShardContext;
+  readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
+  #writtenKeys = new Set<KeyText>();
+  #writtenRanges: TextRange[];
+  /**
+   * The views of the last complete round and of the current round. A plain engine snapshot would not do, because it
+   * can include a batch that has not been passed to `note` yet.
+   */
+  #previous: ReadView | undefined;
+  #current: ReadView | undefined;
+  /** The differences that the current round has read, but `next` has not returned yet. */
+  #unsent: readonly Difference[] = [];
+  #round: AsyncGenerator<readonly Difference[], void> | undefined;
+
+  constructor(
+    source: ShardContext,
+    target: Pick<ShardContext, 'keys' | 'statistics'>,
+    range: TokenRange,
+  ) {
+    this.range = range;
+    this.#source = source;
+    this.#target = target;
+    const { keys, views } = source;
+    // Index entries are ordered by value, so all of them have to be read to find those of the range.
+    const { gte, lt } = rangeOf(keys.whole(space.index));
+    this.#writtenRanges = [
+      ...textRangesOf(keys, views.current.catalog, range),
+      { gte: keyText(gte), lt: keyText(lt) },
+    ];
+  }
+
+  /** The number of keys that the next round has to copy. Infinity if it has to scan, or a round is running. */
+  get backlog(): number {
+    const isScanning = this.#round !== undefined || this.#writtenRanges.length > 0;
+    return isScanning ? Infinity : this.#writtenKeys.size;
+  }
+
+  /** The number of keys that are remembered for the next round. */
+  get remembered(): number {
+    return this.#writtenKeys.size;
+  }
+
+  /** Records a batch in the turn of the event loop in which the source replica makes it visible. */
+  note(batch: KvBatch): void {
+    for (const operation of eachOperation(batch)) {
+      if (operation.type !== 'deleteRange') {
+        if (this.#includes(operation.key)) this.#writtenKeys.add(keyText(operation.key));
+      } else if (copiedSpaces.has(spaceOf(operation.gte)))
+        this.#writtenRanges.push({ gte: keyText(operation.gte), lt: keyText(operation.lt) });
+    }
+  }
+
+  /**
+   * Returns the next batch of the current round, starting a round if necessary, or undefined when it has ended.
+   * @param bytesMax The batch ends with the value that reaches this size.
+   */
+  async next(bytesMax: number): Promise<CopiedBatch | undefined> {
+    if (this.#unsent.length === 0) {
+      const { done, value } = await (this.#round ??= this.#runRound()).next();
+      if (done === true) return (this.#round = undefined);
+      this.#unsent = value;
+    }
+    let bytes = 0;
+    const last = this.#unsent.findIndex(({ after }) => (bytes += after?.length ?? 0) >= bytesMax);
+    const count = last === -1 ? this.#unsent.length : last + 1;
+    const differences = this.#unsent.slice(0, count);
+    this.#unsent = this.#unsent.slice(count);
+    return this.#translate(differences);
+  }
+
+  /** Releases the views. No call to `next` may be in flight. */
+  async close(): Promise<void> {
+    await this.#round?.return();
+    for (const view of [this.#previous, this.#current])
+      if (view !== undefined) this.#source.views.release(view);
+  }
+
+  async *#runRound(): AsyncGenerator<readonly Difference[], void> {
+    const { engine, views } = this.#source;
+    const previous = this.#previous?.snapshot();
+    const snapshot = (this.#current = views.hold()).snapshot();
+    const ranges = mergeOverlapping(this.#writtenRanges);
+    const texts = [...this.#writtenKeys].filter(
+      (text) => !ranges.some(({ gte, lt }) => gte <= text && text < lt),
+    );
+    [this.#writtenKeys, this.#writtenRanges] = [new Set(), []];
+    for (const range of ranges) {
+      if (previous !== undefined) yield* this.#scan(range, previous, 'before');
+      yield* this.#scan(range, snapshot, 'after');
+    }
+    for (let start = 0; start < texts.length; start += batchEntries) {
+      const keys = texts.slice(start, start + batchEntries).map(keyBytes);
+      const before = previous && (await engine.multiGet(keys, { snapshot: previous }));
+      const after = await engine.multiGet(keys, { snapshot });
+      yield keys.map((key, i) => ({ key, before: before?.[i], after: after[i] }));
+    }
+    if (this.#previous !== undefined) views.release(this.#previous);
+    [this.#previous, this.#current] = [this.#current, undefined];
+  }
+
+  /** Yields the entries of a key range as removals (`before`) or as insertions (`after`). */
+  async *#scan(
+    { gte, lt }: TextRange,
+    snapshot: KvSnapshot,
+    side: 'before' | 'after',
+  ): AsyncGenerator<readonly Difference[], void> {
+    const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
+    for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries }))
+      yield batch
+        .filter(({ key }) => this.#includes(key))
+        .map(({ key, value }) =>
+          side === 'before'
+            ? { key, before: value, after: undefined }
+            : { key, before: undefined, after: value },
+        );
+  }
+
+  #includes(key: Uint8Array): boolean {
+    if (spaceOf(key) === space.dedup && key[5] !== idempotencyRecordTag) return false;
+    const token = tokenOfKey(key);
+    return token !== undefined && this.range.start <= token && token < this.range.end;
+  }
+
+  #translate(differences: readonly Difference[]): CopiedBatch {
+    const operations: KvOperation[] = [];
+    let [bytes, entities] = [0, 0];
+    for (const { key: original, before, after } of differences) {
+      if (before === after || (before && after && equalBytes(before, after))) continue;
+      const key = onShard(original, this.#target.keys.shard);
+      if (before !== undefined) {
+        this.checksum = (this.checksum - checksumOf(key, before)) >>> 0;
+        for (const each of [key, this.#companionOf(key, before)])
+          if (each !== undefined) operations.push({ type: 'delete', key: each });
+      }
+      if (after !== undefined) {
+        this.checksum = (this.checksum + checksumOf(key, after)) >>> 0;
+        bytes += key.length + after.length;
+        operations.push({ type: 'put', key, value: after });
+        const companion = this.#companionOf(key, after);
+        if (companion !== undefined)
+          operations.push({ type: 'put', key: companion, value: emptyBytes });
+      }
+      const change = (after === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
+      const id = ownerOf(key);
+      if (spaceOf(key) === space.index) this.#target.statistics.note(id, key, false, change);
+      if (spaceOf(key) !== space.record) continue;
+      entities += change;
+      this.counts.set(id, (this.counts.get(id) ?? 0) + change);
+    }
+    return { operations, bytes, entities };
+  }
+
+  /** Returns the key by which the target shard will find an old version or an idempotency record when it expires. */
+  #companionOf(key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
+    const { keys } = this.#target;
+    if (spaceOf(key) === space.history) return inheritedHistoryKey(keys, key);
+    if (spaceOf(key) !== space.dedup) return undefined;
+    const suffix = key.subarray(keys.idempotencyRecord(concatBytes()).length);
+    return keys.idempotencyExpiry(decodeIdempotencyRecord(value).expires, suffix);
+  }
+}
+
+/** The spaces whose keys belong to ring tokens. */
+export const copiedSpaces: ReadonlySet<number> = new Set([
+  space.record,
+  space.history,
+  space.index,
+  space.series,
+  space.dedup,
+  space.placed,
+]);
+
+const idempotencyRecordTag = 2;
+
+function checksumOf(key: Uint8Array, value: Uint8Array): number {
+  return crc32c(value, 0, value.length, crc32c(key));
+}

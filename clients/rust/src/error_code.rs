@@ -261,6 +261,8 @@ pub enum ErrorCode {
     QueryMemory,
     /// The query produced more rows than maxRows.
     QueryRows,
+    /// A query with commitEvery stopped after some of its batches may have been committed.
+    QueryIncomplete,
     /// The query was killed.
     QueryKilled,
     /// No running query has this id.
@@ -436,6 +438,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::QueryTimeout, "QUERY_TIMEOUT", ErrorKind::Timeout, false),
     (ErrorCode::QueryMemory, "QUERY_MEMORY", ErrorKind::Exhausted, false),
     (ErrorCode::QueryRows, "QUERY_ROWS", ErrorKind::Exhausted, false),
+    (ErrorCode::QueryIncomplete, "QUERY_INCOMPLETE", ErrorKind::Conflict, false),
     (ErrorCode::QueryKilled, "QUERY_KILLED", ErrorKind::Conflict, false),
     (ErrorCode::QueryNotFound, "QUERY_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::CursorNotFound, "CURSOR_NOT_FOUND", ErrorKind::NotFound, false),

@@ -691,6 +691,11 @@ export const errorCatalog = {
     arango: 32,
     meaning: 'The query produced more rows than maxRows.',
   },
+  QUERY_INCOMPLETE: {
+    kind: 'conflict',
+    status: 409,
+    meaning: 'A query with commitEvery stopped after some of its batches may have been committed.',
+  },
   QUERY_KILLED: { kind: 'conflict', status: 410, arango: 1500, meaning: 'The query was killed.' },
   QUERY_NOT_FOUND: {
     kind: 'not-found',

@@ -11,6 +11,7 @@ import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { Store, Transaction } from '@themisdb/storage';
 import { ActiveQuery, type QuerySettings } from './active-query.ts';
+import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
@@ -18,7 +19,7 @@ import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { explainPlan } from './optimizer/explain.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
-import { Planner, type Prepared } from './planner.ts';
+import { Planner, type Prepared, type StepRequest } from './planner.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
 import type {
   Explanation,
@@ -125,7 +126,7 @@ class Engine implements QueryEngine {
     });
   }
 
-  async execute(request: QueryRequest): Promise<QueryRun> {
+  async execute(request: StepRequest): Promise<QueryRun> {
     throwIfAborted(request.signal);
     const { clock } = this.#options.env;
     const startMs = clock.monotonicMs();
@@ -137,6 +138,9 @@ class Engine implements QueryEngine {
     const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
     // The signal may have aborted during the waits above, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
+    const { commitEvery } = prepared.plan;
+    if (commitEvery !== undefined && prepared.ast.mode !== 'explain')
+      return writeInBatches(request, commitEvery, { clock, execute: (step) => this.execute(step) });
     const query = new ActiveQuery({
       request,
       prepared,

@@ -1,4 +1,5 @@
 export * from './contract/query-engine.ts';
+export { isBatchedInTransaction } from './batched-write.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { removeSpillFiles } from './exec/spill/spill-folder.ts';
 export { aggregateTable, functionFamilies, functionTable } from './functions/index.ts';

@@ -10,6 +10,7 @@ import type { SyntaxTreeCache } from './parsed-query.ts';
 import { bindQuery, type BoundQuery } from './aql/bind.ts';
 import { checkCopies } from './aql/copies.ts';
 import { checkSize } from './aql/size.ts';
+import { keysParameter, stepPlan, type BatchStep } from './plan/batch-steps.ts';
 import { withFullCount } from './plan/full-count.ts';
 import type { Plan } from './plan/node.ts';
 import { optimize } from './optimizer/optimize.ts';
@@ -26,6 +27,11 @@ export interface Prepared {
   readonly program: Program;
   readonly params: Readonly<Record<string, Value>>;
   readonly cached: boolean;
+}
+
+/** A request for a whole query, or for one step of a write with `commitEvery`. */
+export interface StepRequest extends QueryRequest {
+  readonly step?: BatchStep;
 }
 
 type Params = Readonly<Record<string, Value>>;
@@ -87,24 +93,24 @@ export class Planner {
   }
 
   /** Returns a cached plan for this request, if one is still valid. */
-  findCached(request: QueryRequest): Prepared | undefined {
+  findCached(request: StepRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
     const variants = catalog.isPartial === true ? undefined : this.#cache.get(planKey(request));
     if (variants === undefined) return undefined;
     const params = engineParams(request.params);
     const hit = variants.find((entry) => this.#fits(entry, catalog, params));
-    return hit && { ...hit, params: withLiterals(params, hit), cached: true };
+    return hit && { ...hit, params: allParams(params, hit, request), cached: true };
   }
 
   /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */
-  *prepare(request: QueryRequest): Generator<void, Prepared, void> {
+  *prepare(request: StepRequest): Generator<void, Prepared, void> {
     const params = engineParams(request.params);
     const catalog = this.#catalogOf(request);
     const tree = yield* this.#trees.read(request.text);
     yield;
     const made = yield* this.#plan(tree, catalog, request, params);
     if (catalog.isPartial !== true) this.#remember(planKey(request), made);
-    return { ...made, params: withLiterals(params, made), cached: false };
+    return { ...made, params: allParams(params, made, request), cached: false };
   }
 
   #catalogOf({ transaction, visibleCatalog }: QueryRequest): Catalog {
@@ -115,7 +121,7 @@ export class Planner {
   *#plan(
     ast: Query,
     catalog: Catalog,
-    request: QueryRequest,
+    request: StepRequest,
     params: Params,
   ): Generator<void, CachedPlan, void> {
     const { text, namespace, options } = request;
@@ -133,7 +139,8 @@ export class Planner {
         return isArray(value) ? value.length : undefined;
       },
     };
-    const start = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
+    const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
+    const start = request.step === undefined ? whole : stepPlan(whole, request.step.type);
     yield;
     const { plan, applied } = yield* optimize(start, this.#rules, options?.optimizer?.rules ?? [], {
       id: () => bound.context.id(),
@@ -195,20 +202,21 @@ function plansBytes(variants: CachedPlan[], key: string): number {
   return variants.length * key.length * planBytesPerCharacter + valueBytes(embedded);
 }
 
-function withLiterals(params: Params, { literals }: CachedPlan): Params {
+function allParams(params: Params, { literals }: CachedPlan, { step }: StepRequest): Params {
+  if (step?.type === 'write') return { ...params, ...literals, [keysParameter]: step.keys };
   return literals === undefined ? params : { ...params, ...literals };
 }
 
 /** The maximum number of plans cached per query text, for different parameters. */
 const variantsMax = 4;
 
-export function planKey(request: QueryRequest): string {
+export function planKey(request: StepRequest): string {
   const { text, namespace, options } = request;
   const flags =
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
     (canRunOnShards(request) ? 4 : 0);
-  return `${namespace}\u0000${flags}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
+  return `${namespace}\u0000${flags}${request.step?.type ?? ''}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
 }
 
 /** Fragments cannot be pushed down for an open transaction, which has buffered writes, or for an `asOf` read. */

@@ -737,6 +737,12 @@ class QueryRows(ExhaustedError):
     code = "QUERY_ROWS"
 
 
+class QueryIncomplete(ConflictError):
+    """A query with commitEvery stopped after some of its batches may have been committed."""
+
+    code = "QUERY_INCOMPLETE"
+
+
 class QueryKilled(ConflictError):
     """The query was killed."""
 
@@ -1007,6 +1013,7 @@ _classes: tuple[type[ThemisError], ...] = (
     QueryTimeout,
     QueryMemory,
     QueryRows,
+    QueryIncomplete,
     QueryKilled,
     QueryNotFound,
     CursorNotFound,
@@ -1143,6 +1150,7 @@ __all__ = [
     "PointTooOld",
     "PreconditionFailed",
     "ProtocolError",
+    "QueryIncomplete",
     "QueryKilled",
     "QueryMemory",
     "QueryNotFound",

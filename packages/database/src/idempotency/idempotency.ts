@@ -12,7 +12,8 @@
 // decides its outcome by competing for the same record.
 //
 // Invariants:
-// I1. A record commits atomically with its write, so it is added only to an open transaction.
+// I1. A record commits atomically with its write, so it is added only to an open transaction. A query with
+// `commitEvery` has many commits, and is guarded by `markStarted` instead.
 // I2. At most one request per key executes on a node at a time. Across nodes, commit validation lets
 // only one transaction create the record.
 // I3. A stored response is replayed only to the same principal, and only if it still has the read
@@ -217,9 +218,28 @@ export class IdempotentWrite {
     throw fencedOff();
   }
 
-  #keyIn(catalog: Catalog): string {
+  /**
+   * Records that a request which commits in several transactions has begun, so that a retry does not repeat them.
+   *
+   * @throws QUERY_INCOMPLETE if an earlier request with this key has begun, but has not stored its response.
+   */
+  async markStarted(transaction: Transaction): Promise<void> {
+    await this.check(transaction);
+    // An Idempotency-Key cannot contain a line break.
+    const key = this.#keyIn(transaction.catalog, `${this.#name}\nstarted`);
+    if ((await transaction.findIdempotencyRecord(key)) !== undefined) {
+      throw themisError('QUERY_INCOMPLETE', {
+        message:
+          'the query with this Idempotency-Key has already begun, and may have committed some or all of its batches; check the data, and use a new key to run it again',
+        details: { header: 'Idempotency-Key' },
+      });
+    }
+    transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body: null });
+  }
+
+  #keyIn(catalog: Catalog, name: string = this.#name): string {
     const { namespace } = this.#owner;
-    return placedRecordKey(this.#name, catalog.isColocated(namespace) ? namespace : undefined);
+    return placedRecordKey(name, catalog.isColocated(namespace) ? namespace : undefined);
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { QueryRequest, QueryRun } from '@themisdb/query';
+import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
 import { formatTimestamp, runTransaction } from '@themisdb/storage';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
 import { refuseIdempotencyKey, type Session, type Written } from '../session/session.ts';
@@ -68,7 +68,11 @@ export async function runQuery<Result>(
   if (modifies && caller.idempotency !== undefined) {
     return database.idempotency.once(
       caller,
-      (key) => runIdempotent(session, request, form, key!),
+      (key) =>
+        runIdempotent(session, request, form, key!).catch((error: unknown) => {
+          if (!isBatchedInTransaction(error)) throw error;
+          return runIdempotentBatches(session, request, form, key!);
+        }),
       ({ text, commit }) => {
         return { value: form.read(text), commit, isLeadershipConfirmed: true, isReplayed: true };
       },
@@ -101,6 +105,32 @@ async function runIdempotent<Result>(
     return { text, provisional: formatTimestamp(transaction.provisionalVersion) };
   });
   const text = result.text.replaceAll(result.provisional, formatTimestamp(timestamp));
+  return {
+    value: form.read(text),
+    commit: timestamp,
+    isLeadershipConfirmed: true,
+    isReplayed: false,
+  };
+}
+
+/**
+ * Runs a query with `commitEvery` at most once. No single transaction holds its writes, so one record marks its start,
+ * and another stores the response after the last batch.
+ */
+async function runIdempotentBatches<Result>(
+  session: Session,
+  request: QueryRequest,
+  form: ResultFormat<Result>,
+  key: IdempotentWrite,
+): Promise<Written<Result>> {
+  await runTransaction(session, session.retryOptions, (transaction) =>
+    key.markStarted(transaction),
+  );
+  const text = await form.whole(await session.database.queries.execute(request));
+  const { timestamp } = await runTransaction(session, {}, async (transaction) => {
+    await key.check(transaction);
+    key.putRecord(transaction, text);
+  });
   return {
     value: form.read(text),
     commit: timestamp,

@@ -41,6 +41,8 @@ export class BindContext {
   readonly literals: Map<string, Value> = new Map();
   /** LET variables that depend only on parameters and other constants, not on rows. */
   readonly constants: Map<string, Expression> = new Map();
+  /** The options of a write that has `commitEvery`. */
+  commitEverySpan: Span | undefined;
   #nextId = 1;
   #subqueries = 0;
   #anyEntity: { readonly type: StaticType } | undefined;

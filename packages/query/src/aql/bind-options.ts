@@ -37,6 +37,8 @@ const modifyOptions = {
   ignoreDocumentNotFound: bool,
   readOwnWrites: bool,
   versionAttribute: text,
+  // An invalid value is an error, because ignoring it would change what the query commits.
+  commitEvery: (): boolean => true,
   ...forOptions,
 };
 
@@ -104,6 +106,12 @@ export function bindCollectMethod(
 
 const overwriteModes = ['ignore', 'replace', 'update', 'conflict'] as const;
 
+const commitEveryMax = 100_000;
+
+function isBatchSize(value: Value): value is number {
+  return Number.isInteger(value) && Number(value) >= 1 && Number(value) <= commitEveryMax;
+}
+
 export function bindModifyOptions(
   node: ObjectLiteral | undefined,
   clause: string,
@@ -118,6 +126,14 @@ export function bindModifyOptions(
       `overwriteMode must be one of ${overwriteModes.join(', ')}.`,
     );
   }
+  const commitEvery = options.get('commitEvery');
+  if (commitEvery !== undefined) {
+    if (!isBatchSize(commitEvery)) {
+      const message = `commitEvery must be a whole number from 1 to ${commitEveryMax}.`;
+      throw context.error('AQL_INVALID_OPTION', node!.span, message);
+    }
+    context.commitEverySpan = node!.span;
+  }
   const version = options.get('versionAttribute');
   const hinted = options.get('indexHint');
   return {
@@ -127,6 +143,7 @@ export function bindModifyOptions(
     ignoreRevs: options.get('ignoreRevs') !== false,
     overwriteMode: mode ?? (options.get('overwrite') === true ? 'replace' : 'conflict'),
     versionAttribute: typeof version === 'string' && version !== '' ? version : undefined,
+    commitEvery,
     hint:
       typeof hinted === 'string'
         ? { names: [hinted], force: options.get('forceIndexHint') === true, disable: false }

@@ -21,6 +21,7 @@ import { bindBranch, bindExpression, canWait, emitSubquery } from './bind-expres
 import { bindModification } from './bind-modify.ts';
 import { bindForOptions } from './bind-options.ts';
 import { bindWindow } from './bind-window.ts';
+import { batchedWriteOf } from '../plan/batch-steps.ts';
 import { scanAll } from '../plan/build.ts';
 import { bindSearch } from './search/bind-search.ts';
 import { bindTest, bindTextCall } from './search/bind-text-call.ts';
@@ -65,12 +66,25 @@ export function bindQuery(query: Query, input: BindInput): BoundQuery {
     plan: {
       root,
       modifies: context.writes.size > 0,
+      commitEvery: commitEveryOf(root, context),
       parameters: [...context.runtimeParams, ...context.literals.keys()],
       reads: [...context.reads.values()],
       writes: [...context.writes.values()],
       warnings: context.warnings,
     },
   };
+}
+
+function commitEveryOf(root: Pipeline, context: BindContext): number | undefined {
+  const span = context.commitEverySpan;
+  if (span === undefined) return undefined;
+  const commitEvery = batchedWriteOf(root)?.write.options.commitEvery;
+  if (commitEvery !== undefined && context.writes.size === 1) return commitEvery;
+  throw context.error(
+    'AQL_INVALID_OPTION',
+    span,
+    'commitEvery requires a query of the form FOR d IN c … UPDATE d WITH … IN c, or the same with REPLACE or REMOVE. It may have LET, FILTER, SORT and LIMIT, but no other loop, write or RETURN, and c must not be a time series.',
+  );
 }
 
 function refuseUnusedParams(context: BindContext, span: Span): void {

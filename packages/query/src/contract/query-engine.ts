@@ -31,6 +31,8 @@ import type {
  *   `limits.conflictRetriesMax` times.
  * - With `transaction`, the engine never commits or rolls back. If the query fails after its first write, its writes
  *   remain in the transaction, and the caller must roll back.
+ * - A write with `commitEvery` runs in many transactions, and cannot be given a `transaction`. If it fails after its
+ *   first commit, the error is QUERY_INCOMPLETE.
  * - Queries are interleaved in time slices and are independent of each other.
  */
 export interface QueryEngine {

@@ -358,6 +358,8 @@ export interface ModifyOptions {
   readonly ignoreRevs: boolean;
   readonly overwriteMode: 'ignore' | 'replace' | 'update' | 'conflict';
   readonly versionAttribute: string | undefined;
+  /** The number of documents per transaction, if the query commits in batches. */
+  readonly commitEvery: number | undefined;
 }
 
 export interface UpsertNode extends NodeBase {
@@ -384,6 +386,8 @@ export interface ReturnNode extends NodeBase {
 export interface Plan {
   readonly root: Pipeline;
   readonly modifies: boolean;
+  /** Set if the plan must be run in batches of this size (see `batch-steps.ts`). */
+  readonly commitEvery?: number | undefined;
   /** Bind parameters read at run time: variables `@name`. */
   readonly parameters: readonly string[];
   readonly reads: readonly CollectionInfo[];

@@ -195,7 +195,7 @@ const chargedTogether = 16 * 1024;
 
 function tooLarge(what: string): Error {
   return themisError('TRANSACTION_TOO_LARGE', {
-    message: `the transaction would hold more than ${what}; commit in smaller parts`,
+    message: `the transaction would hold more than ${what}; commit in smaller parts, for example with the AQL option commitEvery`,
   });
 }
 

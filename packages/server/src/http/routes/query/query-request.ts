@@ -64,6 +64,7 @@ export const queryErrors = [
   'QUERY_MEMORY',
   'QUERY_ROWS',
   'QUERY_KILLED',
+  'QUERY_INCOMPLETE',
   'WRITE_CONFLICT',
   'TOO_MANY_REQUESTS',
   'DISK_FULL',

@@ -52,7 +52,7 @@ export const queryRoutes: readonly Route[] = [
       isInteractive: true,
       summary: 'Run AQL.',
       description:
-        'A query that modifies data runs as one transaction, which commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
+        'A query that modifies data runs as one transaction, unless it has the option `commitEvery`, and commits before the response is sent. Results beyond `batchSize` are read with a cursor. With `Accept: application/x-ndjson`, all results are streamed: one `{"row": …}` line per row, then `{"end": {…}}` with statistics or `{"error": {…}}`. A stream that ends with neither is incomplete.',
       headers: [
         'Accept',
         'Idempotency-Key',

@@ -429,6 +429,9 @@ public enum ErrorCode {
   /** The query produced more rows than maxRows. */
   QUERY_ROWS(ErrorKind.EXHAUSTED, false),
 
+  /** A query with commitEvery stopped after some of its batches may have been committed. */
+  QUERY_INCOMPLETE(ErrorKind.CONFLICT, false),
+
   /** The query was killed. */
   QUERY_KILLED(ErrorKind.CONFLICT, false),
 

@@ -1,0 +1,134 @@
+import type { Transaction } from '@themisdb/storage';
+import { describe, expect, test } from 'vitest';
+import { TestDatabase } from './testing/test-database.ts';
+
+const documents = Array.from({ length: 100 }, (_, n) => ({ _key: `k${n}`, n, state: 'old' }));
+
+describe.each([1, 3])('commitEvery on %i shards', (shards) => {
+  const withDocuments = (body: (database: TestDatabase) => Promise<void>): Promise<void> =>
+    TestDatabase.with(
+      async (database) => {
+        await database.load('docs', documents, [{ fields: ['n'] }]);
+        await body(database);
+        expect(database.engine.running()).toEqual([]);
+        expect(database.engine.memory.used).toBe(0);
+      },
+      {},
+      shards,
+    );
+
+  /** Runs `action` before the commit of the given transaction that writes, counted from 1. */
+  function beforeCommit(
+    number: number,
+    action: () => unknown,
+  ): { authorize: (transaction: Transaction) => Transaction } {
+    let commits = 0;
+    const authorize = (transaction: Transaction): Transaction => {
+      const commit = transaction.commit.bind(transaction);
+      transaction.commit = async () => {
+        if (++commits === number) await action();
+        return commit();
+      };
+      return transaction;
+    };
+    return { authorize };
+  }
+
+  test('updates each document once, also if that moves it in the index that is scanned', () =>
+    withDocuments(async (database) => {
+      const text =
+        'FOR d IN docs FILTER d.n >= @from UPDATE d WITH { n: d.n + 1000 } IN docs OPTIONS { commitEvery: 30 }';
+      const run = await database.start(text, { from: 10 });
+      expect(await run.all()).toEqual([]);
+      expect(run.stats).toMatchObject({ writesExecuted: 90, rowsReturned: 0 });
+      const changed =
+        'FOR d IN docs FILTER d.n >= 1000 COLLECT AGGREGATE s = SUM(d.n), r = COUNT_DISTINCT(d._rev) RETURN [s, r]';
+      expect(await database.query(changed)).toEqual([[90_000 + 4950 - 45, 3]]);
+    }));
+
+  test('applies SORT and LIMIT to the whole selection', () =>
+    withDocuments(async (database) => {
+      await database.query(
+        'LET last = 99 FOR d IN docs LET age = last - d.n SORT age LIMIT 2, 95 REMOVE d._key IN docs OPTIONS { commitEvery: 10 }',
+      );
+      expect(await database.query('FOR d IN docs SORT d.n RETURN d.n')).toEqual([0, 1, 2, 98, 99]);
+    }));
+
+  test('evaluates the condition and the change again for documents that others have changed', () =>
+    withDocuments(async (database) => {
+      const others = beforeCommit(1, async () => {
+        await database.query('UPDATE "k1" WITH { n: -1 } IN docs');
+        await database.query('UPDATE "k97" WITH { n: 500 } IN docs');
+        await database.query('UPDATE "k98" WITH { state: "kept" } IN docs');
+        await database.query('REMOVE "k99" IN docs');
+      });
+      const text =
+        'FOR d IN docs FILTER d.state == "old" SORT d.n UPDATE d WITH { n: d.n * 2 } IN docs OPTIONS { commitEvery: 10 }';
+      const run = await database.start(text, {}, {}, others);
+      expect(run.stats).toMatchObject({ writesExecuted: 98, conflictRetries: 1 });
+      expect(
+        await database.query('FOR k IN ["k1", "k97", "k98", "k99"] RETURN DOCUMENT("docs", k).n'),
+      ).toEqual([-2, 1000, 98, null]);
+    }));
+
+  test('reports how many writes remain after an error or a kill', () =>
+    withDocuments(async (database) => {
+      const failAt = (at: number): Promise<unknown> =>
+        database.query(
+          'FOR d IN docs SORT d.n UPDATE d WITH { state: d.n == @at ? FAIL("no") : "new" } IN docs OPTIONS { commitEvery: 10 }',
+          { at },
+        );
+      await expect(failAt(5)).rejects.not.toMatchObject({ code: 'QUERY_INCOMPLETE' });
+      await expect(failAt(35)).rejects.toMatchObject({
+        code: 'QUERY_INCOMPLETE',
+        retryable: false,
+        details: { writesCommitted: 30 },
+      });
+      expect(await database.query('FOR d IN docs FILTER d.state == "new" RETURN 1')).toHaveLength(
+        30,
+      );
+
+      const { engine } = database;
+      const killing = beforeCommit(2, () => engine.kill(engine.running()[0]!.id));
+      const removal = database.query(
+        'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 10 }',
+        {},
+        {},
+        killing,
+      );
+      await expect(removal).rejects.toMatchObject({
+        details: { writesCommitted: 20, cause: 'QUERY_KILLED' },
+      });
+      expect(await database.query('RETURN COUNT(docs)')).toEqual([80]);
+    }));
+});
+
+test('commitEvery is rejected where it cannot apply, and EXPLAIN writes nothing', () =>
+  TestDatabase.with(async (database) => {
+    await database.load('docs', documents);
+    await database.load('other', []);
+    const option = 'OPTIONS { commitEvery: 10 }';
+    for (const text of [
+      ...['0', '1.5', '"10"', 'null', '100001'].map(
+        (size) => `FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: ${size} }`,
+      ),
+      `FOR d IN docs REMOVE d IN docs ${option} RETURN OLD`,
+      `FOR d IN docs REMOVE d IN other ${option}`,
+      `FOR d IN docs REMOVE d.state IN docs ${option}`,
+      `FOR d IN docs FOR i IN 1..2 REMOVE d IN docs ${option}`,
+      `FOR d IN docs INSERT d INTO other ${option}`,
+      `FOR d IN docs UPSERT { n: 1 } INSERT {} UPDATE {} IN other ${option}`,
+      `FOR d IN docs LET x = (INSERT {} INTO other) REMOVE d IN docs ${option}`,
+      `LET x = (FOR d IN docs REMOVE d IN docs ${option}) RETURN 1`,
+    ])
+      await expect(database.query(text), text).rejects.toMatchObject({
+        code: 'AQL_INVALID_OPTION',
+        message: expect.stringContaining('commitEvery'),
+      });
+    const text = `FOR d IN docs REMOVE d IN docs ${option}`;
+    const transaction = database.store.begin();
+    await expect(database.query(text, {}, {}, { transaction })).rejects.toThrow('in a transaction');
+    transaction.rollback();
+    await database.query(`EXPLAIN ${text}`);
+    expect(await database.query('RETURN COUNT(docs)')).toEqual([100]);
+  }));

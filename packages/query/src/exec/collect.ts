@@ -3,7 +3,6 @@ import type { EvaluationContext } from '../runtime/contract.ts';
 import { KeyTable } from '../runtime/key-table.ts';
 import { equal } from '../runtime/large-value.ts';
 import { MergeSorter } from '../runtime/merge-sort.ts';
-import type { Steps } from '../runtime/steps.ts';
 import { valuesKey, type ValueKey } from '../runtime/value-key.ts';
 import { rebatch } from './chain.ts';
 import { GroupOverflow } from './group-overflow.ts';
@@ -85,7 +84,7 @@ async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: 
       groups = new Groups(deps);
       return yield* overflow.finish(list, held, origin);
     }
-    if (deps.ordered && list.length > 1) list = await run.finish(inOrder(list, pausable));
+    if (deps.ordered && list.length > 1) list = await run.finish(groups.sorter!.finish(pausable));
     for (const batch of rebatch(list, run)) yield await finishGroups(batch, deps, run, origin);
   } finally {
     held.release();
@@ -101,23 +100,18 @@ class Groups {
   /** The only group of a COLLECT without group expressions. */
   readonly whole: Group | undefined;
 
+  readonly sorter: MergeSorter<Group> | undefined;
+
   constructor(deps: CollectDeps) {
+    if (deps.ordered) this.sorter = new MergeSorter(byValues);
     if (deps.groups.length === 0) this.list.push((this.whole = startGroup([], deps)));
   }
 
   add(key: ValueKey, group: Group): void {
     this.table.set(key, group);
     this.list.push(group);
+    this.sorter?.add(group);
   }
-}
-
-function* inOrder(groups: readonly Group[], context: EvaluationContext): Steps<Group[]> {
-  const sorter = new MergeSorter(byValues);
-  for (const group of groups) {
-    sorter.add(group);
-    if (context.work(8)) yield;
-  }
-  return yield* sorter.finish(context);
 }
 
 function byValues(a: Group, b: Group): number {

@@ -103,8 +103,12 @@ async function* topRows(
       if (!held.tryCharge(entriesBytes(candidates)) || entries.length >= room) await compact();
     }
     if (full === undefined) await compact();
+    if (full === undefined) {
+      for (const best of rebatch(entries, run)) yield best.map(({ row }) => row);
+      return;
+    }
     let missing = wanted;
-    for await (const sorted of full === undefined ? rebatch(entries, run) : await full.finish()) {
+    for await (const sorted of await full.finish()) {
       yield sorted.slice(0, missing).map(({ row }) => row);
       missing -= sorted.length;
       if (missing <= 0) return;

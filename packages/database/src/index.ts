@@ -32,6 +32,7 @@ export { embeddedCaller, type Caller, type IdempotencyKey } from './access/calle
 export { readChanges, type ChangesFilter } from './changes/changes.ts';
 export type { CollectionChange } from './collections/collection-change.ts';
 export { Collections } from './collections/collections.ts';
+export { Expiry } from './collections/expiry.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';
 export { makeDatabase } from './embedded/embedded-database.ts';

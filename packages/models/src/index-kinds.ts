@@ -1,3 +1,4 @@
+import { ttlIndex } from './document/ttl-index.ts';
 import { geoIndex } from './geo/geo-index.ts';
 import type { PlannedIndexKind } from './contract/index-planner.ts';
 import { textIndex } from './text/index/text-index.ts';
@@ -13,4 +14,5 @@ export const indexKinds: readonly PlannedIndexKind[] = [
   geoIndex,
   textIndex,
   vectorIndex,
+  ttlIndex,
 ];

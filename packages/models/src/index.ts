@@ -2,6 +2,7 @@ export { compileSchema, type Validate, type Violation } from './document/json-sc
 export { tryCompilePattern } from './document/pattern.ts';
 export { SchemaWork } from './document/schema-work.ts';
 export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
+export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
 export { collectionRules, restoreRules } from './rules/collection-rules.ts';

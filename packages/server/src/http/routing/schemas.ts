@@ -121,7 +121,7 @@ const index = {
   }),
   params: jsonObject.optional().meta({
     description:
-      'Type-specific settings. A vector index needs `dimension`, the length of its vectors, and has a `metric`: `cosine` (default), `l2` or `innerProduct`.',
+      'Type-specific settings. A vector index needs `dimension`, the length of its vectors, and has a `metric`: `cosine` (default), `l2` or `innerProduct`. A TTL index needs `expireAfter`, in seconds.',
   }),
 };
 

@@ -6,6 +6,7 @@ import { MemoryBudget, type Env, type Log } from '@themisdb/base';
 import { ClusterClock } from '@themisdb/cluster';
 import {
   DocumentCipher,
+  Expiry,
   makeDatabase,
   OpenDatabase,
   type Database,
@@ -165,6 +166,8 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   if (spill !== undefined) await removeSpillFiles(spill);
   const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice: options.onTimeSlice });
   await clock.start();
+  const isLeading = (): boolean => given.isRestoring !== true && replica.status().role === 'leader';
+  const expiry = new Expiry({ store, env, isLeading });
   return {
     env,
     clock,
@@ -193,6 +196,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false,
     },
     close: async () => {
+      expiry.close();
       await queries.spill?.close();
       await held.close();
       await store.close();

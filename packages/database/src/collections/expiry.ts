@@ -1,0 +1,155 @@
+import { isThemisError, retentionNowMs, type Env, type TimerHandle } from '@themisdb/base';
+import { ttlIndex, ttlTimeMs } from '@themisdb/models';
+import type { Uuid } from '@themisdb/protocol';
+import { runTransaction, type CollectionInfo, type IndexInfo, type Store } from '@themisdb/storage';
+
+export interface ExpiryDeps {
+  readonly store: Store;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  /** Whether this node removes expired entities. It does no harm if two nodes do so for a while. */
+  isLeading(): boolean;
+}
+
+const pollMs = 10_000;
+const batchRows = 500;
+/** The longest that one index is served before the others get their turn, and its snapshot is released. */
+const turnMs = 10_000;
+
+/**
+ * Removes the entities that have expired under a TTL index. It uses ordinary transactions, so history, the change feed
+ * and foreign keys see the removals. It keeps no state, so a new leader simply starts again.
+ */
+export class Expiry {
+  readonly #deps: ExpiryDeps;
+  #timer: TimerHandle | undefined;
+  #isClosed = false;
+
+  constructor(deps: ExpiryDeps) {
+    this.#deps = deps;
+    this.#poll(pollMs);
+  }
+
+  /** Stops after the current batch. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #poll(delayMs: number): void {
+    if (this.#isClosed) return;
+    this.#timer = this.#deps.env.timers.after(delayMs, () => {
+      void this.#expireAll().then((isBehind) => this.#poll(isBehind ? 0 : pollMs));
+    });
+  }
+
+  #isActive(): boolean {
+    return !this.#isClosed && this.#deps.isLeading();
+  }
+
+  /** Returns true if expired entities were left for lack of time. */
+  async #expireAll(): Promise<boolean> {
+    if (!this.#isActive()) return false;
+    const { store, env } = this.#deps;
+    const catalog = store.catalog();
+    let isBehind = false;
+    for (const collection of catalog.namespaces().flatMap((name) => catalog.collections(name))) {
+      for (const index of collection.indexes) {
+        if (index.type !== ttlIndex.type || index.state !== 'ready') continue;
+        const pass: Pass = { collection, index, removed: 0, refused: 0, code: undefined };
+        try {
+          if (!(await this.#expire(pass))) isBehind = true;
+        } catch (error) {
+          pass.code = isThemisError(error) ? error.code : String(error);
+        }
+        if (!this.#isActive()) return false;
+        if (pass.code === undefined) continue;
+        env.log.write('warn', 'expired entities could not be removed', {
+          collection: `${collection.namespace}/${collection.name}`,
+          refused: pass.refused,
+          code: pass.code,
+        });
+      }
+    }
+    return isBehind;
+  }
+
+  /** Returns false if the turn ended before the scan did. */
+  async #expire(pass: Pass): Promise<boolean> {
+    const { store, env } = this.#deps;
+    const { collection, index } = pass;
+    const untilMs = retentionNowMs(env.clock) - 1000 * (index.params['expireAfter'] as number);
+    const range = { equal: [], upper: { value: untilMs, inclusive: true } };
+    const endMs = env.clock.monotonicMs() + turnMs;
+    const snapshot = await store.beginSnapshot({ readOnly: true });
+    try {
+      for await (const entries of snapshot.scanIndex(collection, index, range, { batchRows })) {
+        for (let i = 0; i < entries.length; i += batchRows) {
+          // A turn must remove something, or entities that cannot be removed would block the later ones.
+          const isOver = pass.removed > 0 && env.clock.monotonicMs() >= endMs;
+          if (isOver || !this.#isActive()) return false;
+          const uuids = entries.slice(i, i + batchRows).map(({ uuid }) => uuid);
+          await this.#removeOrSplit(pass, uuids, untilMs);
+        }
+      }
+      return true;
+    } finally {
+      snapshot.rollback();
+    }
+  }
+
+  /** Halves a batch that is rejected, for example by a foreign key, so that only the offending entities remain. */
+  async #removeOrSplit(pass: Pass, uuids: readonly Uuid[], untilMs: number): Promise<void> {
+    await this.#deps.env.timers.yield();
+    if (!this.#isActive()) return;
+    try {
+      pass.removed += await this.#remove(pass, uuids, untilMs);
+    } catch (error) {
+      if (!isThemisError(error) || error.retryable || !rejections.has(error.kind)) throw error;
+      if (uuids.length === 1) {
+        pass.refused++;
+        pass.code = error.code;
+        return;
+      }
+      const half = uuids.length >> 1;
+      await this.#removeOrSplit(pass, uuids.slice(0, half), untilMs);
+      await this.#removeOrSplit(pass, uuids.slice(half), untilMs);
+    }
+  }
+
+  async #remove(
+    { collection, index }: Pass,
+    uuids: readonly Uuid[],
+    untilMs: number,
+  ): Promise<number> {
+    const { result } = await runTransaction(this.#deps.store, {}, async (transaction) => {
+      // The index may have been dropped, or an entity renewed, since the snapshot was taken.
+      const current = transaction.catalog.byId(collection.id);
+      const same = current?.indexes.find(({ id }) => id === index.id);
+      if (current === undefined || same === undefined) return 0;
+      let removed = 0;
+      for (const record of await transaction.getMany(current, uuids)) {
+        if (record === undefined || (ttlTimeMs(same, record.document()) ?? Infinity) > untilMs)
+          continue;
+        // A cascade from an earlier entity of this batch may have removed this one.
+        if (removed > 0 && (await transaction.get(current, record.uuid)) === undefined) continue;
+        await transaction.remove(current, record.uuid);
+        removed++;
+      }
+      return removed;
+    });
+    return result;
+  }
+}
+
+/** The kinds of errors that a smaller batch may avoid. */
+const rejections: ReadonlySet<string> = new Set(['invalid', 'conflict', 'exhausted']);
+
+/** One turn of one index. */
+interface Pass {
+  readonly collection: CollectionInfo;
+  readonly index: IndexInfo;
+  removed: number;
+  refused: number;
+  /** The code of the latest error. */
+  code: string | undefined;
+}

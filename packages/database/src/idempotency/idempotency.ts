@@ -225,8 +225,8 @@ export class IdempotentWrite {
    */
   async markStarted(transaction: Transaction): Promise<void> {
     await this.check(transaction);
-    // An Idempotency-Key cannot contain a line break.
-    const key = this.#keyIn(transaction.catalog, `${this.#name}\nstarted`);
+    // No Idempotency-Key contains a line break. The end of the name is kept, because it may choose the shard.
+    const key = this.#keyIn(transaction.catalog, this.#name.replace('/', '/started\n'));
     if ((await transaction.findIdempotencyRecord(key)) !== undefined) {
       throw themisError('QUERY_INCOMPLETE', {
         message:

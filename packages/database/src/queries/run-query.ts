@@ -126,14 +126,16 @@ async function runIdempotentBatches<Result>(
   await runTransaction(session, session.retryOptions, (transaction) =>
     key.markStarted(transaction),
   );
-  const text = await form.whole(await session.database.queries.execute(request));
-  const { timestamp } = await runTransaction(session, {}, async (transaction) => {
+  const run = await session.database.queries.execute(request);
+  const text = await form.whole(run);
+  // The writes are complete even if their response cannot be stored. A retry then gets QUERY_INCOMPLETE.
+  const stored = await runTransaction(session, {}, async (transaction) => {
     await key.check(transaction);
     key.putRecord(transaction, text);
-  });
+  }).catch(() => undefined);
   return {
     value: form.read(text),
-    commit: timestamp,
+    commit: stored?.timestamp ?? run.commitTimestamp,
     isLeadershipConfirmed: true,
     isReplayed: false,
   };

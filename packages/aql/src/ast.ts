@@ -71,7 +71,7 @@ export type Target = Variable | Pattern;
 export interface Pattern extends NodeBase {
   readonly type: 'Pattern';
   readonly kind: 'array' | 'object';
-  /** In source order. Skipped positions have no part. */
+  /** The parts in source order. A skipped array position, as in `[a, , b]`, has no entry. */
   readonly parts: readonly PatternPart[];
 }
 
@@ -128,7 +128,10 @@ export interface Traversal extends NodeBase {
   readonly vertex: Variable;
   readonly edge: Variable | undefined;
   readonly path: Variable | undefined;
-  /** A `Range` (min..max) or one number for both; `undefined` means 1..1. */
+  /**
+   * The depth: a `Range` (min..max), or one number that is both minimum and maximum. `undefined` means
+   * 1..1.
+   */
   readonly depth: Expression | undefined;
   readonly direction: Direction;
   readonly start: Expression;
@@ -303,8 +306,9 @@ export interface Remove extends NodeBase {
 export interface Upsert extends NodeBase {
   readonly type: 'Upsert';
   /**
-   * The search. It is an example (an object or a bind parameter), or, if `searchKind` is `filter`, a
-   * condition in which `CURRENT` is the candidate document.
+   * The expression that selects the document to modify. Normally it is an example document, given as an
+   * object or a bind parameter. If `searchKind` is `filter`, it is a condition in which `CURRENT` is the
+   * candidate document.
    */
   readonly search: Expression;
   readonly searchKind: 'example' | 'filter';
@@ -404,7 +408,7 @@ export interface BindParameter extends NodeBase {
   readonly name: string;
 }
 
-/** `object.name`, and `object["name"]` when the name is constant and does not start with a digit. */
+/** `object.name`. `object["name"]` is parsed as this node too, unless the name starts with a digit. */
 export interface Member extends NodeBase {
   readonly type: 'Member';
   readonly object: Expression;
@@ -418,7 +422,10 @@ export interface BoundMember extends NodeBase {
   readonly attribute: BindParameter;
 }
 
-/** `object[index]`: a position from the start, or negative from the end, or an attribute name. */
+/**
+ * `object[index]`. The index is an attribute name or an array position; a negative position counts from
+ * the end.
+ */
 export interface Index extends NodeBase {
   readonly type: 'Index';
   readonly object: Expression;
@@ -426,12 +433,16 @@ export interface Index extends NodeBase {
 }
 
 /**
- * An array expansion, `source[*]tail`. It flattens `source` by `levels - 1` levels, and applies `filter` and `limit`.
- * Each remaining element is mapped through `projection`, if any, and then through `body`, in which `ExpansionItem`
- * denotes the value. In the filter, limit and projection, `CURRENT` is the element.
+ * An array expansion, such as `users[* FILTER CURRENT.active].name`. It is evaluated in three steps:
  *
- * In `a[*].b[*].c`, the inner expansion is nested in the outer one's body. In `a[*].b[*].c[*]`, that body is an
- * expansion of `b[*].c`. `[**]` and parentheses end the chain: the preceding expression becomes the `source`.
+ * 1. `source` is flattened by `levels - 1` levels.
+ * 2. `filter`, `limit` and `projection` are applied. In these, `CURRENT` is the array element.
+ * 3. `body`, the part after the bracket, is applied to each result. An `ExpansionItem` stands for that
+ * result.
+ *
+ * Expansions can be chained. In `a[*].b[*].c`, the second expansion is nested in the body of the first.
+ * A `[**]` or a closing parenthesis ends the chain, and the whole preceding expression becomes the next
+ * `source`.
  */
 export interface Expansion extends NodeBase {
   readonly type: 'Expansion';
@@ -441,7 +452,10 @@ export interface Expansion extends NodeBase {
   readonly filter: Expression | undefined;
   readonly limit: InlineLimit | undefined;
   readonly projection: Expression | undefined;
-  /** A chain of accesses on `ExpansionItem`, or only the item if nothing follows the `]`. */
+  /**
+   * The accesses that follow the `]`, such as `.a.b`, applied to an `ExpansionItem`. If there are none,
+   * the body is the `ExpansionItem` alone.
+   */
   readonly body: Expression;
 }
 
@@ -457,8 +471,9 @@ export interface ExpansionItem extends NodeBase {
 }
 
 /**
- * `source[? quantifier FILTER condition]`: whether the quantified number of elements (by default, at least one) satisfy
- * the condition, in which `CURRENT` is the element. `[?]` tests for a non-empty array.
+ * `source[? quantifier FILTER condition]` tests how many elements of an array satisfy a condition, in
+ * which `CURRENT` is the element. Without a quantifier, one element is enough. `[?]` tests for a
+ * non-empty array.
  */
 export interface ArrayTest extends NodeBase {
   readonly type: 'ArrayTest';

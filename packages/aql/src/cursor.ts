@@ -51,8 +51,9 @@ export class Cursor {
   /** The end offset of the previous token. */
   lastEnd = 0;
   /**
-   * Whether an `IN` followed by a collection ends the expression, as it must in `INSERT doc IN
-   * collection`. The flag is cleared inside brackets of any kind.
+   * True while parsing the `doc` of a clause such as `INSERT doc IN collection`. An `IN` that is
+   * followed by a collection then ends the expression, instead of being the IN operator. The flag is
+   * cleared inside brackets of any kind.
    */
   stopAtTarget = false;
   /** An upper bound on the height of the most recently parsed tree. Only `parseExpression` resets it. */
@@ -62,7 +63,10 @@ export class Cursor {
   #index = 0;
   readonly #tokens: Tokens;
 
-  /** Elements of long lists that `parseIncrementally` has parsed already, by the index of their first token. */
+  /**
+   * A cache of the list elements that `parseIncrementally` has parsed in advance. The key is the index
+   * of the element's first token.
+   */
   readonly #parsed = new Map<number, ParsedElement>();
 
   constructor(tokens: Tokens, limits: ParseLimits, grammar: Grammar) {
@@ -100,7 +104,10 @@ export class Cursor {
     this.stopAtTarget = false;
   }
 
-  /** Parses and caches the element from token `start` to `end`. It is not cached if parsing stops at another token. */
+  /**
+   * Parses the list element that begins at token `start`, and caches it for the main parse. The element
+   * is cached only if it ends at token `end`, as expected.
+   */
   parseElement(start: number, end: number, parse: (cursor: Cursor) => Element): void {
     this.seek(start);
     const element = parse(this);
@@ -372,7 +379,10 @@ export class Cursor {
   }
 }
 
-/** Warnings are capped, because a list of thousands of numbers may raise the same one for each. */
+/**
+ * The maximum number of warnings. Without a limit, a list of thousands of numbers could raise one
+ * warning per number.
+ */
 const warningsMax = 10;
 
 /** Keywords of SQL and other languages, with their AQL equivalents. */
@@ -393,7 +403,10 @@ function shownKind(kind: number): string {
   return isWord(kind) ? fixedText(kind)! : quoted(fixedText(kind)!);
 }
 
-/** Whether this token can start an expression, in which case a preceding word was probably meant as a keyword. */
+/**
+ * Whether a token can start an expression. If such a token follows an unknown word, that word was
+ * probably meant as a keyword.
+ */
 function startsOperand(kind: number): boolean {
   return (kind >= T.Name && kind <= T.CollectionParam) || kind === T.BraceOpen || isWord(kind);
 }

@@ -57,8 +57,9 @@ function parseNested(cursor: Cursor, floor: number): Expression {
 /**
  * Precedence climbing: parses an operand and the operators that bind tighter than `floor`.
  *
- * Between calls, `cursor.height` is an upper bound on the height of everything parsed since the caller reset it. Each
- * call measures its own height and leaves the maximum of that and its caller's.
+ * The function also tracks the height of the syntax tree. On entry, `cursor.height` is the height of
+ * what the caller has parsed so far. On return, it is the larger of that value and the height of the new
+ * subtree.
  */
 function parseBinary(cursor: Cursor, floor: number): Expression {
   const outerHeight = cursor.height;
@@ -131,10 +132,14 @@ function parseRange(cursor: Cursor, from: Expression, start: number): Expression
   return Object.freeze({ type: 'Range', span: cursor.span(start), from, to });
 }
 
-/** Parses `NOT IN`, `NOT LIKE`, `NOT =~` and `NOT !~`. Except for `NOT IN`, the right operand is parsed as for `==`. */
+/**
+ * Parses the operators `NOT IN`, `NOT LIKE`, `NOT =~` and `NOT !~`. The last three parse their right
+ * operand with the same precedence as `==`.
+ */
 function parseNegatedInfix(cursor: Cursor, left: Expression, start: number): Expression {
   cursor.step();
-  // `a NOT LIKE b NOT LIKE c` groups to the right, so its depth is counted.
+  // A chain such as `a NOT LIKE b NOT LIKE c` is parsed recursively, so each operator counts towards
+  // the nesting limit.
   cursor.enter();
   const result = parseNegated(cursor, left, start);
   cursor.leave();
@@ -160,7 +165,10 @@ function parseNegated(cursor: Cursor, left: Expression, start: number): Expressi
   }
 }
 
-/** Parses `left ALL == right`. Returns undefined if the word is a traversal direction. */
+/**
+ * Parses an array comparison such as `left ALL == right`. Returns undefined if the current token is an
+ * `ANY` that gives the direction of a traversal.
+ */
 function parseArrayComparison(
   cursor: Cursor,
   left: Expression,
@@ -182,7 +190,8 @@ function parseArrayComparison(
 
 function atQuantifiedComparison(cursor: Cursor): boolean {
   if (cursor.kind === T.Name) return atAtLeast(cursor);
-  // `1..2 ANY start` is a traversal. ALL and NONE are unambiguous here.
+  // ANY is ambiguous: in `1..2 ANY start` it is the direction of a traversal. ALL and NONE are always
+  // quantifiers.
   if (cursor.kind !== K.ANY || isComparison(cursor.peek(1))) return true;
   return cursor.peek(1) === K.NOT && cursor.peek(2) === K.IN;
 }

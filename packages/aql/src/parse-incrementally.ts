@@ -12,8 +12,9 @@ export interface IncrementalParseOptions extends ParseOptions {
 }
 
 /**
- * Like `parse`, but yields periodically so that a query of several megabytes does not block the event loop. Such
- * queries consist mostly of long lists, so their elements are parsed first, one at a time, and then the rest.
+ * Like `parse`, but yields periodically so that a query of several megabytes does not block the event
+ * loop. Such a query consists mostly of long lists. The list elements are therefore parsed first, one at
+ * a time, and cached. A final pass then parses the whole query, using the cached elements.
  *
  * @returns The syntax tree, as the generator's return value.
  * @throws The errors of `parse`.
@@ -67,8 +68,8 @@ function* parseLongLists(
 }
 
 /**
- * Parses one list element, and returns false if it is invalid. The error is left for the final parse to
- * report, which may find an earlier one.
+ * Parses one list element, and returns false if it is invalid. The error is not reported here, because
+ * the final pass over the query may find another error earlier in the text.
  */
 function parseElement(cursor: Cursor, { parse, elementStart }: OpenBracket, end: number): boolean {
   if (parse === undefined || elementStart === end) return true;

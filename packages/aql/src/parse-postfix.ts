@@ -8,9 +8,12 @@ import { isWord, K, T } from './token.ts';
 type OpenExpansion = Omit<Expansion, 'body' | 'span' | 'type'>;
 
 /**
- * Parses the postfix operators after a name, call, group or bracketed literal: `.name`, `.@name`, `[index]`, `[* …]`
- * and `[? …]`. Accesses after an expansion become its body, as does a second expansion. As in ArangoDB, a third one
- * expands the result of the second for each element.
+ * Parses the postfix operators after a name, call, group or bracketed literal: `.name`, `.@name`,
+ * `[index]`, `[* …]` and `[? …]`.
+ *
+ * Everything that follows an expansion is applied to each of its elements. In `a[*].b[*].c`, the second
+ * expansion is thus nested in the first. As in ArangoDB, nesting stops there: a third `[*]` expands the
+ * result of the second expansion, still inside the first.
  */
 export function parsePostfix(cursor: Cursor, operand: Expression, start: number): Expression {
   if (cursor.kind !== T.Dot && cursor.kind !== T.BracketOpen) return operand;
@@ -27,7 +30,10 @@ export function parsePostfix(cursor: Cursor, operand: Expression, start: number)
   return close(cursor, open, current, start);
 }
 
-/** Closes the open expansions, innermost first, and leaves the first `kept` open. */
+/**
+ * Builds the nodes of the expansions in `open`, innermost first. The outermost `kept` expansions stay
+ * open.
+ */
 function close(
   cursor: Cursor,
   open: OpenExpansion[],
@@ -44,8 +50,9 @@ function close(
 }
 
 /**
- * Returns the source of an expansion or array test. With several levels, as in `[**]`, the source is the
- * whole preceding chain.
+ * Returns the array expression to which a new expansion or array test applies. For `[**]`, this is the
+ * whole preceding chain of accesses. For `[*]`, it is the part of the chain inside the first open
+ * expansion.
  */
 function sourceOf(
   cursor: Cursor,

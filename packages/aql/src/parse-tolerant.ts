@@ -90,8 +90,9 @@ class TolerantReader {
 }
 
 /**
- * Error recovery: skips to the next token that can start a clause outside the brackets opened since `from`. If brackets
- * remain unclosed, it skips to such a token at the start of a line.
+ * Error recovery: skips to the next clause keyword, ignoring keywords inside brackets that were opened
+ * after the token `from`. If such a bracket is never closed, it skips to the next clause keyword that
+ * starts a line.
  */
 function recover(cursor: Cursor, from: number): void {
   const failed = Math.max(cursor.index, from + 1) - from;

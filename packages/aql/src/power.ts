@@ -21,9 +21,12 @@ export const power = {
 } as const;
 
 /**
- * `left` is compared with the current minimum to decide whether the operator takes the preceding operand. `right` is
- * the minimum for operators in its right operand. They differ only for `NOT LIKE`, where ArangoDB's grammar uses the
- * precedence of NOT when shifting and of LIKE when reducing.
+ * How tightly an operator binds on each side. The operator takes the operand before it only if `left`
+ * exceeds the parser's current minimum precedence. `right` becomes that minimum while the operand after
+ * it is parsed.
+ *
+ * The two values are usually equal. For `NOT LIKE`, ArangoDB's grammar uses the precedence of NOT on the
+ * left and that of LIKE on the right.
  */
 export interface BindingPower {
   readonly left: number;

@@ -14,9 +14,9 @@ import { isReserved } from './keywords.ts';
 import { binaryPower, power, type BindingPower } from './power.ts';
 
 /**
- * The context of an operand, which decides whether it needs parentheses. `floor` is the binding power (precedence)
- * that the operand must exceed on its left. `next` is the binding power of the operator on its right, or 0 if there
- * is none.
+ * The operators around an operand, which decide whether the operand needs parentheses. `floor` is the
+ * precedence of the operator on its left. `next` is the precedence of the operator on its right, or 0 if
+ * there is none.
  */
 interface OperandContext {
   readonly floor: number;
@@ -151,7 +151,10 @@ export class ExpressionPrinter {
     }
   }
 
-  /** Prints the operand of an access. Parentheses close an expansion, so that the access does not join its body. */
+  /**
+   * Prints the `object` in `object.name` or `object[index]`. An expansion gets parentheses, because
+   * `(a[*]).b` and `a[*].b` mean different things.
+   */
   #object(node: Expression): string {
     return accessible.has(node.type) ? this.#tight(node) : `(${this.print(node)})`;
   }
@@ -228,7 +231,10 @@ const accessible: ReadonlySet<Expression['type']> = new Set<Expression['type']>(
   'ExpansionItem',
 ]);
 
-/** The binding power of a node. A prefix operator only binds on its right edge. */
+/**
+ * Returns the precedence of a node's operator. A prefix operator has no left operand, so its left
+ * precedence is infinite.
+ */
 function powerOf(node: Expression): BindingPower | undefined {
   switch (node.type) {
     case 'Binary':

@@ -39,9 +39,9 @@ export class Authenticator {
   }
 
   /**
-   * Returns the principal that a credential proves; synchronously if the credential is cached. On an open server
-   * (no users, no certificates) every caller is `unrestricted`. Otherwise a caller without a credential is
-   * `anonymous`.
+   * Returns the principal that a credential identifies. The result is synchronous if the credential is
+   * cached. If the server has neither users nor certificates, every caller is `unrestricted`. Otherwise,
+   * a caller without a credential is `anonymous`.
    *
    * @throws UNAUTHENTICATED if the credential is invalid.
    * @throws TOO_MANY_REQUESTS if the client has sent too many wrong passwords.

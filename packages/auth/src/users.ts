@@ -304,11 +304,11 @@ export class Users {
   }
 
   /**
-   * Ends the login that authenticated the principal, and every login and code derived from it. Has no
-   * effect on API keys.
+   * Ends the login with which the principal authenticated, and every login and one-time code derived
+   * from that login. API keys are not affected.
    *
-   * @param successor A new login that replaces the current one. If it was derived from the current
-   * login, both stay valid.
+   * @param successor A new login that replaces the current one. If the new login was derived from the
+   * current one, nothing is ended, because the new login would end too.
    */
   async logOut(principal: Principal, successor?: TokenRecord): Promise<void> {
     const id = 'token' in principal ? principal.token : undefined;
@@ -451,9 +451,9 @@ function limitsOf(from: { readonly [Name in keyof Limits]?: Limits[Name] | undef
 }
 
 /**
- * Checks a principal's credentials again inside the transaction, and returns its token, if any. The node
- * that authenticated the request may have had a stale snapshot, which is not good enough for a change
- * that outlives the request.
+ * Checks a principal's credentials again inside the transaction, and returns the principal's token, if
+ * any. The first check used a cached copy of the users, which may have been stale. That is not good
+ * enough for a permanent change, such as issuing an API key.
  *
  * @throws UNAUTHENTICATED if the credentials are no longer valid.
  */
@@ -472,14 +472,15 @@ function assertStillValid(change: AuthChange, principal: Principal): TokenRecord
 }
 
 /**
- * Authorizes a change again inside its transaction. Otherwise an administrator who is removed while a
- * request hashes a password could still create a user.
+ * Checks the caller's permission again inside the transaction. Hashing a new password takes a while, and
+ * an administrator who was removed in the meantime must not be able to create the user.
  */
 function mustStillBeAllowed(change: AuthChange, caller: Requester): void {
   const { principal, namespace, permission = 'access:manage' } = caller;
   if (principal.type !== 'unrestricted') assertStillValid(change, principal);
   if (change.snapshot().decide(principal, { permission, namespace })) return;
-  // Two concurrent callers that both found the server open must not both become its first administrator.
+  // On a server without users, anyone may create the first administrator. If two callers try at once,
+  // the second one is now treated as anonymous and denied.
   throw denial(principal.type === 'unrestricted' ? anonymous : principal, {
     permission,
     namespace,

@@ -44,9 +44,9 @@ export interface ClusterTime {
 export const maxClockOffsetMsDefault = 500;
 
 /**
- * Returns the time used to expire stored data. Use it instead of `nowMs` for anything irreversible. It
- * is never ahead of `nowMs`, and it does not follow a forward jump of the clock until the jump is
- * confirmed.
+ * Returns the time used to decide which stored data has expired. Use it instead of `nowMs` for anything
+ * irreversible. The result is never ahead of `nowMs`. If the clock jumps forward, the result stays
+ * behind until the jump is confirmed, so that a wrong clock cannot delete data.
  */
 export function retentionNowMs(clock: Pick<Clock, 'nowMs' | 'cluster'>): number {
   return clock.cluster?.retentionMs() ?? clock.nowMs();
@@ -77,9 +77,9 @@ export interface Random {
  * The files under one root folder. Paths are relative to the root, use forward slashes and never contain
  * `..`. The empty path is the root itself.
  *
- * Durability: data survives a power failure only if a completed `datasync()` of its file covers it, and
- * a completed `syncDirectory()` of the folder covers the creation, rename or removal of that file.
- * Anything else may be lost, wholly or in part, in any order.
+ * Durability: after a power failure, data is guaranteed to exist only if both its file and its folder
+ * were synced. `datasync()` must have completed after the write, and `syncDirectory()` after the file
+ * was created, renamed or removed. Anything else may be lost, wholly or in part, in any order.
  *
  * Failures reject with a ThemisError of kind `exhausted` (`DISK_FULL`), `corruption` or `internal`
  * (`DISK_IO`). After a failed `datasync`, the state of the unsynced data is unknown, so callers treat it

@@ -20,8 +20,9 @@ class LazyTimer implements TimerHandle {
 }
 
 /**
- * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. New
- * timers wait in a list that is swept after 10 ms, and only the survivors get a system timer.
+ * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. A new
+ * timer is only added to a list. A sweep 10 ms later creates system timers for those that have not been
+ * cancelled by then.
  */
 export function lazyTimers(
   clock: Pick<Clock, 'monotonicMs'>,
@@ -39,8 +40,9 @@ export function lazyTimers(
       if (delayMs < 2 * sweepMs) return after(delayMs, run);
       const nowMs = clock.monotonicMs();
       const timer = new LazyTimer(nowMs + delayMs, run);
-      // Schedule a new sweep if the pending one is due far from the current time. That happens when an
-      // application's tests use fake timers, and the pending sweep may then never run.
+      // Schedule a sweep for the first timer in the list. Also schedule one if the pending sweep is far
+      // overdue or far in the future. That happens when an application's tests switch to fake timers,
+      // under which the pending sweep may never run.
       if (fresh.push(timer) === 1 || Math.abs(nowMs - sweepAtMs) > 2 * sweepMs) {
         sweepAtMs = nowMs + sweepMs;
         after(sweepMs, sweep);

@@ -4,10 +4,12 @@ export interface MemoryHolder {
 }
 
 /**
- * A memory limit shared by several holders, such as the caches of all shards on a node. Each holder may use
- * the memory that the others leave free, and always at least an equal share. A holder that is over its
- * allowance evicts the next time it grows. The total therefore stays below twice the limit, and a busy
- * holder among idle ones gets the whole limit.
+ * A memory limit shared by several holders, such as the caches of all shards on a node. Each holder may
+ * use all memory that the others leave free, so a single busy holder can use the whole limit. Each
+ * holder is also guaranteed an equal share of the limit.
+ *
+ * A holder that is over its allowance evicts entries only when it next grows. The total can therefore
+ * exceed the limit for a while, but it stays below twice the limit.
  */
 export class MemoryBudget {
   readonly bytesMax: number;

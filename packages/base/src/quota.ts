@@ -8,11 +8,13 @@ export interface Holder {
 /**
  * A limited resource that callers share, such as bytes of memory or slots for cursors.
  *
- * Shares follow the dynamic threshold rule of Choudhury and Hahne (1998): each consumer may hold a fixed
- * multiple of the amount that is still free. A single consumer can thus use most of an idle resource, but
- * heavy consumers always leave room for a light one. The rule is applied per lease, per credential and per
- * user. With no other load, a lease or credential can take `share` of the total. A user can also take half
- * of the remainder, so that one busy API key does not lock out its owner.
+ * Fairness follows the dynamic threshold rule of Choudhury and Hahne (1998): each consumer may hold a
+ * fixed multiple of the amount that is still free. A single consumer can thus use much of an idle
+ * resource, but heavy consumers always leave room for a light one.
+ *
+ * The rule applies to each lease, each credential and each user. For example, if `share` is 0.5 and
+ * there is no other load, one API key can take half of the total. All keys of its user together can take
+ * three quarters, so that one busy key does not lock out the others.
  *
  * @example
  * const slots = new Quota(1000);
@@ -107,8 +109,8 @@ export class Lease {
   }
 
   /**
-   * Whether this lease holds most of the used amount, so that waiting for other leases would hardly help
-   * it.
+   * Whether this lease accounts for most of the quota's current use. If so, little would be gained by
+   * waiting for other leases to be released.
    */
   get isDominant(): boolean {
     return this.quota.used - this.#used < this.#used / 8;

@@ -6,10 +6,12 @@ interface Cell<Item> {
  * A long-lived map for short-lived items, such as requests in flight. Keys should be numbers or short
  * strings.
  *
- * V8 rebuilds the table of a `Map` every few deletions, and the discarded tables of an old map keep
- * their items alive until the next full garbage collection. Every request would therefore be promoted to
- * the old generation, with everything it references. This map stores items in cells that are cleared on
- * deletion, so old tables retain nothing else.
+ * A plain `Map` is a poor fit. V8 rebuilds the hash table of a `Map` every few deletions. If the map is
+ * long-lived, the discarded tables keep their items alive until the next full garbage collection. Every
+ * request, with everything it references, would then be promoted to the old generation.
+ *
+ * This map wraps each item in a cell and clears the cell on deletion, so a discarded table retains only
+ * empty cells.
  */
 export class ShortLivedMap<Key, Item> {
   readonly #cells = new Map<Key, Cell<Item>>();

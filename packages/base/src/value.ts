@@ -18,8 +18,8 @@ export interface MutableObject {
 // Calling `new` on a function with an empty prototype creates objects in V8's fast mode, whereas
 // `Object.create(null)` creates slower dictionary-mode objects.
 const Plain = function () {} as unknown as new () => MutableObject;
-// The only member is keyed by a symbol, so it cannot clash with an attribute. It makes Node print these
-// objects normally.
+// The prototype has one member, which makes Node print these objects like ordinary ones. The member's
+// key is a symbol, so it cannot clash with an attribute.
 Plain.prototype = Object.freeze(
   Object.create(null, {
     [Symbol.for('nodejs.util.inspect.custom')]: {
@@ -141,8 +141,9 @@ function compareObjects(a: ValueObject, b: ValueObject): number {
 }
 
 /**
- * Estimates the extra heap bytes that an attribute with a numeric name costs. For a name such as "404",
- * V8 allocates a backing array of about 1.5 × 404 slots. It does so for numbers up to about 1,024.
+ * Estimates the extra heap bytes that an attribute costs if its name is a number. V8 treats a name such
+ * as "404" as an array index, and allocates an array of about 1.5 × 404 slots for it. Numbers above
+ * about 1,024 do not have this cost.
  */
 export function indexBytes(name: string): number {
   if (name.charCodeAt(0) > 0x39) return 0;

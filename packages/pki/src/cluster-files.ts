@@ -13,9 +13,9 @@ import {
 import { nodeProfile, type Profile } from './profile.ts';
 
 /**
- * A cluster's certificate authorities: a root, and one intermediate for each kind of certificate. They
- * share the root, so TLS accepts all their certificates on every port, and the kind must be checked by
- * issuer.
+ * A cluster's certificate authorities: a root, and one intermediate each for nodes, operators and users.
+ * All three have the same root, so TLS alone accepts any of their certificates on any port. The server
+ * must therefore also check which intermediate issued a certificate.
  */
 export type Authorities = Readonly<Record<Identity['kind'], Certified>> & {
   /**

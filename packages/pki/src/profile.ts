@@ -9,7 +9,10 @@ export interface Profile {
   /** The shards that a node may hold. */
   readonly shards?: readonly string[] | undefined;
   readonly datacenter?: string | undefined;
-  /** The first and last ring token that a node may hold, as 16 hexadecimal digits. */
+  /**
+   * The first and last position on the hash ring for which a node may store data, each as 16 hexadecimal
+   * digits.
+   */
   readonly tokenRangeStart?: string | undefined;
   readonly tokenRangeEnd?: string | undefined;
   readonly capabilities?: readonly string[] | undefined;

@@ -4,8 +4,7 @@ import type { Model } from './names.ts';
 
 // The request and response bodies of the HTTP API. Envelope members use snake_case. Declarations (of
 // collections and indexes), query options and statistics keep ArangoDB's camelCase names. Version
-// timestamps
-// (`_rev`) are 16 hexadecimal digits, and the names of durations end in `_ms`.
+// timestamps (`_rev`) are 16 hexadecimal digits, and the names of durations end in `_ms`.
 
 /** Names an entity in a body: a URN, or `collection/key`. */
 export type EntityReference = string;
@@ -201,8 +200,8 @@ export interface RunningQueryBody {
 
 /**
  * The body of PATCH /collections/{name}. Omitted properties are left unchanged. Columns are dropped,
- * renamed,
- * replaced, altered and added in that order, so the later steps refer to columns by their new names.
+ * renamed, replaced, altered and added in that order, so the later steps refer to columns by their new
+ * names.
  */
 export interface CollectionChangeBody {
   readonly name?: string;
@@ -679,9 +678,9 @@ export interface SeriesPutResponse {
     readonly error: ErrorBody;
   }[];
   /**
-   * The points that replaced another point in the same millisecond. The replaced point is either an
-   * earlier one in this request or, if the new point's time had to be rounded, a stored one. These
-   * points do not count as `written`. Absent if there are none.
+   * The points that overwrote another point because both fall into the same millisecond. A point is
+   * listed if it overwrote an earlier point of this request, or if it overwrote a stored point after its
+   * time was rounded. These points do not count as `written`. Absent if there are none.
    */
   readonly merged?: readonly { readonly series?: number; readonly point: number }[];
 }
@@ -741,7 +740,9 @@ export interface SeriesAggregateResponse {
   }[];
 }
 
-/** The shard and leader of each ring token range. */
+/**
+ * The shard map: for each range of the hash ring, the shard that owns the range and that shard's leader.
+ */
 export interface ShardMapResponse {
   /** Equals the header X-Themis-Shard-Map as long as the map is current. */
   readonly version: string;

@@ -1,7 +1,6 @@
 // Date arithmetic in the proleptic Gregorian calendar, on milliseconds since 1970-01-01T00:00Z and without
 // leap seconds. Conversions between days and dates follow Howard Hinnant's "chrono-compatible low-level
-// date
-// algorithms".
+// date algorithms".
 
 export const millisPerSecond = 1_000;
 export const millisPerMinute = 60_000;

@@ -1,7 +1,8 @@
 /**
- * A node in a trie of attribute name sequences. Documents of one collection mostly have the same names
- * in the same order, so the parser predicts the next name and compares it in place. That avoids slicing,
- * interning and the duplicate check, since no path through the trie contains a name twice.
+ * A node in a trie of attribute name sequences. The documents of one collection mostly have the same
+ * attribute names in the same order. The parser therefore predicts the next name from the trie, and only
+ * checks that the text matches. This saves creating a string for the name. It also saves the check for
+ * duplicate names, because no path through the trie contains a name twice.
  */
 export interface NameNode {
   readonly name: string;

@@ -1,9 +1,8 @@
 import { fromDouble } from '@themisdb/base';
 
-// JSON.stringify is fastest, but it throws on a bigint, and the exception costs more than serializing.
-// Values
-// with bigints tend to come in runs, so after one is seen, this many following values bypass
-// JSON.stringify.
+// JSON.stringify is the fastest serializer, but it throws on a bigint, and the exception costs more
+// than serializing the value. One value with a bigint is usually followed by more, so JSON.stringify is
+// skipped for this many values afterwards.
 const rememberedValues = 100;
 let expected = 0;
 

@@ -135,7 +135,10 @@ export class JsonParser {
   #at = 0;
   #charge: ChargeBytes | undefined;
   #uncharged = 0;
-  /** Whether strings are copied, because a slice that outlives its request would retain the whole text. */
+  /**
+   * Whether parsed strings are copied. Otherwise V8 represents them as slices of the input, and a single
+   * long-lived string would keep the whole input in memory.
+   */
   #copiesStrings = false;
   /** The trie position of the current object. Undefined once a name could not be added to the trie. */
   #node: NameNode | undefined;
@@ -597,7 +600,10 @@ function withoutRoom(list: Value[]): Value[] {
   return list.length <= 8 ? list.slice() : list;
 }
 
-/** A copy that is neither a rope nor a slice of a longer text. */
+/**
+ * Copies a string into its own contiguous memory, so that V8 keeps no reference to the strings from
+ * which it was cut or concatenated.
+ */
 function flatCopy(text: string): string {
   return ` ${text}`.slice(1);
 }

@@ -1,10 +1,12 @@
 import { utf8Encode, type Value } from '@themisdb/base';
 
 /**
- * Search tokens for prefix and range queries on encrypted values. A value is encoded as a string of
- * symbols, and its token concatenates a truncated MAC of each prefix of that string. Two tokens therefore
- * have a common prefix exactly as long as their symbol strings do, but their sort order reveals nothing. All
- * values with a given prefix form one contiguous index range, so each entity needs only one index entry.
+ * Search tokens let an index answer prefix and range queries on encrypted values.
+ *
+ * A value is first encoded as a string of symbols. Its token is the concatenation of one short MAC for
+ * each prefix of that string. For "abc", the token is MAC("a") + MAC("ab") + MAC("abc"). Values that
+ * share a prefix thus have tokens that share a prefix, and form one contiguous index range. The sort
+ * order of the tokens reveals nothing about the order of the values.
  *
  * Symbol strings and MACs are truncated, so an index scan returns false positives. The query rechecks
  * its filter on each hit.
@@ -13,8 +15,8 @@ export type Mac = (text: string) => string;
 
 const prefixLengthMax = 12;
 /**
- * The prefix token of every non-string value. LIKE converts such values to strings, so every search must
- * scan them.
+ * The token that a prefix index stores for any value that is not a string. LIKE casts such values to
+ * strings, so they might match any pattern, and every search must also scan this token.
  */
 const noText = '!';
 
@@ -36,7 +38,10 @@ export function rangeToken(mac: Mac, value: Value): string {
   return rangeChain(mac, digitsOf(value));
 }
 
-/** The token prefixes that cover all values from `lower` to `upper`. None is a prefix of another. */
+/**
+ * Returns the token prefixes that an index scan must read to find all values from `lower` to `upper`.
+ * The index ranges of these prefixes do not overlap.
+ */
 export function rangeCover(mac: Mac, lower: Value, upper: Value | undefined): readonly string[] {
   const known = new Map<string, string>();
   const once: Mac = (text) => known.get(text) ?? known.set(text, mac(text)).get(text)!;
@@ -65,8 +70,8 @@ const numberBytes = 6;
 const textBytes = 10;
 
 /**
- * Encodes a value as base-4 digits that preserve AQL's order, possibly with ties. The first digit is the
- * type.
+ * Encodes a value as base-4 digits, of which the first gives its type. The encodings sort in AQL's
+ * order, except that values that are close together may get the same encoding.
  */
 function digitsOf(value: Value): string {
   if (value === null || typeof value === 'boolean') return '0';

@@ -72,7 +72,10 @@ export function parseSignatureInput(input: string): SignatureParameters | undefi
   return { created: Number(created), expires: Number(expires), nonce, keyid };
 }
 
-/** The signature base of RFC 9421, section 2.5, for components in the order in which `input` lists them. */
+/**
+ * Builds the text to be signed (the "signature base" of RFC 9421, section 2.5). The components appear in
+ * the order in which the Signature-Input value `input` lists them.
+ */
 export function signatureBase(components: Readonly<Record<string, string>>, input: string): string {
   const lines = Object.entries({ ...components, '@signature-params': input });
   return lines.map(([name, value]) => `"${name}": ${value}`).join('\n');

@@ -193,7 +193,8 @@ export class ActiveQuery implements QueryRun {
     this.#killed = true;
     this.#execution?.kill();
     this.#waiting?.abort(killed());
-    // No read is in progress, so the query would not reach a checkpoint that notices the kill.
+    // A running query notices the kill at its next periodic check. This query is idle and makes no
+    // checks, so end it here.
     if (!this.#busy) this.#end('failed');
   }
 
@@ -333,8 +334,8 @@ export class ActiveQuery implements QueryRun {
   async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
     const { batchSize } = settings;
-    // A transaction passed in by the caller is validated by the caller. A strict read is not streamed,
-    // because it is validated once at the end.
+    // If the caller supplied the transaction, validating its reads is up to the caller. A strict read
+    // validates its reads only once, at the end, so its results must be buffered instead of streamed.
     const isOwn = request.transaction === undefined;
     const mayStream = request.consistency?.isStrict !== true;
     this.#busy = true;
@@ -400,7 +401,8 @@ export class ActiveQuery implements QueryRun {
   }
 
   /**
-   * Returns the ring ranges to which the query's reads are confined, or undefined if they are not known.
+   * Returns the ranges of the hash ring that contain all data that the query reads, or undefined if the
+   * query may read anywhere.
    */
   #ringRanges({ catalog }: Transaction): readonly TokenRange[] | undefined {
     const { namespace } = this.#deps.request;

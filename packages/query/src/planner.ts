@@ -219,7 +219,10 @@ export function planKey(request: StepRequest): string {
   return `${namespace}\u0000${flags}${request.step?.type ?? ''}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
 }
 
-/** Fragments cannot be pushed down for an open transaction, which has buffered writes, or for an `asOf` read. */
+/**
+ * Whether parts of the query may be sent to the shards for execution. They may not inside an open
+ * transaction, whose uncommitted writes the shards cannot see, or for an `asOf` read.
+ */
 function canRunOnShards({ options, transaction }: QueryRequest): boolean {
   return transaction === undefined && options?.asOf === undefined;
 }

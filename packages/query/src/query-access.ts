@@ -180,7 +180,8 @@ function keyOf(expression: Expression, names: Names): string | undefined {
     case 'Member':
       return expression.name === '_key' ? keyOf(expression.object, names) : undefined;
     case 'Object': {
-      // For a duplicate attribute the last value wins, and a computed name could be _key.
+      // Find the last property that may set `_key`, because the last of duplicate attributes wins. A
+      // computed name counts too, since it could evaluate to "_key".
       const last = expression.properties.findLast(
         (property) => property.type !== 'NamedProperty' || property.name === '_key',
       );

@@ -19,8 +19,7 @@ import { TestDatabase } from './testing/test-database.ts';
  * - `graph NAME edges=(a,b) vertices=(c,d)`: a named graph.
  * - `index COLLECTION fields=(a,b) type=geo unique sparse stored=(c) name=n`; for a vector index
  *   `dimension=2 metric=l2`.
- * - `query [unordered] [stats=(name,…)]`: prints the results, one per line, and then warnings and
- * statistics.
+ * - `query [unordered] [stats=(name,…)]`: prints the results, one per line, then warnings and statistics.
  *   The text may begin with the lines `params {…}` and `options {…}`. A read-only query is run again with
  *   all optimizer rules disabled and with batches of one row, and must give the same results.
  * - `explain`: the plan.

@@ -1,6 +1,5 @@
 // The packages `storage` and `models` do not depend on AQL. This file supplies the extensions with
-// which they
-// evaluate indexed expressions, column defaults and generated columns.
+// which they evaluate indexed expressions, column defaults and generated columns.
 
 import type { Expression } from '@themisdb/aql';
 import type { Env, Value } from '@themisdb/base';

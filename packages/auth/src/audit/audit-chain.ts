@@ -14,8 +14,8 @@ export interface AuditEntry {
 }
 
 /**
- * The newest entry of a node's audit log at some point in time. Other nodes store it to detect
- * truncation.
+ * The head of an audit log: the number and hash of its newest entry at some point in time. Heads are
+ * stored outside the log, so that a later truncation of the log can be detected.
  */
 export interface AuditHead {
   readonly n: number;
@@ -41,7 +41,10 @@ export class AuditCheck {
   readonly #known = new Map<number, string>();
   #first: number | undefined;
   #last: AuditHead | undefined;
-  /** Whether an entry has matched a recorded head, which proves that the heads belong to this log. */
+  /**
+   * Whether any line has matched one of the hashes in `#known`. A match proves that those hashes were
+   * recorded for this log, and not for an earlier log of the same node.
+   */
   #isRecognized = false;
 
   /** @param known Heads of this log that were recorded elsewhere. */

@@ -25,9 +25,12 @@ const collection = 'audit';
 const everyMs = 10_000;
 
 /**
- * Records the head of each node's audit log in the database, so that an attacker who truncates or
- * rewrites the log on one machine is detected. There is one record per node and hour, which is updated
- * during that hour. A node trusts its own file at startup, so each restart gets separate records.
+ * Records the head (the number and hash of the newest entry) of each node's audit log in the database.
+ * An attacker who truncates or rewrites the log on one machine can then be detected.
+ *
+ * There is one record per node and hour, which is updated during that hour. A restarted node begins a
+ * new record. The node trusts whatever log file it finds at startup, so its new head must not overwrite
+ * an earlier one.
  */
 export class AuditHeads {
   readonly #options: AuditHeadsOptions;

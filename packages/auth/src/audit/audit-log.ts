@@ -54,8 +54,9 @@ const frequentEvents: ReadonlySet<AuditEvent> = new Set(['INPUT_REFUSED', 'RATE_
  * This node's audit log. Concurrent entries share one disk sync (group commit). Events that clients can
  * cause at will are aggregated per second or minute, so that they cannot fill the disk.
  *
- * The file is reopened for each read and write. Editors replace a file instead of changing it, so a
- * handle that stayed open would keep reading the original lines and would append to an unlinked file.
+ * The file is reopened for each read and write, because a text editor saves by replacing the file. A
+ * handle that stayed open would still refer to the old file: reads would miss the edit, and new entries
+ * would be lost.
  *
  * @example
  * const audit = await AuditLog.open(env);
@@ -182,8 +183,8 @@ export class AuditLog {
 const newline = 0x0a;
 
 /**
- * Returns the head that a line represents. A damaged line is accepted so that the node can start;
- * `AuditCheck` reports the damage.
+ * Returns the entry number and hash of a log line. A damaged line is tolerated here, so that the node
+ * can still start. `AuditCheck` reports the damage later.
  */
 function headOf(line: string): AuditHead {
   const n = Number(/^\{"n":(\d+),/.exec(line)?.[1] ?? 0);

@@ -7,7 +7,10 @@ import { unauthenticated, type AuthMethod, type Credential } from './method.ts';
 
 /** A login whose creation time lies more than this far in the future is rejected. */
 const futureMsMax = 3_600_000;
-/** A cached token is looked up again after this interval, which also records that it is in use. */
+/**
+ * How long a token stays in the cache. The next request looks the token up again, and thereby records
+ * that the token is still in use.
+ */
 const cacheMs = 1000;
 
 /** Authenticates the tokens that this cluster has issued: API keys and login tokens. */

@@ -51,8 +51,9 @@ function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer)
 }
 
 /**
- * Password checking: compares a password with a stored hash in constant time. If there is no stored
- * hash, it hashes with `costDefault` anyway, so that timing does not reveal whether a user exists.
+ * Compares a password with a stored hash in constant time. If there is no stored hash, the password is
+ * still hashed, at the cost `costDefault`. The response time therefore does not reveal whether a user
+ * exists.
  */
 export async function verifyPassword(
   password: string,

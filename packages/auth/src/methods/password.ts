@@ -62,8 +62,8 @@ export class PasswordMethod implements AuthMethod {
     ) {
       return known.principal;
     }
-    // After a wrong guess the correct password must pass the throttle too. Otherwise a blocked client could keep
-    // guessing against the cache.
+    // Forget the cached password after a wrong guess. Cache hits bypass the login throttle, so a
+    // blocked client could otherwise keep guessing until one guess hit the cache.
     this.#verified.delete(key);
     const attempt = JSON.stringify([key, password]);
     let check = this.#inFlight.get(attempt);
@@ -97,7 +97,8 @@ export class PasswordMethod implements AuthMethod {
   ): Promise<Principal> {
     // Another node may have created the user or changed the password just now.
     await this.#state.catchUp();
-    // Read the hash first: if the password changes during the check, the old one must not be cached as correct.
+    // Read the stored hash before checking the password. If the password is changed during the check,
+    // the cache entry then refers to the old hash and is never used.
     const hash = this.#state.snapshot.user(user)?.password;
     const principal = await this.logIn(user, password, address);
     if (hash !== undefined) this.#verified.set(key, { password, hash, principal });

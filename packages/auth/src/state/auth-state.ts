@@ -29,11 +29,15 @@ export interface AuthStateOptions {
 
 /** The interval at which this node polls for changes made on other nodes. */
 const pollMs = 250;
-/** The minimum interval between two catch-ups, which bounds the load that unknown credentials can cause. */
+/**
+ * The minimum interval between two calls of `catchUp`. Any unknown credential triggers such a call, so
+ * this interval limits the load that an attacker can cause.
+ */
 const catchUpMs = 100;
 /**
- * The further permissions that work in flight relies on. A running query has already read rows, and an
- * open transaction has buffered writes, and neither is authorized again.
+ * For a permission, the data permissions that a request using it has implicitly relied on. For example,
+ * a running query has already read rows, and an open transaction has buffered writes. Those accesses are
+ * not checked again, so the request must be cancelled if one of these permissions is withdrawn.
  */
 const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
   'query:run': ['entity:read', 'encrypted:read'],
@@ -59,7 +63,10 @@ export class AuthState {
     version: undefined,
   };
   #reading: Promise<void> = Promise.resolve();
-  /** The catch-up that is scheduled but has not started, and that new callers can therefore share. */
+  /**
+   * The next refresh that `catchUp` has scheduled. Until that refresh starts, further callers can share
+   * it.
+   */
   #nextCatchUp: Promise<void> | undefined;
   #lastCatchUp: Promise<void> = Promise.resolve();
   #caughtUpMs = -Infinity;
@@ -91,8 +98,9 @@ export class AuthState {
   }
 
   /**
-   * Registers a listener for new snapshots. The listener receives an authorizer, which returns false for
-   * work in flight that relies on a permission that was just withdrawn.
+   * Registers a listener that is called whenever users or permissions change. The listener receives a
+   * function that tells whether a running request may continue. That function returns false if the
+   * request relies on a permission that was just withdrawn.
    */
   onChange(listener: (mayContinue: Authorizer) => void): void {
     this.#listeners.push(listener);
@@ -164,7 +172,10 @@ export class AuthState {
       listener((principal, work) => !this.#hasLost(before, principal, work));
   }
 
-  /** Whether the principal has lost, in any collection, a permission that work in flight relies on. */
+  /**
+   * Whether the principal has lost a permission, on any collection, that the running request `work`
+   * relies on.
+   */
   #hasLost(before: AuthSnapshot, principal: Principal, work: AccessRequest): boolean {
     const { namespace } = work;
     const permissions = reliedOn[work.permission];

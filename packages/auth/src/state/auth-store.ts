@@ -155,8 +155,8 @@ export class AuthStore {
   }
 
   /**
-   * Reads all records. Earlier versions spread them over all shards; the next change moves them to their
-   * home keys.
+   * Reads all auth records. `isAtHome` is false if some are not stored under the key that `homeKey`
+   * computes. Earlier releases spread the records over all shards, and the next change moves them.
    */
   async #stored(transaction: Transaction): Promise<{ rows: StoredRecord[]; isAtHome: boolean }> {
     const collection = transaction.catalog.find(systemNamespace, collectionName);

@@ -4,15 +4,16 @@ import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { tokenOfBytes, tokensEnd } from '@themisdb/sharding';
 
 /**
- * The end of the first range of ring tokens. Shard 1 owns this range in every new cluster, and gives it
- * up last.
+ * The end of the first range of the hash ring. In a new cluster this range belongs to shard 1, and it is
+ * the last range that rebalancing would take away from that shard.
  */
 export const homeTokensEnd: bigint = tokensEnd / BigInt(shardsMax);
 
 /**
- * Returns the storage key for an auth record or signed request: a UUID whose ring token lies in the
- * first range. All such records therefore live on one shard, and logins and revocations work while other
- * shards are down. The UUID's last digits are incremented until its ring token falls in the range.
+ * Returns the storage key for an auth record or a signed request. The key is a UUID that hashes into the
+ * first range of the hash ring, which is found by incrementing the last digits of the UUID until it
+ * does. All such records thus live on one shard, so logins and revocations keep working while other
+ * shards are down.
  */
 export function homeKey(name: string): Uuid {
   const text = Buffer.from(uuidFromBytes(createHash('sha256').update(name).digest(), 0));

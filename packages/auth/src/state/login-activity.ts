@@ -28,8 +28,8 @@ export class LoginActivity {
   }
 
   /**
-   * Returns the login uses that are newer than the stored ones. To limit writes, it returns nothing
-   * until at least one use is newer by a tenth of the idle timeout.
+   * Returns the last-use times that have not been saved yet. To limit writes, it returns nothing until
+   * the saved time of at least one login is out of date by a tenth of the idle timeout.
    */
   unsaved(): readonly LoginUse[] {
     let isDue = false;

@@ -7,8 +7,8 @@ export function limitToRouter(via: readonly string[], principal: Principal): Pri
 }
 
 /**
- * Whether a router's capabilities allow a permission. A router vouches for its clients, so its
- * certificate limits them all.
+ * Whether the capabilities in a router's certificate allow a permission. No client that connects through
+ * the router may do more than the router itself.
  */
 export function routerAllows(via: readonly string[], permission: Permission): boolean {
   return roles[via.includes('write') ? 'owner' : 'viewer'].permissions.includes(permission);

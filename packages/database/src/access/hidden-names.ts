@@ -3,8 +3,9 @@ import { themisError, type ErrorCode } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/storage';
 
 /**
- * Removes the names of collections that the principal may not read from a write error. Collection rules
- * run below the permission checks, so their errors can name any collection.
+ * Rewrites a write error so that it names no collection that the principal may not read. Constraints
+ * such as foreign keys are checked without regard to permissions, so their errors can name any
+ * collection.
  */
 export function withoutHiddenNames(
   error: unknown,

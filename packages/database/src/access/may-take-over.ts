@@ -8,9 +8,10 @@ export type MayTakeOver = (owner: Owner, caller: Owner) => boolean;
 const permissions = ['entity:read', 'encrypted:read', 'entity:write'] as const;
 
 /**
- * Creates the rule under which another credential of the same user, such as a renewed login, may use a
- * cursor or transaction. The new credential needs at least the owner's data permissions, because the
- * cursor's rows and the transaction's writes were authorized only for the owner.
+ * Creates the check that decides whether a user may continue a cursor or transaction with a different
+ * credential, such as a renewed login. The new credential needs at least the data permissions of the
+ * original one, because the cursor's rows and the transaction's writes were authorized only for the
+ * original.
  */
 export function takeOverRule(catalog: () => Catalog, authorizer: Authorizer): MayTakeOver {
   return (owner, caller) => {

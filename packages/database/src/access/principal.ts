@@ -21,8 +21,8 @@ export type Principal =
       readonly token?: string;
       readonly certificate?: string;
       /**
-       * Identifies the user's password (or its absence) at authentication. Changing the password
-       * invalidates this principal.
+       * A fingerprint of the user's password at the time of authentication. If the password is changed
+       * later, the fingerprint no longer matches, and this principal becomes invalid.
        */
       readonly passwordId?: string;
       /** The expiry time of the token or certificate that authenticated the user. */

@@ -1,7 +1,8 @@
 // Online logical backup. A backup is a full part followed by any number of incremental parts;
 // `format.ts` defines their lines and `restore.ts` reads them.
 //
-// 1. Open an MVCC snapshot and, in the same event loop turn, take the token of the end of the change log.
+// 1. Open an MVCC snapshot. In the same event loop turn, take a resume token for the current end of the
+// change log.
 // 2. Write the header: the catalog as of the snapshot, and the token.
 // 3. For a full part, scan every collection in the snapshot. For an incremental part, copy the change
 // log from the previous part's token up to the new one.
@@ -188,8 +189,8 @@ function withoutDerived(document: ValueObject): ValueObject {
 }
 
 /**
- * The URN prefix of time series. Their changes are skipped, because every part of a backup contains all
- * points.
+ * The URN prefix of entities in time series collections. Changes to these entities are left out of a
+ * backup, because every part of the backup contains all points anyway.
  */
 const series = 'urn:themis:timeseries:';
 
@@ -224,8 +225,9 @@ async function* pagesOf(
 }
 
 /**
- * Checks that the change log can bring a restored database up to date. This runs before the header is
- * written, because an error in the middle of a response cannot tell the client to take a full backup.
+ * Checks that the changes between `after` and `upTo` can still be replayed by a restore. The check runs
+ * before the backup's header is written. Once the response has begun, it is too late to tell the client
+ * to take a full backup instead.
  *
  * @throws CHANGES_TRIMMED
  */

@@ -18,7 +18,10 @@ export const backupFormat = 1;
 export interface BackupHead {
   readonly format: typeof backupFormat;
   readonly kind: 'full' | 'changes';
-  /** Change tokens: the part contains the changes after `from`, up to and including `to`. */
+  /**
+   * Resume tokens of the change log. The part contains the changes after `from`, up to and including
+   * `to`.
+   */
   readonly from?: string;
   readonly to: string;
   /** The last version in this part. */

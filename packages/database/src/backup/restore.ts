@@ -82,7 +82,9 @@ export class Restore implements NdjsonSink {
   readonly #database: OpenDatabase;
   readonly #options: RestoreOptions;
   #head: BackupHead | undefined;
-  /** The header of the last part that ends at or before the restore target. */
+  /**
+   * The header of the last backup part that ends at or before the point in time being restored (`upTo`).
+   */
   #earlier: BackupHead | undefined;
   /** Collections that were dropped after the restore target, as `namespace/name`. */
   readonly #droppedLater = new Set<string>();
@@ -162,9 +164,10 @@ export class Restore implements NdjsonSink {
   }
 
   /**
-   * Chooses the definitions to restore. The change log does not record DDL, so a target between two
-   * parts gets the definitions of the later part, or those of the earlier part for objects that were
-   * dropped.
+   * Chooses the definitions of collections, graphs and analyzers to restore. The change log does not
+   * record DDL, so definitions are known only from the header of each backup part. If `upTo` lies
+   * between two parts, the later part's definitions are used. An object that was dropped in between
+   * keeps its definition from the earlier part.
    */
   #declarations(): Pick<BackupHead, 'collections' | 'graphs' | 'analyzers'> {
     const [earlier, later] = [this.#earlier, this.#head];
@@ -194,15 +197,17 @@ export class Restore implements NdjsonSink {
     const earlier = this.#earlier!.collections.find(
       (one) => one.namespace === namespace && one.spec.name === spec.name,
     );
-    // Keys may have been rotated since the first part. Ignore the keyring of a newer collection with the
-    // same name, which cannot decrypt these documents.
+    // Use the later keyring, because the keys may have been rotated since the full backup. But if the
+    // collection was dropped and recreated, its keyring has a different id and cannot decrypt these
+    // documents.
     const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
     const { columns, foreignKeys } = constraintsThatHold(collection, spec, earlier?.spec);
     const wanted = {
       schema,
       retention,
       columns,
-      // Older versions let the target of a foreign key be dropped.
+      // Earlier releases allowed dropping a collection that a foreign key referred to. Omit such
+      // foreign keys.
       foreignKeys: foreignKeys?.filter((key) =>
         hasTarget(store.catalog(), { from: collection, key }),
       ),
@@ -216,8 +221,9 @@ export class Restore implements NdjsonSink {
     try {
       await this.#database.store.createIndex(collection, index);
     } catch (error) {
-      // The restore target may lie between two parts. If an index of the later part rejects the restored
-      // documents, it cannot have existed at the target time, so it is skipped.
+      // When restoring to a point in time between two backup parts, the index definitions come from the
+      // later part. If the restored documents violate an index, that index cannot have existed yet at
+      // that time, so it is skipped.
       const isRefusal = hasCode(
         error,
         'UNIQUE_VIOLATION',
@@ -420,8 +426,10 @@ async function applyIn(transaction: Transaction, change: BackedUpChange): Promis
 }
 
 /**
- * Returns the columns and foreign keys to declare. If the restore target lies between two parts, a
- * constraint is kept only if both parts have it, or if its unique index could be built.
+ * Returns the columns and foreign keys to declare on a restored collection. When restoring to a point in
+ * time between two backup parts, a constraint from the later part may not have existed yet. NOT NULL and
+ * foreign keys are therefore kept only if the earlier part has them too. UNIQUE is kept only if its
+ * index could be built.
  */
 function constraintsThatHold(
   { indexes }: CollectionInfo,
@@ -444,8 +452,9 @@ function constraintsThatHold(
 }
 
 /**
- * Marks the keyring as mid-rotation. The restore target may precede the end of a rotation, so
- * re-encryption must run again.
+ * Returns the encryption settings with the keyring marked as being in the middle of a key rotation. The
+ * restored documents may date from before a rotation finished, so they may use any of the keys and must
+ * be re-encrypted.
  */
 function withAllTokenKeys(encryption: AlterableSpec['encryption']): AlterableSpec['encryption'] {
   const keyring = encryption?.keyring;

@@ -68,8 +68,8 @@ export class Alteration {
   }
 
   /**
-   * Whether the new definition has a constraint that existing rows may violate, and that copying the rows does not
-   * already check.
+   * Whether the existing rows need a separate validation pass. They do if the new definition adds a
+   * constraint that is not already checked while the rows are copied.
    */
   #needsCheck(): boolean {
     const old = this.#old;

@@ -160,7 +160,9 @@ export class Collections {
     const collection = this.get(name);
     checkIndexFields(collection, spec);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
-    // Equal values have equal index tokens only after all entities are encrypted with the same key.
+    // An index on an encrypted attribute stores search tokens, which depend on the encryption key. A
+    // unique index can detect duplicates only if all entities use the same key, so finish any key
+    // rotation first.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
     const index = await database.store.createIndex(collection, stored);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };

@@ -38,8 +38,8 @@ export class DecryptedRecord implements StoredRecord {
   }
 
   document(): ValueObject {
-    // The stored record returns a new object once its version is final, so the cached plaintext is
-    // valid only for the object that it was decrypted from.
+    // After a commit, `stored.document()` returns a new object with the final `_rev`. Decrypt again
+    // whenever the object differs from the one that was decrypted last.
     const of = this.stored.document();
     if (this.#decrypted?.of !== of) {
       this.#decrypted = { of, document: this.#cipher.decrypt(this.#collection, this.uuid, of) };

@@ -30,8 +30,9 @@ import { tokenKeysOf } from './keyrings.ts';
 import { scanUnderKeys } from './mixed-tokens.ts';
 
 /**
- * An authorized transaction that also decrypts the records it reads, and converts the bounds of scans on
- * encrypted indexes to index tokens. Writes are encrypted by the store, through the collection's rules.
+ * An authorized transaction that also decrypts the records it reads. An index on an encrypted attribute
+ * stores search tokens (keyed hashes of the values), so the bounds of an index scan are converted to
+ * tokens too. Writes are not encrypted here: the store encrypts them through the collection's rules.
  */
 export class DecryptingTransaction extends AuthorizedTransaction {
   readonly #cipher: DocumentCipher;
@@ -198,9 +199,10 @@ export class DecryptingTransaction extends AuthorizedTransaction {
   }
 
   /**
-   * Requires `encrypted:read` for index searches and writes. Otherwise a principal could search for or
-   * write a chosen value and learn which entities share its index tokens, and ciphertext that it read
-   * and wrote back would be encrypted twice.
+   * Requires the permission `encrypted:read`, which index searches and writes on an encrypted collection
+   * both need. There are two reasons. By searching for a chosen value, or writing one, a principal could
+   * learn which entities have that value. And a principal that reads ciphertext and writes it back would
+   * have it encrypted a second time.
    */
   #mustDecrypt(collection: CollectionInfo): void {
     if (!hasServerKeys(collection)) return;

@@ -31,7 +31,10 @@ import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
 import { mustBeFreeUnderOldKeys } from './mixed-tokens.ts';
 
-/** `key` is the version of the key that computes the index tokens. */
+/**
+ * Describes the search tokens that an index stores for an encrypted attribute. `key` is the version of
+ * the encryption key from which they are computed.
+ */
 type KeyedTokens = IndexedTokens & { readonly key: number };
 
 /**
@@ -115,7 +118,10 @@ export class DocumentCipher {
     );
   }
 
-  /** Returns the index token that represents a plaintext value in an index. */
+  /**
+   * Returns the search token of a plaintext value: the keyed hash that an index stores in place of the
+   * value.
+   */
   token(collection: CollectionInfo, tokens: KeyedTokens, value: Value): Value {
     if (value === null) return null;
     if (tokens.search === 'prefix') return prefixToken(this.mac(collection, tokens), value);
@@ -127,7 +133,8 @@ export class DocumentCipher {
   /** Returns the MAC from which prefix and range tokens are built. */
   mac(collection: CollectionInfo, { attribute, search, key }: KeyedTokens): Mac {
     const cipher = this.keyrings.cipherOf(collection);
-    // A collection name cannot contain a space, so these tokens get a separate derived key.
+    // Append the kind of search to the collection name, so that each kind gets its own derived key.
+    // Names cannot contain a space, so the result cannot clash with a real collection.
     const place = { collection: `${nameOf(collection)} ${search}`, field: attribute };
     return (text) => cipher.token(place, utf8Encode(text), key);
   }

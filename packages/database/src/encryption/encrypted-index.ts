@@ -10,7 +10,10 @@ import {
 } from '@themisdb/storage';
 import type { DocumentCipher } from './document-cipher.ts';
 
-/** Rewrites an index definition to index the tokens of encrypted attributes. @throws INVALID_INDEX */
+/**
+ * Rewrites an index definition so that, for each encrypted attribute, it indexes the attribute's search
+ * token (a keyed hash of the value). @throws INVALID_INDEX
+ */
 export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): IndexSpec {
   if (collection.encryption === undefined) return spec;
   const isEncrypted = (field: string): boolean => {
@@ -38,8 +41,8 @@ export function encryptedIndex(collection: CollectionInfo, spec: IndexSpec): Ind
 }
 
 /**
- * Converts a plaintext range to the ranges of index tokens that cover it under one key. They may also
- * contain values outside the range.
+ * Converts a range of plaintext values to the index ranges that hold their search tokens, for one
+ * encryption key. Scanning these ranges may also return values outside the plaintext range.
  */
 export function tokenRanges(
   cipher: DocumentCipher,

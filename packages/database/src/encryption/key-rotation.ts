@@ -4,11 +4,12 @@
 // 1. `rotate` appends a data key and sets the keyring's state to `rewriting`, in one catalog change per
 // collection. This is the commit point: later writes use the new key, and a writer that began earlier
 // fails with WRITE_CONFLICT.
-// 2. The leader polls for keyrings in that state, and re-encrypts stale entities in small transactions.
-// Meanwhile, index scans and unique checks cover the tokens of every key in `tokenKeys`
-// (`mixed-tokens.ts`).
-// 3. After a pass that finds no stale entity, the state returns to `ready`, and `tokenKeys` shrinks to
-// the newest key.
+// 2. The leader polls for keyrings in that state, and re-encrypts the entities that still use an older
+// key, in small transactions. Indexes store search tokens, which are hashes of the values computed with
+// a data key. During this step they hold tokens from several keys, and `tokenKeys` lists those keys.
+// Index scans and unique checks look a value up once per listed key (see `mixed-tokens.ts`).
+// 3. After a pass that finds nothing left to re-encrypt, the state returns to `ready`, and `tokenKeys`
+// shrinks to the newest key.
 //
 // A crash before step 1 commits leaves that collection unchanged. After a later crash, the next leader
 // finds the state `rewriting` and repeats step 2, which is idempotent.
@@ -131,7 +132,10 @@ export class KeyManager {
     return succeeded;
   }
 
-  /** Runs one re-encryption pass, and completes the rotation if the pass found no stale entity. */
+  /**
+   * Makes one pass over the collection to re-encrypt entities that use an older key. If there were none,
+   * the rotation is complete.
+   */
   async #rewrite(collection: CollectionInfo, keyring: Keyring): Promise<void> {
     if (!(await rewriteStale(this.#database, collection, () => this.#isClosed))) return;
     const ready = {
@@ -148,8 +152,8 @@ export class KeyManager {
 }
 
 /**
- * Rejects a rotation during a unique index build, which would miss duplicates whose tokens come from
- * different keys.
+ * Rejects a key rotation while a unique index is being built. Equal values look different in the index
+ * if they are encrypted with different keys, so the build would miss duplicates.
  */
 function mustNotBeBuilding(collection: CollectionInfo): CollectionInfo {
   const index = collection.indexes.find(

@@ -35,8 +35,9 @@ export class Keyrings {
 
   /** Returns the cipher of a collection. @throws ENCRYPTION_KEY_MISSING or ENCRYPTION_KEY_DESTROYED. */
   cipherOf(given: CollectionInfo): FieldCipher {
-    // Use the latest keyring: a read at an old timestamp must neither revive destroyed keys nor need a
-    // retired root key.
+    // Always use the latest keyring, even for a read at an old timestamp. An older keyring might
+    // contain keys that have since been destroyed, or be wrapped by a root key that is no longer
+    // available.
     const newest = this.#store?.catalog().byId(given.id) ?? given;
     const collection = newest.schemaVersion >= given.schemaVersion ? newest : given;
     let cipher = this.#ciphers.get(collection);
@@ -122,8 +123,8 @@ export class Keyrings {
 }
 
 /**
- * The versions of the keys whose tokens may be in the collection's indexes. There are several only
- * during a rotation.
+ * Returns the versions of the data keys from which the search tokens in the collection's indexes may
+ * have been computed. There is more than one only during a key rotation.
  */
 export function tokenKeysOf({ encryption }: CollectionInfo): readonly number[] {
   return encryption?.keyring?.tokenKeys ?? [1];

@@ -1,5 +1,6 @@
-// During a key rotation, an index holds tokens computed with several keys. The tokens of an entity come
-// from the key with which that entity was last written.
+// An index on an encrypted attribute stores search tokens, which are hashes of the values computed with
+// a data key. During a key rotation, the index holds a mixture: the tokens of each entity come from the
+// key with which that entity was last written.
 import { compareValues, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -20,8 +21,9 @@ import { tokenRanges } from './encrypted-index.ts';
 import { tokenKeysOf } from './keyrings.ts';
 
 /**
- * Scans the token ranges of every key and merges the results. Entries are ordered by the fields after
- * the first `equalCount`, which sorted queries rely on.
+ * Scans an index once for each encryption key, and merges the results. The first `equalCount` index
+ * fields are fixed by equality conditions. The merged entries are ordered by the remaining fields,
+ * because a query may rely on that order instead of sorting.
  */
 export async function* scanUnderKeys(
   rangesByKey: readonly (readonly IndexRange[])[],
@@ -31,7 +33,8 @@ export async function* scanUnderKeys(
   async function* scanInOrder(ranges: readonly IndexRange[]): AsyncGenerator<IndexEntry[], void> {
     for (const tokenRange of ranges) yield* scan(tokenRange);
   }
-  // If the range has no token as a bound, as in a search for null, all keys produce the same ranges.
+  // Drop duplicate ranges. A search for null, for example, involves no encrypted value, so its range is
+  // the same for every key.
   const distinct = rangesByKey.filter(
     (one, n) => n === 0 || compareValues(boundsOf(one), boundsOf(rangesByKey[0]!)) !== 0,
   );
@@ -52,8 +55,9 @@ function boundsOf(ranges: readonly IndexRange[]): Value {
 }
 
 /**
- * Enforces unique indexes across keys; the store enforces them for the newest key. Writers create tokens
- * only with the newest key, so reading the snapshot is enough.
+ * Checks unique indexes during a key rotation. The store itself detects a duplicate only if both
+ * entities use the newest key. This function looks for the same value under the older keys. Reading the
+ * transaction's snapshot is enough, because no concurrent writer can add an entry under an older key.
  *
  * @throws UNIQUE_VIOLATION if another entity has the same value under an older key.
  */
@@ -74,7 +78,7 @@ export async function mustBeFreeUnderOldKeys(
   const old = before && cipher.decrypt(collection, before.uuid, before.document());
   for (const index of indexes) {
     const tuples = tuplesOf(collection, index, plain);
-    // An entity that keeps its unique values needs no check. This holds for every write of the rotation job.
+    // Skip the check if the write leaves the unique values unchanged, as re-encryption always does.
     if (old && compareValues(tuples, tuplesOf(collection, index, old)) === 0) continue;
     const ranges = tuples.flatMap((equal) =>
       tokenKeysOf(collection)

@@ -18,8 +18,9 @@
 // only one transaction create the record.
 // I3. A stored response is replayed only to the same principal, and only if it still has the read
 // rights of the original request.
-// I4. The shard of a record depends on whether its namespace is co-located. That setting is read from the
-// catalog of the writing transaction, which the commit validates, and never from an older catalog.
+// I4. The shard that stores a record depends on whether the namespace is co-located. That setting is
+// always read from the catalog of the writing transaction, so the commit fails if the setting has
+// changed.
 
 import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -176,8 +177,9 @@ export class IdempotentWrite {
   }
 
   /**
-   * Adds the idempotency record to the transaction; call it before the commit. Provisional versions in
-   * `text` are replaced with the commit timestamp on replay.
+   * Adds the idempotency record to the transaction. Call this before the commit. The response `text` may
+   * contain provisional `_rev` values, which are replaced with the commit timestamp when the response is
+   * replayed.
    */
   putRecord(transaction: Transaction, text: string): void {
     const key = this.#keyIn(transaction.catalog);
@@ -202,8 +204,10 @@ export class IdempotentWrite {
   }
 
   /**
-   * Resolves the outcome of a commit that may still be in flight. If that commit has stored its record,
-   * `once` replays the response. Otherwise this writes a fencing record, which makes that commit fail.
+   * Determines the outcome of an earlier commit with the same idempotency key, which may still be in
+   * flight. If that commit has stored its idempotency record, it succeeded, and `once` replays its
+   * response. Otherwise this method writes a record under the same key, so that the earlier commit can
+   * no longer succeed.
    *
    * @throws TRANSACTION_LOST once the commit is fenced off. After any other error the outcome is still
    * unknown.
@@ -243,8 +247,8 @@ export class IdempotentWrite {
   }
 
   /**
-   * Refreshes the catalog if it has no collection in this namespace, because this node may then not know
-   * yet whether the namespace is co-located (I4).
+   * Refreshes this node's catalog if the namespace has no collections in it. The namespace may be new,
+   * and this node must know whether it is co-located in order to find the idempotency record (I4).
    */
   async #learnNamespace(): Promise<void> {
     if (this.#store.catalog().collections(this.#owner.namespace).length === 0)

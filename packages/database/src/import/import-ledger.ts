@@ -1,8 +1,9 @@
 // The import ledger makes a bulk import with an idempotency key resumable and exactly-once.
 //
 // 1. The importer splits the input into batches of consecutive lines, and commits them in order.
-// 2. Each batch's transaction also writes an idempotency record, keyed by the batch's first line, with
-// its last line and its counts. That commit is the commit point of the batch.
+// 2. The transaction of each batch also writes an idempotency record. The record's key is the batch's
+// first line number, and it holds the last line number and the counts. That commit is the commit point
+// of the batch.
 // 3. A retry follows the chain of records from line 1, adds up their counts, and resumes after the last
 // committed line.
 //

@@ -84,8 +84,8 @@ export async function beginImport(
   const { store, env, isAllowed } = session.database;
   const collection = mustCollection(session.catalog, session.namespace, collectionName);
   const { idempotency, principal } = session.caller;
-  // Check up front: a retried import may write nothing, and so reach no other check, yet it returns the
-  // original's errors.
+  // Check the permission now rather than at the first write. A retried import may write nothing at all,
+  // but it still returns the errors of the original request.
   if (principal.type !== 'unrestricted')
     mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
   // Every input that affects the import's result, other than the lines themselves.
@@ -142,9 +142,9 @@ const inFlightMax = 3;
 
 /**
  * Imports documents, one per line, in transactions of a few thousand lines. The work is pipelined: while one
- * batch commits, the next is prepared and a third is parsed. Batches commit in line order, so the later
- * of two
- * lines with the same key wins. Use the importer as the sink of a reader, and call `ready` after each chunk.
+ * batch commits, the next is prepared and a third is parsed. Batches commit in line order, so if two lines
+ * have the same key, the later one wins. Use the importer as the sink of a reader, and call `ready` after
+ * each chunk.
  *
  * If the collection allows it, lines are encoded directly from their bytes (`RowEncoder`). Lines the
  * encoder does not handle are parsed and encoded from their values.
@@ -168,7 +168,10 @@ export class Importer implements NdjsonSink {
   #lastLine = 0;
   /** The last line that an earlier request committed. */
   #skipLine = 0;
-  /** The bytes charged for the line being read. `#documentsBytes` is the same for `#documents`. */
+  /**
+   * The memory charged for the line that is being read. `#documentsBytes` is the memory charged for
+   * `#documents`.
+   */
   #lineBytes = 0;
   #documentsBytes = 0;
 
@@ -201,8 +204,8 @@ export class Importer implements NdjsonSink {
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lineBytes > 0) this.#releaseLine();
     if (line <= this.#skipLine) return true;
-    // A long line is always parsed, to make sure that the server has enough memory to read the document
-    // later.
+    // Do not encode a long line directly. Parsing it charges its decoded size to the memory quota,
+    // which rejects a document that could be stored but would be too large to read back.
     if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;
     if (this.#encoder?.tryAddJson(bytes, start, end) !== true) return false;
     this.#note(line);
@@ -375,13 +378,17 @@ export class Importer implements NdjsonSink {
       else outcomes.push(await this.#overwrite(transaction, documentOf(batch, i)));
     }
     const done = this.#summary(batch, outcomes);
-    // An error may quote its line, which must not be stored unencrypted. A retry still counts the failure.
+    // The error messages may quote plaintext from the input, so they are not stored for an encrypted
+    // collection. The number of failed lines is still stored.
     const errors = collection.encryption === undefined ? done.errors : [];
     ledger?.putRecord(transaction, batch.firstLine, { ...done, errors });
     return done;
   }
 
-  /** A schema change during the import may have replaced the collection with a rewritten one. */
+  /**
+   * Looks the collection up again in the transaction's catalog, because a schema change during the
+   * import may have replaced it with a rewritten copy.
+   */
   #collectionIn({ catalog }: Transaction): CollectionInfo {
     const { collection } = this.#options;
     return catalog.find(collection.namespace, collection.name) ?? collection;

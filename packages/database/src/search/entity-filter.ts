@@ -57,9 +57,8 @@ export interface FilterText {
 /**
  * Translates the filter of a search request, such as `{"tags": "red", "year": {"gte": 2020}}`, to AQL.
  * Comparisons follow MongoDB: a condition on an array is true if any element satisfies it, and a range
- * matches
- * only values of the same type as its bounds. Names may be dotted paths. To compare with an object, write
- * `{"eq": {…}}`.
+ * matches only values of the same type as its bounds. Names may be dotted paths. To compare with an
+ * object, write `{"eq": {…}}`.
  *
  * @throws INVALID_FIELD for an unknown operator or an operand of the wrong type.
  */

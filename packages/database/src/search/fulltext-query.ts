@@ -25,8 +25,7 @@ interface TextField {
 /**
  * Builds a full-text search query. Its rows are `{urn, score, entity, highlights}`, best first. If the
  * request asks for counts, the query returns a single row `{results, total, facets}`, so that the
- * results and
- * the counts come from the same snapshot.
+ * results and the counts come from the same snapshot.
  *
  * @throws INDEX_NOT_FOUND or INVALID_FIELD.
  */

@@ -28,7 +28,10 @@ export class SeriesReader {
     }
   }
 
-  /** Like `read`, but yields precomputed totals instead of points wherever `suffices` accepts them. */
+  /**
+   * Like `read`, but where storage has precomputed totals (such as count and sum) for a group of points,
+   * and `suffices` returns true for them, yields the totals instead of the points.
+   */
   async *readTotals(
     series: FoundSeries,
     range: PointRange,

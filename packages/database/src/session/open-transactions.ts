@@ -58,15 +58,21 @@ export interface OpenTransaction {
 }
 
 interface Entry extends OpenTransaction {
-  /** Undefined once the transaction has ended, so that a remembered entry does not retain its writes. */
+  /**
+   * The underlying transaction. It is cleared when the transaction ends, so that its writes can be
+   * garbage collected while this entry is still kept.
+   */
   live: Transaction | undefined;
   readonly slot: Lease;
   readonly memory: Lease;
-  /** The retry priority that was granted after the previous attempt conflicted. */
+  /**
+   * If this transaction retries one that conflicted, the lock that gives it priority over competing
+   * transactions.
+   */
   readonly turn: PriorityLock | undefined;
   /**
-   * The caller that requested the commit. If it stops waiting, the commit stops waiting for other
-   * transactions.
+   * The caller that requested the commit. A commit may have to wait for transactions with priority, and
+   * that wait is cancelled if this caller gives up.
    */
   committer: TransactionUser | undefined;
   readonly deadlineMs: number;
@@ -93,7 +99,10 @@ export class OpenTransactions {
   readonly #options: OpenTransactionsOptions;
   readonly #open = new Map<string, Entry>();
   readonly #ended = new Map<string, Entry>();
-  /** Transactions that ended in a conflict, by id. A retry asks for priority on their reads and writes. */
+  /**
+   * Transactions that ended in a conflict, by id. They are kept so that a retry can be given priority on
+   * the data that they read and wrote.
+   */
   readonly #conflicted: LRUCache<string, Transaction>;
   readonly #slots: Quota;
 
@@ -108,9 +117,9 @@ export class OpenTransactions {
   }
 
   /**
-   * Retries a transaction that ended in WRITE_CONFLICT: waits for retry priority, then begins with priority
-   * on everything the failed attempt read and wrote. If the failed attempt is no longer remembered,
-   * this is a plain `begin`.
+   * Begins the retry of a transaction that ended in WRITE_CONFLICT. The retry first waits for priority
+   * on everything that the failed attempt read and wrote, so that other transactions cannot make it fail
+   * again. If the failed attempt has been forgotten, this is a plain `begin`.
    */
   async beginRetry(
     user: TransactionUser,

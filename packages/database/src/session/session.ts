@@ -37,8 +37,9 @@ export interface Written<Result> {
   /** The timestamp of the commit; undefined inside a transaction that is still open. */
   readonly commit: Timestamp | undefined;
   /**
-   * True if a log entry was committed, which proves that this node was the leader. Any other result may
-   * have been read from a deposed leader, and needs a leadership check.
+   * True if the write committed a Raft log entry, which proves that this node was the leader. If false,
+   * the result may have been read on a deposed leader, and leadership must be checked before it is
+   * returned.
    */
   readonly isLeadershipConfirmed: boolean;
   /** True when an earlier request with the same idempotency key did the write. */
@@ -158,8 +159,9 @@ export class Session implements TransactionSource {
   }
 
   /**
-   * Checks that the transaction uses the latest catalog. Call this before reporting an unknown name as
-   * the error of a single item, because this node's catalog may be out of date.
+   * Checks that the transaction uses the latest catalog. Call this before reporting that one item of a
+   * batch names an unknown collection. The collection may exist, and only be missing from this node's
+   * outdated catalog.
    *
    * @throws WRITE_CONFLICT if the transaction's catalog was out of date.
    */

@@ -50,17 +50,17 @@ export function commitTransaction<Result>(
   return database.idempotency.once(
     caller,
     async (key) => {
-      // Skip the lookup, which would query every shard: an open transaction has no record yet, and its
-      // commit checks the key.
+      // If the transaction is still open, skip looking up the idempotency record, which would query
+      // every shard. The transaction cannot have stored a record yet, and its commit checks the key
+      // anyway.
       if (!database.transactions.isUncommitted(id)) await key?.find();
       caller.checkDeadline();
       const ended = key === undefined ? undefined : endedWithoutEffect(session, id);
       const open =
         ended ??
         (await database.transactions.commit(caller, id, (transaction, entry) => {
-          // Writing an idempotency record would turn a read-only transaction into a writing one, which
-          // needs the
-          // leader and can conflict.
+          // Store no idempotency record for a read-only transaction. The record would turn it into a
+          // writing transaction, which needs the leader and can conflict.
           if (transaction.writes === 0) return;
           const rev = formatTimestamp(transaction.provisionalVersion);
           key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value));
@@ -74,7 +74,10 @@ export function commitTransaction<Result>(
   );
 }
 
-/** Replays the outcomes that leave no idempotency record: a commit without writes, and WRITE_CONFLICT. */
+/**
+ * Handles a repeated commit request for a transaction that left no idempotency record, because it either
+ * wrote nothing or ended in WRITE_CONFLICT. The original outcome is reported again.
+ */
 function endedWithoutEffect(session: Session, id: string): OpenTransaction | undefined {
   const open = findTransaction(session, id);
   if (open.hasConflicted) {

@@ -28,9 +28,11 @@ export interface IndexPlanner {
    */
   forFilter?(condition: Expression, scope: IndexScope): IndexPlan | undefined;
   /**
-   * Returns a plan that produces rows in the exact order of a SORT with LIMIT, so that the SORT can be
-   * removed. If `forFilter` produced a plan for the same index, it is passed as `filtered`, and the new
-   * plan need only find its rows. Otherwise the plan must find all rows.
+   * Plans a SORT with LIMIT. The plan must produce rows in exactly the sort order, so that the SORT can
+   * be removed.
+   *
+   * `filtered` is the plan that `forFilter` produced for the same index, if any. The new plan must find
+   * all rows that `filtered` would find or, without `filtered`, all rows of the collection.
    */
   forSort?(key: SortKey, scope: IndexScope, filtered: IndexPlan | undefined): IndexPlan | undefined;
   /** Executes a plan with the values of its inputs, and yields each record once. */

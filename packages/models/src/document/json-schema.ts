@@ -60,8 +60,8 @@ class SchemaCompiler {
   readonly #root: Value;
   readonly #references = new Map<string, { validate?: Validate }>();
   /**
-   * The depth of references being followed; it stops a schema that refers to itself without descending
-   * into the value.
+   * The number of `$ref`s that are currently being followed. It is limited, because a schema such as
+   * `{"$ref": "#"}` would otherwise recurse forever.
    */
   #running = 0;
   #compileDepth = 0;

@@ -4,7 +4,8 @@ import { themisError } from '@themisdb/protocol';
 /** The base budget of steps for every validation. A step takes 50 to 100 ns. */
 const baseSteps = 50_000;
 /**
- * The additional budget for each nested value, and for every sixteen characters, of the validated value.
+ * The steps that are added to the budget for each value inside the validated document. Sixteen
+ * characters of a string count as one value.
  */
 const stepsPerValue = 500;
 /**
@@ -88,8 +89,9 @@ export class SchemaWork {
   }
 
   /**
-   * Charges for a regular expression search. `steps` is a worst-case estimate, so it counts only against
-   * `stepsMax`.
+   * Charges for a regular expression search. `steps` is a worst-case estimate that real searches rarely
+   * reach. It is therefore checked only against the absolute limit `stepsMax`, and not against the
+   * budget.
    */
   addSearch(steps: number): void {
     this.#raiseLimit(steps);
@@ -102,8 +104,9 @@ export class SchemaWork {
 }
 
 /**
- * Counts the nested values of a value, where sixteen characters count as one. Counting stops after
- * `room`, because a value that shares its parts can be exponentially large.
+ * Returns the size of a value as the number of values inside it. Sixteen characters of a string count as
+ * one value. Counting stops once it exceeds `room`, because a value that references the same array many
+ * times can be exponentially large.
  */
 export function sizeOf(value: Value, room: number = stepsMax): number {
   if (typeof value === 'string') return 1 + (value.length >> 4);

@@ -54,8 +54,9 @@ export function mayEnter(arc: Arc, { centre, radius }: Ball): boolean {
 }
 
 /**
- * Whether `way` crosses the boundary at `edge`. A vertex exactly on `way` counts as lying to its right,
- * so that the vertex's two edges give the correct parity.
+ * Whether the test ray `way` crosses the polygon edge `edge`, for a point-in-polygon test. A vertex that
+ * lies exactly on the ray is treated as lying to its right. The two edges at that vertex then count as
+ * one crossing if the boundary passes through the ray, and as none or two if it only touches the ray.
  */
 export function passes(way: Arc, edge: Arc): boolean {
   const from = dot(way.normal, edge.start);

@@ -12,7 +12,7 @@ const { cellid } = s2;
  * Maps locations on the earth to numbers, so that an index can find them with range scans. S2 numbers the
  * cells of a hierarchical grid so that nearby locations mostly get close numbers, and each cell covers one
  * contiguous range. This file uses cells of level 24 (half a metre) or coarser. The lowest 12 bits of their
- * ids are 0 and are dropped, which leaves a 52-bit number.
+ * ids are always 0. Dropping those bits leaves a 52-bit number, which fits in a double.
  *
  * An entity is indexed under the cell of its centroid. A line or polygon is also indexed under the cells
  * that cover it, which are stored as negative numbers.
@@ -36,8 +36,8 @@ function cellOf([x, y, z]: Vector): bigint {
 }
 
 /**
- * Returns the index keys of a shape: the cell of its centroid and, unless it is a point, its negated
- * covering cells.
+ * Returns the index keys of a shape. The first is the number of the cell that contains its centroid. A
+ * line or polygon also gets a negative key for each cell that covers part of it.
  */
 export function* numbersOf(shape: GeoShape, meter: Meter): Steps<number[]> {
   const own = numberAt(shape.centroid);
@@ -148,7 +148,10 @@ function fromGrid(s: number): number {
   return (Math.sign(s - 0.5) * ((2 * Math.abs(s - 0.5) + 1) ** 2 - 1)) / 3;
 }
 
-/** The ranges that contain everything that may come within a distance of a shape, in ascending order. */
+/**
+ * Returns the index key ranges, in ascending order, that must be scanned to find everything within a
+ * given distance of a shape.
+ */
 export function* rangesTouching(
   shape: GeoShape,
   metres: number,
@@ -184,8 +187,9 @@ function pointIn({ face, level, i, j }: GridCell, across: number, up: number): V
 }
 
 /**
- * Covers everything within the angle `margin` of a shape. Starting from the six faces, it splits the
- * largest cell first, as long as the number of cells and `coverUnitsMax` allow.
+ * Returns grid cells that together cover a shape and everything within the angle `margin` of it. It
+ * starts with the six faces of S2's cube, and repeatedly splits the largest cell to get a tighter fit.
+ * It stops at the limit on the number of cells, or after `coverUnitsMax` units of work.
  */
 function* coverOf(
   shape: GeoShape,

@@ -42,7 +42,8 @@ export const geoPlanner: IndexPlanner = {
     if (filtered === undefined) return { inputs: { nearest, ...measure }, share: 1, text };
     const { shape, metres, byOutline } = filtered.inputs;
     if ((byOutline === undefined) !== (measure['byOutline'] === undefined)) return undefined;
-    // If the filter uses another centre or a shape, it is cheaper to read its region and sort the rows.
+    // The filter and the sort can share one scan only if both measure the distance from the same
+    // centre. Otherwise it is cheaper to scan the filter's region and sort the rows afterwards.
     if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
     const inputs = { nearest, metres, ...measure };
     return { inputs, share: filtered.share, text: `${filtered.text} ${text}` };
@@ -66,8 +67,8 @@ function nearerThan(
 }
 
 /**
- * Returns the plan input `byOutline` for an `ST_` function, which measures between nearest points rather
- * than centroids.
+ * Returns the plan input that says how a distance is measured. An `ST_` function measures between the
+ * nearest points of two shapes, and sets `byOutline`. Other functions measure between centroids.
  */
 function measureOf(call: Expression): IndexPlan['inputs'] {
   const isByOutline = call.type === 'FunctionCall' && call.name.startsWith('ST_');
@@ -89,8 +90,8 @@ const shareDefault = 0.01;
 const earthArea = 5.1e14;
 
 /**
- * Estimates the selectivity of a radius. Locations cluster, so assume a hundred times the uniform
- * density.
+ * Estimates the fraction of all locations that lie within a given radius. Real locations are clustered,
+ * so the estimate assumes a hundred times the density of an even spread over the earth.
  */
 function shareWithin(metres: Expression): number {
   if (metres.type !== 'Number') return shareDefault;

@@ -53,8 +53,9 @@ export function* polygonsOf(
 }
 
 /**
- * Decides which side of a ring is its inside. This is normally the smaller side. It is the larger side
- * if the ring, drawn on a flat world map, encloses more than half of the map without crossing its edge.
+ * A ring divides the sphere into two areas. This function decides which of them is the inside, which is
+ * normally the smaller one. The exception is a ring that, drawn on a flat world map, encloses more than
+ * half of the map without crossing the map's edge.
  */
 function sideOf(ring: Positions): 'smaller' | 'larger' {
   let area = 0;

@@ -35,8 +35,9 @@ export function* ringOf(
   side: 'smaller' | 'larger',
   meter: Meter,
 ): Steps<GeoRing | undefined> {
-  // The signed triangle areas add up to the area of the side that does not contain the origin. The sum
-  // is positive if that side is on the left.
+  // Add up the signed areas of one triangle per edge. The total is the area of the side of the ring
+  // that does not contain the reference point `origin`. It is positive if that side is to the left of
+  // the edges.
   let sum = 0;
   let moment: Vector = [0, 0, 0];
   for (let i = 1; i < path.length; i++) {
@@ -81,8 +82,9 @@ function triangleArea(start: Vector, end: Vector): number {
 }
 
 /**
- * Returns a path from a point to the origin. It takes a detour if the two are equal or antipodal, because a single
- * arc would then be undefined.
+ * Returns the test ray for a point-in-polygon test: a path from the point to the reference point
+ * `origin`. If the two points are equal or antipodal, no unique arc joins them, so the path takes a
+ * detour.
  */
 export function wayFrom(point: Vector): readonly Arc[] {
   const way = arcOf(point, origin);
@@ -150,7 +152,8 @@ export function* selfCrossingOf(
           i === from ? at : vertices[i % count]!,
           i === to ? at : vertices[(i + 1) % count]!,
         );
-      // The signed areas of the two loops add up to that of the ring.
+      // The crossing splits the ring into two loops. Their signed areas add up to the area of the ring,
+      // which gives the area of the second loop.
       const rest = ring.area - (ring.enclosesOrigin ? 4 * Math.PI : 0) - sum;
       if (Math.min(Math.abs(sum), Math.abs(rest)) > areaMin) return at;
       budget.work(10 * (to - from));

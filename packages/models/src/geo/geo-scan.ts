@@ -21,10 +21,16 @@ import { centroidDistance, distance } from './measure.ts';
 import { angle, earthRadius, type Vector } from './vector.ts';
 
 /**
- * Scans a geo index. Yields records by increasing distance from `nearest`, or else those that intersect
- * `shape`. `metres` limits the distance, which is measured between centroids, or with `byOutline` between
- * the nearest points. `withNull` adds records without a location. The result may include false positives.
- * If the requested location is invalid, it includes every record, and the query's filters decide.
+ * Scans a geo index. The inputs of the plan are:
+ *
+ * - `nearest`: yield the records in order of their distance from this location.
+ * - `shape`: if there is no `nearest`, yield the records that intersect this shape.
+ * - `metres`: the maximum distance.
+ * - `byOutline`: measure distances between the nearest points of shapes, instead of between their centroids.
+ * - `withNull`: also yield the records that have no location.
+ *
+ * The result may include false positives, which the query's filters remove. If the requested location is
+ * invalid, every record is yielded.
  */
 export async function* geoScan(
   { nearest, shape, metres, byOutline, withNull }: Readonly<Record<string, Value>>,
@@ -96,8 +102,9 @@ async function* recordsOf(batches: Entries, source: IndexSource, seen = new Set<
 const skipEntries = 16;
 
 /**
- * Yields the entries of everything that may be within a distance of a shape, some of them repeatedly.
- * Most of the many ranges of covering cells are empty, so a skip scan passes over them.
+ * Yields the index entries of everything that may be within a distance of a shape. An entry may be
+ * yielded more than once. There are many key ranges to read and most of them are empty, so a skip scan
+ * is used instead of one scan per range.
  */
 async function* entriesTouching(shape: GeoShape, metres: number, source: IndexSource): Entries {
   const ranges = await source.compute((meter) => rangesTouching(shape, metres, meter));
@@ -163,7 +170,10 @@ const growth = 2;
 /** The number of records to aim for when filters make the required number unknown. */
 const wantedDefault = 20;
 
-/** Yields records by the distance of their nearest points, up to `end`, by widening a zone around the shape. */
+/**
+ * Yields records in order of the distance between their nearest point and `shape`, up to `end` metres.
+ * It searches a zone around the shape, and widens the zone in each round.
+ */
 async function* byNearestOutline(shape: GeoShape, end: number, source: IndexSource): Records {
   const wanted = source.limit ?? wantedDefault;
   const seen = new Set<Uuid>();

@@ -126,8 +126,9 @@ const unitsPerPosition = 600;
 const unitsPerShape = 2_000_000;
 
 /**
- * Charges the meter for parsing a shape, or rejects the shape as too large. Returns a meter that rejects the
- * shape when parsing takes more than linear work.
+ * Prepares to parse a shape: rejects it if it has too many positions, and otherwise charges `meter` for
+ * them. Returns the meter to use while parsing, which throws if the work exceeds a fixed amount per
+ * position.
  */
 function admit(coordinates: Value, meter: Meter): Meter {
   let count = 0;

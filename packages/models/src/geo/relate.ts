@@ -50,8 +50,8 @@ export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean
 }
 
 /**
- * Whether a point that a shape covers lies in its interior. An edge shared by two parts counts as
- * interior.
+ * Whether a point lies in the interior of a shape, as opposed to on its boundary. The point must be
+ * known to belong to the shape. An edge shared by two parts of the shape counts as interior.
  */
 function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
   const isBorder = (arc: Arc): boolean => {
@@ -72,7 +72,10 @@ function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
   );
 }
 
-/** Cuts edges where they meet the given outlines, and tests the middle of each piece. */
+/**
+ * Splits edges at the points where they meet the given outlines, and returns whether the midpoint of any
+ * resulting piece passes the test.
+ */
 function* someSample(
   edges: Iterable<Arc>,
   outlines: readonly ArcTree[],

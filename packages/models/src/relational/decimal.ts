@@ -129,8 +129,8 @@ export class Decimal {
 }
 
 /**
- * Converts a value so that it can be compared with the sort keys of decimals, giving the same result as
- * a numeric comparison. An array is converted element by element.
+ * Converts a value to a sort key, so that it can be compared with the sort keys of decimals. Comparing
+ * the keys gives the same result as comparing the numbers. An array is converted element by element.
  */
 export function decimalSortKey(value: Value): Value {
   if (Array.isArray(value)) return value.map(decimalSortKey);

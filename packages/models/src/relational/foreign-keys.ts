@@ -50,7 +50,8 @@ export function foreignKeyRules(
 }
 
 /**
- * Checks the foreign keys of an existing row. `from` may be the hidden copy of a collection.
+ * Checks the foreign keys of an existing row. During a schema change, `from` may be the hidden
+ * collection into which the rows are being copied.
  * @throws FOREIGN_KEY_VIOLATION
  */
 export async function checkReferences(
@@ -101,15 +102,19 @@ async function targetExists(
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
-  // A UUID key is found in upper or lower case. Require an exact match, because a later removal finds
-  // the referring rows only by the exact key.
+  // A lookup by a key that is a UUID ignores letter case. Require an exact match anyway. Otherwise,
+  // removing the referenced entity later would not find this row, because that search compares keys
+  // exactly.
   return target !== undefined && matches(target, match);
 }
 
 /** The values that entities must have, by column. */
 type Match = ReadonlyMap<string, Value>;
 
-/** Returns the values that the entities at the other end of a foreign key share with `record`. */
+/**
+ * Returns the column values that an entity at the other end of a foreign key must have in order to be
+ * related to `record`.
+ */
 function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: StoredRecord): Match {
   const pairs = [{ from: spec.column, to: referencedColumn(spec) }];
   if (spec.includesShardKey === true) pairs.unshift({ from: from.shardKey!, to: to.shardKey! });
@@ -189,8 +194,9 @@ async function findMatching(
     const equal = index.fields.slice(0, match.size).map((field, n) => {
       const value = match.get(field)!;
       if (index.paths[n]!.expression === undefined) return value;
-      // The index stores wide decimals as sort keys. Match only a value in the column's stored form, as
-      // a scan without the index would.
+      // The index stores large decimals as sort keys, under which "1.5" and "1.50" are equal. A scan
+      // without the index compares the stored strings. To get the same result, accept a value only in
+      // the exact form in which the column stores it.
       const column = collection.columns!.find(({ name }) => name === field)!;
       return tryStored(value, column) === value && decimalSortKey(value);
     });

@@ -6,7 +6,10 @@ import type { Analyzer, Spelling } from './analyzer.ts';
 export interface AnalysedValue {
   /** The number of tokens. */
   readonly length: number;
-  /** The distinct words of the text, keyed by their term and also by their alias (see `Spelling`). */
+  /**
+   * The distinct words of the text, keyed by their stemmed form. If a word has a different stem when
+   * written without accents, it is listed under that stem too.
+   */
   readonly words: ReadonlyMap<string, readonly PlacedWord[]>;
   /** Numbers, booleans and null, which are not analyzed. */
   readonly scalars: readonly Value[];
@@ -81,8 +84,8 @@ export interface Word {
 }
 
 /**
- * Yields the words of a string, or of all strings of an array, in position order. As in a `TokenStream`, a
- * number reports work that produced no word.
+ * Yields the words of a string, or of all strings of an array, in position order. It also yields
+ * numbers, which report the work spent on text that produced no word, such as a stop word.
  */
 export function* eachWord(
   value: Value,

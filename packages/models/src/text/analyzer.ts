@@ -1,13 +1,16 @@
 import type { Value } from '@themisdb/base';
 
-/** The strings under which a token can be found in a search. */
+/**
+ * The strings under which a word can be found in a search. The main one is `term`, the output of the
+ * analyzer, such as "run" for "Running".
+ */
 export interface Spelling {
   readonly term: string;
   /** The normalized word before stemming, which prefix and fuzzy searches compare. Defaults to the term. */
   readonly form?: string | undefined;
   /**
-   * The term that the word would have if it were written without accents. Absent if that is the same as
-   * `term`.
+   * A second term for the same word: the stem that the word would have if it were written without
+   * accents. It lets a search without accents find the word. Absent if it equals `term`.
    */
   readonly alias?: string | undefined;
 }
@@ -32,8 +35,9 @@ export interface Analyzer {
 }
 
 /**
- * Tokens in position order. They are produced lazily, so that the consumer of a long text can yield. A number
- * between them reports work that produced no token, such as dropping a stop word, in the units of `Meter`.
+ * The tokens of a text, in position order. They are produced lazily, so that a consumer can pause in the
+ * middle of a long text. The stream may also contain numbers. A number reports work that produced no
+ * token, such as dropping a stop word, in the units of `Meter`.
  */
 export type TokenStream = Iterable<Token | number>;
 
@@ -49,8 +53,9 @@ export interface Tokenizer {
    */
   (text: string, keepsStopwords?: boolean): TokenStream;
   /**
-   * Present if the tokenizer simply maps each word from `wordsOf` with this function. A result of
-   * undefined drops the word.
+   * Converts a single word, and returns undefined if the word is dropped. Present only if the tokenizer
+   * does nothing but apply this function to each word of the text, which lets an index cache the
+   * results.
    */
   readonly spellingOf?: (written: string) => Spelling | undefined;
 }

@@ -37,8 +37,8 @@ export function classAt(text: string, at: number): number {
 }
 
 /**
- * Returns the offset after the character at `at` and its combining marks. It stops looking for marks at
- * about `limit`.
+ * Returns the offset after the character at `at` and any combining marks that follow it. A very long
+ * sequence of marks is cut off near the offset `limit`.
  */
 export function characterEnd(text: string, at: number, limit: number): number {
   let end = at;

@@ -49,7 +49,10 @@ export function* matchRangesOf(
   return yield* merged(ends, joinsPhrases ? 0 : 1, meter);
 }
 
-/** Returns the phrases that a leaf can match. A single word is treated as a phrase with one part. */
+/**
+ * Returns the phrases that one element of a search pattern can match. A single word is treated as a
+ * phrase of length one.
+ */
 function phrasesOf(leaf: LeafMatcher): readonly (readonly PhrasePart[])[] {
   if (leaf.type === 'scalar') return [];
   if (leaf.type === 'either') return leaf.alternatives.flatMap(phrasesOf);

@@ -1,7 +1,10 @@
 import type { Value } from '@themisdb/base';
 import type { TermTest } from './term-test.ts';
 
-/** A search pattern: a list of leaves, of which `needed` must match. Each leaf is scored separately. */
+/**
+ * A search pattern. It is a list of leaves, each of which is a word, a phrase or a similar unit. A text
+ * matches if it contains at least `needed` of the leaves. Each leaf is scored separately.
+ */
 export interface Pattern {
   readonly leaves: readonly PatternLeaf[];
   readonly needed: number;
@@ -32,7 +35,10 @@ export interface PhrasePart {
   readonly offset: number;
 }
 
-/** Whether a leaf counts towards the `needed` of its pattern. */
+/**
+ * Whether a match of this leaf counts towards the minimum number of matches (`Pattern.needed`). Excluded
+ * and optional leaves do not count.
+ */
 export function isWanted({ isExcluded, isOptional }: PatternLeaf): boolean {
   return isExcluded !== true && isOptional !== true;
 }

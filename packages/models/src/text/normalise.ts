@@ -92,9 +92,10 @@ export function visiblePart(word: string): string {
 }
 
 /**
- * Restricts a conversion to the characters in the Unicode version of `unicode-table.ts`. Unicode
- * guarantees that their normal forms and case pairs never change, whereas the result for newer
- * characters depends on the Node.js version.
+ * Wraps a text conversion so that it leaves alone any character that is newer than the Unicode version
+ * of `unicode-table.ts`. The result for a newer character would depend on the Node.js version, so
+ * replicas could disagree. For older characters, Unicode guarantees that normalization and case pairs
+ * never change.
  */
 function onAssigned(convert: (text: string) => string): (text: string) => string {
   return (text) => {

@@ -3,7 +3,7 @@ import type { AnalysedValue, PlacedWord } from './analysed-value.ts';
 import { isWanted, type LeafMatcher, type Pattern, type PhrasePart } from './leaf.ts';
 import { acceptsWord, exactly, type TermTest } from './term-test.ts';
 
-/** How often each leaf of a pattern occurs in a text. */
+/** Counts how often each leaf (word or phrase) of a search pattern occurs in a text. */
 export function* occurrencesOf(
   pattern: Pattern,
   text: AnalysedValue,
@@ -32,8 +32,9 @@ export interface AttributeOccurrences {
 }
 
 /**
- * Whether several attributes of a document match one search together: each word may occur in any of them, and an
- * excluded word in none. Attributes with different analyzers have different patterns for the search.
+ * Whether several attributes of a document, taken together, match a search. Each required word may occur
+ * in any of the attributes, and an excluded word must occur in none. Every attribute has its own
+ * pattern, because the attributes may use different analyzers.
  */
 export function isMatchAcross(attributes: readonly AttributeOccurrences[]): boolean {
   const [first] = attributes;
@@ -131,7 +132,9 @@ export function phraseStarts(
  * "N-gram similarity and distance", 2005). `positions` has the positions of each term.
  */
 export function hasSequence(positions: readonly (readonly number[])[], share: number): boolean {
-  // The smallest position at which an ordered choice of i + 1 terms can end.
+  // Find the longest subsequence of the terms that occurs in the text in order. `ends[i]` is the
+  // earliest text position by which i + 1 of the terms seen so far have occurred in order. The final
+  // length of `ends` is the length of that subsequence.
   const ends: number[] = [];
   for (const list of positions) {
     // Iterate backwards, so that each term counts only once.

@@ -74,7 +74,8 @@ const readers: Readonly<Record<string, Reader>> = {
   TERMS(given, { min }) {
     const terms = [...new Set(listOf(given))];
     const needed = countOf(min, terms.length);
-    // A long list of alternatives becomes a single leaf.
+    // If there are too many alternatives to search for separately, combine them into one leaf that
+    // matches any of them.
     const leaves = terms.length > leavesMax && needed === 1 ? anyOf(terms) : terms.map(leafOfTerm);
     return { leaves, needed };
   },

@@ -19,8 +19,9 @@ export interface SearchedText {
 }
 
 /**
- * Scores the attributes of a document, and reports whether they match together (see `isMatchAcross`). The
- * index computes an identical score from its postings, because both sum the leaves in the same order.
+ * Scores the attributes of a document, and reports whether they match the search when taken together
+ * (see `isMatchAcross`). A text index computes exactly the same score, because it adds the partial
+ * scores in the same order.
  */
 export function* scoreTexts(
   texts: readonly SearchedText[],
@@ -46,9 +47,11 @@ export function* scoreTexts(
 }
 
 /**
- * Returns a scorer per leaf, or undefined for a leaf that does not score. `counts` holds the number of
- * documents with words in the attribute, their total word count, and then each leaf's document
- * frequency.
+ * Returns a scorer for each leaf (word or phrase) of a pattern. The entry is undefined for a leaf that
+ * does not contribute to the score.
+ *
+ * `counts` holds the statistics of the attribute: first the number of documents that have any words,
+ * then their total number of words, and then, for each leaf, the number of documents that contain it.
  */
 export function scorersOf(
   leaves: readonly PatternLeaf[],

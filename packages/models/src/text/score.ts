@@ -7,7 +7,7 @@ export interface WordCounts {
   readonly documents: number;
   /** The total number of words in those documents. */
   readonly words: number;
-  /** The document frequency: the number of documents that contain the leaf. */
+  /** The document frequency: the number of documents that contain the word or phrase being scored. */
   readonly matches: number;
 }
 
@@ -26,7 +26,7 @@ export interface Scorer {
   scoreOf(occurrences: number, length: number): number;
 }
 
-/** Creates the scorer for one pattern leaf. */
+/** Creates the scorer for one word or phrase of a search, from its statistics. */
 export type Scoring = (counts: WordCounts) => Scorer;
 
 /**

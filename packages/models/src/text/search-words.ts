@@ -140,11 +140,14 @@ function compoundsOf(
 }
 
 /**
- * Returns the conditions for a compound word, which is usually a single phrase. In a script without
- * spaces, however, a run of four or more characters may consist of several words that are not adjacent
- * in the document. A dictionary could split the run, but the one in `Intl.Segmenter` differs between
- * Node.js versions. Instead, each character must occur next to one of its neighbours in the run (a
- * bigram cover). This holds no matter where the word boundaries are.
+ * Returns the conditions for a search word that the analyzer has split into several tokens. Usually the
+ * tokens must simply occur as one phrase.
+ *
+ * Scripts without spaces, such as Chinese, need more care. Four or more consecutive characters in the
+ * search text may be several words, which need not be adjacent in the document. Splitting them with
+ * `Intl.Segmenter` is not an option, because its dictionary differs between Node.js versions. Instead,
+ * each character must occur in the document next to the character that precedes or follows it in the
+ * search text. This works wherever the word boundaries are.
  */
 function wordsIn(compound: readonly TypedToken[], text: string): readonly Alternatives[] {
   const { unspaced, katakana, hangul } = CharacterClass;

@@ -5,7 +5,10 @@ import { likeParts, matchLikeParts } from './wildcard.ts';
 
 /** A predicate on index terms. */
 export interface TermTest {
-  /** The accepted terms, if they can be enumerated. A word also matches if its alias is in this list. */
+  /**
+   * The accepted terms, if they can be listed. A word also matches if the list contains its `alias`, the
+   * stem that it has without accents.
+   */
   readonly terms: readonly string[] | undefined;
   /** A prefix shared by all accepted terms. */
   readonly prefix: string;
@@ -15,7 +18,10 @@ export interface TermTest {
   readonly forms?: TermTest | undefined;
 }
 
-/** Whether a test accepts a word by its term, its alias or its written form. */
+/**
+ * Whether a test accepts a word. It tries the word's stem, its stem without accents, and the unstemmed
+ * word.
+ */
 export function* acceptsWord(
   test: TermTest,
   { term, form = term, alias }: Spelling,

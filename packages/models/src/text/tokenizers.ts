@@ -162,7 +162,10 @@ const pieceUnits = 2048;
  */
 const termUnitsMax = 16 * 1024 * 1024;
 
-/** Yields the converted text as one token. A long text is converted in pieces, cut before a plain character. */
+/**
+ * Converts a text and yields the result as one token. A long text is converted in pieces, which are cut
+ * so that a character is not separated from its combining marks.
+ */
 function* converted(text: string, convert: (piece: string) => string): TokenStream {
   let term = '';
   for (let from = 0, to; from < text.length && term.length < termUnitsMax; from = to) {
@@ -290,8 +293,8 @@ function* chained(tokens: TokenStream, second: Tokenizer): TokenStream {
   for (const outer of tokens) {
     yield unitsOfToken(outer);
     if (typeof outer === 'number') continue;
-    // Input tokens with the same position start at the same output position. Otherwise, numbering
-    // continues after the previous output.
+    // Number the output tokens consecutively. The exception is input tokens that share a position, such
+    // as the prefixes of one word: their outputs all start at the same position too.
     if (outer.position !== last) from = next;
     last = outer.position;
     const isCopy = outer.term.length === outer.end - outer.start;
@@ -312,8 +315,9 @@ function* chained(tokens: TokenStream, second: Tokenizer): TokenStream {
 }
 
 /**
- * Applies a later pipeline stage to the written form and the alias of a stemmed word, as well as to its
- * term.
+ * A stemmed word also carries its unstemmed form and its stem without accents. This function applies a
+ * later pipeline stage, such as lower-casing, to those two strings, so that they stay consistent with
+ * the term.
  */
 function carried(outer: Spelling, inner: Spelling, stage: Tokenizer): Omit<Spelling, 'term'> {
   const convert = (text: string | undefined): Spelling | undefined => {

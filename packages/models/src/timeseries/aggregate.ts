@@ -73,8 +73,9 @@ export class SeriesAggregate {
   #current: Bucket | undefined;
   #lastSpan: Span = { start: 0, end: 0 };
   /**
-   * The run of points that the current series has in one bucket. It is passed to `Counters` as a single
-   * increase, whether the points were read individually or as precomputed totals.
+   * The consecutive points of the current series that fall into the current bucket, summarized by their
+   * last point and total increase. `Counters` receives only this summary, so its result is the same
+   * whether storage returned individual points or precomputed totals.
    */
   #run: { readonly bucket: Bucket; last: Point; amount: number; steps: number } | undefined;
 
@@ -87,12 +88,15 @@ export class SeriesAggregate {
       this.#counters = new Counters({ start: from, end: to }, (time) => this.#spanAt(time));
   }
 
-  /** Whether the result depends on the points next to the range. */
+  /**
+   * Whether the result also depends on the last point before the requested time range and the first
+   * point after it.
+   */
   get needsNeighbours(): boolean {
     return this.#counters !== undefined || this.fillsFromNeighbours;
   }
 
-  /** Whether the result depends on the buckets next to the range. */
+  /** Whether gaps are filled from neighbouring buckets, which may lie outside the requested time range. */
   get fillsFromNeighbours(): boolean {
     const { size, fill } = this.#request;
     return size !== undefined && (fill === 'previous' || fill === 'linear');
@@ -227,9 +231,10 @@ export class SeriesAggregate {
   }
 
   /**
-   * Computes `increase` and `rate` for each bucket. An empty bucket receives its share of a counter's
-   * increase only if gaps are filled from neighbouring values. Otherwise that share goes to the next
-   * non-empty bucket, so that the total is preserved.
+   * Computes `increase` and `rate` for each bucket. A counter is assumed to keep rising during a bucket
+   * that has no points. If gaps are filled from neighbouring values, the empty bucket reports that
+   * increase. Otherwise the increase is added to the next bucket that has points, so that the total is
+   * preserved.
    */
   *#counted(
     rows: readonly Bucket[],
@@ -249,8 +254,8 @@ export class SeriesAggregate {
   }
 
   /**
-   * Adds empty buckets for the gaps in the range. An open range starts or ends at a bucket that has
-   * points.
+   * Adds empty buckets for the gaps in the requested time range. If the request has no start or no end,
+   * the range extends to the first or last bucket that has points.
    */
   *#withGaps(found: readonly Bucket[], meter: Meter): Steps<readonly Bucket[]> {
     const { size, from = found[0]?.start, to = found.at(-1)?.end, bucketsMax } = this.#request;
@@ -326,8 +331,8 @@ function cellOf(result: AggregateColumns | undefined, name: string): Point | und
 }
 
 /**
- * Fills the gaps (nulls) in a column. The mode `flat` fills in 0 wherever `previous` would fill in a
- * value.
+ * Fills the gaps (nulls) in a column. The internal mode `flat` is used for `increase` when the request
+ * asks for `previous`. It fills in 0, because a counter that keeps its previous value does not increase.
  */
 function filled(
   times: readonly number[],

@@ -44,7 +44,8 @@ export function bucketStart(time: number, size: BucketSize, zone?: Zone): number
   if (zone === undefined) return localStart(time, size);
   const local = localStart(toLocal(time, zone), size);
   if (spansDays(size)) {
-    // Near a change of the UTC offset, the instant can lie outside the bucket computed from its local time.
+    // When the UTC offset changes, as for daylight saving time, the bucket computed from the local time
+    // may not contain the instant.
     const [start, next] = [toUtc(local, zone), toUtc(localNext(local, size), zone)];
     if (start > time) return toUtc(localStart(local - 1, size), zone);
     return next <= time ? next : start;

@@ -23,9 +23,10 @@ const intervalsMax = 1.1;
  * points, and a decrease is treated as a reset to 0. Each bucket gets the part of the increase that falls
  * within it, so the results do not depend on the bucket boundaries or on the requested range.
  *
- * The rate is the increase divided by the part of the bucket that lies between the group's first and last
- * points. The series of a group are sampled at different instants, so for the rate, each series is
- * extrapolated to those two points if they are close enough.
+ * The rate of a bucket is its increase divided by its duration. Time before the first point or after the
+ * last point of the whole group does not count towards that duration. The series of a group are sampled
+ * at slightly different instants, so a series that starts a little later or ends a little earlier than
+ * the group is extrapolated to fill the difference.
  */
 export class Counters {
   readonly #range: Span;
@@ -54,7 +55,10 @@ export class Counters {
     else this.addRun(point, riseBetween(previous.value, point.value), 1);
   }
 
-  /** Adds a run of points in the current bucket, given as its last point, its total rise and its length. */
+  /**
+   * Adds several consecutive points of the current bucket at once. `amount` is their total increase, and
+   * `steps` is the number of sampling intervals that they span.
+   */
   addRun(last: Point, amount: number, steps: number): void {
     if (steps === 0) return;
     const rise = { start: this.#previous!.time, end: last.time, amount, steps };
@@ -66,9 +70,9 @@ export class Counters {
   }
 
   /**
-   * Ends the input, and returns a function that evaluates one bucket per call, in time order. That
-   * function returns undefined for a bucket before the first or after the last point. `skipped` is the
-   * increase between the previously evaluated bucket and this one.
+   * Ends the input, and returns a function that computes the result for one bucket. Call that function
+   * for the buckets in time order. It returns undefined for a bucket before the first point or after the
+   * last. `skipped` in its result is the increase between the previous call's bucket and this one.
    */
   finish(): (bucket: Span) => { rate: number; increase: number; skipped: number } | undefined {
     const start = this.#ends.reduce((min, { first }) => Math.min(min, first.start), Infinity);
@@ -116,9 +120,12 @@ class Shares {
   readonly #range: Span;
   readonly #bucketAt: (time: number) => Span;
   /**
-   * The entries, keyed by bucket start. `amount` sums the shares of the increases that begin or end in
-   * the bucket. For increases that span whole buckets, `passing` and `rate` record the change in their
-   * number and total rate.
+   * The increases by bucket, keyed by the start of the bucket. `amount` is the sum of the parts of
+   * increases that begin or end inside the bucket.
+   *
+   * An increase that spans many buckets is not added to each of them. It is recorded only where it
+   * begins and where it ends, as a change to two running totals: the number of such increases
+   * (`passing`) and their combined rate (`rate`).
    */
   readonly #entries = new Map<number, { amount: number; passing: number; rate: number }>();
 
@@ -175,7 +182,8 @@ class Shares {
         const entry = this.#entries.get(starts[next++]!)!;
         sum += entry.amount;
         passing += entry.passing;
-        // Dropping the rounding error here keeps a flat counter at exactly 0.
+        // Reset the running rate when no increase is in progress. Otherwise rounding errors would make
+        // a constant counter show a tiny rate.
         rate = passing === 0 ? 0 : Math.max(0, rate + entry.rate);
       }
     };

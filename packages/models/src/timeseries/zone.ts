@@ -15,9 +15,12 @@ import {
 export class Zone {
   readonly name: string;
   readonly #formatter: Intl.DateTimeFormat | undefined;
-  /** Cached offsets at the start of each span, keyed by span number. */
+  /**
+   * A cache of UTC offsets. Time is divided into numbered spans of `spanMs`, and the map holds the
+   * offset at the start of each span.
+   */
   readonly #offsets = new Map<number, number>();
-  /** The instants of the transitions found so far, keyed by span number. */
+  /** For each span of `spanMs` in which the UTC offset is known to change, the instant of that change. */
   readonly #changes = new Map<number, number>();
 
   /** Without a formatter the zone is UTC. */
@@ -171,8 +174,10 @@ export function toLocal(instant: number, zone: Zone): number {
 }
 
 /**
- * Converts a local time to an instant. An ambiguous time resolves to the offset of `near` if given, and otherwise to
- * the earlier instant. A skipped time uses the offset before the transition.
+ * Converts a local time to an instant. A local time occurs twice when the clocks are set back. In that
+ * case, the result is the instant with the same UTC offset as `near` or, without `near`, the earlier
+ * instant. A local time that is skipped when the clocks go forward is read with the offset before the
+ * change.
  */
 export function toUtc(local: number, zone: Zone, near?: number): number {
   if (near !== undefined) {

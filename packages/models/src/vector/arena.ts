@@ -21,8 +21,8 @@ type Compare = (
 
 /**
  * The WebAssembly memory (at most 4 GiB) shared by all vector indexes of the process, and the kernel
- * that operates on it. The first block is scratch space for the current call: the target, the row
- * addresses and the results.
+ * that operates on it. The first block is scratch space for the current call. It holds the query vector,
+ * the addresses of the stored vectors (rows) to compare it with, and the results.
  */
 export class Arena {
   readonly #memory = new WebAssembly.Memory({ initial: blockBytes / pageBytes, maximum: 65_536 });
@@ -65,15 +65,16 @@ export class Arena {
     this.#owners.register(owner, blocks);
   }
 
-  /**
-   * Copies a target into the scratch space, where it stays until the next call, and returns its address.
-   */
+  /** Copies a query vector into the scratch space and returns its address. The next call overwrites it. */
   setTarget(code: Int8Array): number {
     this.bytes.set(code, targetAt);
     return targetAt;
   }
 
-  /** Compares the row at `target` with the first `count` of `rows`. */
+  /**
+   * Computes the dot product of the vector at the address `target` with each of the first `count`
+   * vectors in `rows`, and stores the results in `products`.
+   */
   compare(target: number, rowBytes: number, count: number): void {
     if (count > 0) this.#compare(target, rowBytes, rowsAt, count, productsAt);
   }

@@ -8,7 +8,7 @@ export interface Code {
   readonly scale: number;
   /** The squared norm of the quantized vector. */
   readonly square: number;
-  /** The vector itself, and the origin from which it was encoded. */
+  /** The original vector. `origin` is the offset that was subtracted from it before it was quantized. */
   readonly vector: readonly number[];
   readonly origin: readonly number[] | undefined;
 }
@@ -21,7 +21,10 @@ export interface Target {
 }
 
 const greatest = 127;
-/** The number of vectors after which the origin no longer changes. */
+/**
+ * The origin (see `CodeTable.#origin`) is computed from this many initial vectors, and never changes
+ * afterwards.
+ */
 const originSamples = 127;
 /** The number of standard deviations of quantization error that the score bounds allow for. */
 const deviations = 5;
@@ -38,7 +41,10 @@ export class CodeTable {
   readonly #metric: Metric;
   /** The size of a row in bytes, which the kernel requires to be a multiple of 16. */
   readonly #rowBytes: number;
-  /** An upper bound of the squared quantization error of a vector, as a multiple of one component's variance. */
+  /**
+   * An upper bound on the squared length of a vector's quantization error, in units of the error
+   * variance of one component.
+   */
   readonly #errorSquares: number;
   #arena: Arena | undefined;
   readonly #blocks: number[] = [];
@@ -105,8 +111,8 @@ export class CodeTable {
   }
 
   /**
-   * Opens the arena. The table's blocks are freed when it is garbage collected, so searches in flight
-   * stay safe.
+   * Returns the shared WebAssembly memory. This table's blocks in it are freed only when the table is
+   * garbage collected, so a search that is still running never reads freed memory.
    */
   #openArena(): Arena {
     const arena = sharedArena();
@@ -205,8 +211,8 @@ export class CodeTable {
     // this for |d|.
     const variance = (scale * scale + own * own) / 12;
     const rest = -score - this.#errorSquares * variance;
-    // This bound exceeds every exact score, so all duplicates of the query vector are read before any
-    // is returned.
+    // The two vectors may be identical. Return a bound above the best possible score of 0, so that the
+    // search reads all such candidates before it returns any of them.
     if (rest <= 0) return Number.MIN_VALUE;
     const margin = deviations * Math.sqrt(variance);
     return -((Math.sqrt(margin * margin + rest) - margin) ** 2);

@@ -41,14 +41,14 @@ const batch = new Int32Array(rowsMax);
 const scores = new Float64Array(rowsMax);
 
 /**
- * A replica's in-memory vector index: quantized vectors and an HNSW graph over them. Vectors that are
- * not yet in the graph are scanned by brute force, as are all vectors once the reader has exhausted the
- * graph's results.
+ * A replica's in-memory vector index: quantized vectors and an HNSW graph over them. The graph is built
+ * in the background, and vectors that are not in it yet are scanned by brute force. If a query needs
+ * more results than the graph search finds, all remaining vectors are scanned too.
  */
 export class MemoryVectors implements InMemoryIndex {
   /**
-   * There is no limit on unlinked vectors. Writers never wait for the graph, because scanning those
-   * vectors is fast enough.
+   * The number of vectors that may wait to be inserted into the HNSW graph. It is unlimited, because
+   * searches can scan those vectors quickly enough, so writers never need to wait.
    */
   readonly waitingMax: number = Infinity;
   readonly #index: IndexInfo;
@@ -57,7 +57,10 @@ export class MemoryVectors implements InMemoryIndex {
   readonly #codes: CodeTable;
   readonly #graph: Hnsw;
   readonly #recalls: RecallTable;
-  /** The slot of each vector. Slots without a vector do not appear. */
+  /**
+   * For each stored vector, the slot (document number) of the document that it belongs to. Documents
+   * without a vector do not appear.
+   */
   #slots = new Int32Array(64);
 
   constructor(index: IndexInfo, costs: HnswCosts = measuredCosts) {
@@ -140,7 +143,8 @@ export class MemoryVectors implements InMemoryIndex {
         score,
         ...(i === wanted - 1 && { likely: this.#codes.likelyScore(code, position, score) }),
       }));
-    // Fetch extra results, because the last ones are held back until no better one can follow.
+    // Fetch more results than wanted. Scores are approximate, so the caller must read a few more hits
+    // to be sure of the order of the best ones.
     const first = wanted + 10 + (wanted >> 1);
     const given = new Set<number>();
     const isWanted = (position: number): boolean =>
@@ -148,12 +152,15 @@ export class MemoryVectors implements InMemoryIndex {
     const { few } = visible;
     const { linked } = this.#graph;
     const count = Math.min(few?.length ?? Infinity, linked);
-    // With a filter, the search traverses all vectors although only a fraction of them qualify.
+    // Beyond this beam width, a brute-force scan is cheaper than a graph search. A selective filter
+    // lowers the limit, because the graph search must also pass through the vectors that the filter
+    // rejects.
     const widthMax = count ** 2 / linked / this.#costs.comparedPerWidth;
     let width = Math.max(first, recall === 1 ? Infinity : this.#recalls.widthFor(recall));
     for (; width < widthMax; width *= 4) {
-      // A search much longer than the selectivity predicts has left the target's neighbourhood, and its
-      // recall would be poor.
+      // Limit the number of nodes that the graph search may visit. If it needs far more than the
+      // filter's selectivity predicts, the matching vectors are far from the query vector, where the
+      // graph has poor recall.
       const visits =
         few === undefined ? count : Math.min(count / 2, (visitsPerWidth * width * linked) / count);
       const target = this.#codes.load(code);
@@ -164,8 +171,8 @@ export class MemoryVectors implements InMemoryIndex {
         near.add(position, this.#codes.upperBound(target, position, score));
       const unlinked = { from: this.#graph.linked, isWanted };
       for (const _ of this.#compareAll(code, near, unlinked)) yield [];
-      // Return no more results than the graph search found. Beyond that, vectors that it missed could
-      // be nearer than the unlinked ones.
+      // Return only as many results as the graph search found. The rest of the list consists of vectors
+      // that may be farther away than some that the graph search did not reach.
       const [list = []] = near.lists(found.length);
       for (const { position } of list) given.add(position);
       yield toHits(list);
@@ -190,7 +197,10 @@ export class MemoryVectors implements InMemoryIndex {
     return new Set(best.map((found) => found.position));
   }
 
-  /** Maps ascending slots to the ascending positions of their vectors. */
+  /**
+   * Converts slots (document numbers) to the positions of their vectors in the table. Both lists are in
+   * ascending order.
+   */
   #positionsOf(slots: Int32Array): Int32Array {
     const last = slots.at(-1) ?? 0;
     if (last < this.#codes.count && this.#slots[last] === last) return slots;

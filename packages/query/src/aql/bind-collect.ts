@@ -8,7 +8,10 @@ import { reference } from '../plan/build.ts';
 import type { CollectNode, NamedExpression, PlanAggregate, PlanNode } from '../plan/node.ts';
 import { arrayOf, call } from './static-types.ts';
 
-/** Binds all forms of COLLECT. Its expressions see the earlier variables, and later clauses see only the new ones. */
+/**
+ * Binds all forms of COLLECT. The expressions inside the clause can use the variables declared before
+ * it. Later clauses can use only the variables that the COLLECT declares.
+ */
 export function bindCollect(clause: Collect, site: BindSite): void {
   const { context, scope } = site;
   const method = bindCollectMethod(clause.options, context);
@@ -24,7 +27,8 @@ export function bindCollect(clause: Collect, site: BindSite): void {
     const key = types.sortKey(value);
     types.declare(variable, types.of(value));
     if (key === value) return { variable, value };
-    // Rows are grouped by the value's sort key. All values in a group are equal, so MAX just picks one.
+    // The rows are grouped by a sort key, but the variable must hold the original value. All values in
+    // a group are equal, so MAX serves to pick one of them.
     aggregates.push({ variable, function: 'MAX', argument: value });
     return { variable: context.names.temporary(), value: key };
   });

@@ -42,7 +42,10 @@ export function noteRows(variable: string, collection: CollectionInfo, context: 
   context.types.declare(variable, rowType(collection.columns));
 }
 
-/** Gives a variable the collection and the static type of the expression that is assigned to it. */
+/**
+ * Handles an assignment such as `LET variable = value`: the variable inherits the static type of `value`
+ * and, if `value` is a row, its collection.
+ */
 export function noteColumnType(variable: string, value: Expression, context: BindContext): void {
   const table = tableOf(value, context);
   if (table !== undefined) context.tables.set(variable, table);

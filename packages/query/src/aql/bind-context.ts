@@ -32,8 +32,8 @@ export class BindContext {
   readonly tables: Map<string, CollectionInfo> = new Map();
   readonly types: StaticTypes = new StaticTypes((type, span) => this.#warnAmbiguous(type, span));
   /**
-   * Parameters that are read at run time, as opposed to structural parameters, whose values are embedded
-   * in the plan.
+   * The bind parameters whose values are read at run time. The other parameters are called structural:
+   * their values are embedded in the plan, so the plan can be reused only with the same values.
    */
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();
@@ -155,7 +155,10 @@ export class BindContext {
     );
   }
 
-  /** Whether the plan may hold another copy of a parameter's value. */
+  /**
+   * Whether a parameter's value may be copied into the plan. The embedded values are limited in size, to
+   * keep plans small.
+   */
   mayEmbed(value: Value): boolean {
     return ++this.#embeddings <= embeddingsMax && isSmall(value);
   }

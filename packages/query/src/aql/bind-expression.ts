@@ -40,8 +40,9 @@ import {
 } from './static-types.ts';
 
 /**
- * Resolves names and parameters. Asynchronous parts (subqueries, DOCUMENT(), collection counts) are hoisted into plan
- * nodes that precede the expression's own node.
+ * Resolves the names and parameters in an expression. Expressions are evaluated synchronously, so any
+ * part that reads data (a subquery, DOCUMENT() or a collection count) is hoisted. That is, it becomes a
+ * separate plan node, which runs first and stores its result in a variable.
  */
 export function bindExpression(node: Expression, site: BindSite): Expression {
   return site.context.types.apply(bindUntyped(node, site));
@@ -106,7 +107,10 @@ function bindUntyped(node: Expression, site: BindSite): Expression {
   }
 }
 
-/** Preserves short-circuit evaluation for nodes that are hoisted from the right operand. */
+/**
+ * Binds `&&` or `||`. A subquery in the right operand is moved to a separate plan node, which must run
+ * only if the left operand does not decide the result.
+ */
 function bindLogic(node: Binary, site: BindSite): Expression {
   const left = bindExpression(node.left, site);
   const right = bindBranch(node.right, site);
@@ -128,7 +132,10 @@ interface Branch {
   readonly hoisted: readonly PlanNode[];
 }
 
-/** Binds an expression and returns its hoisted nodes instead of emitting them. */
+/**
+ * Binds an expression that is evaluated only conditionally. The plan nodes for its subqueries and
+ * lookups are returned instead of being added to the plan, so that the caller can guard them.
+ */
 export function bindBranch(
   node: Expression,
   site: BindSite,
@@ -140,9 +147,12 @@ export function bindBranch(
 }
 
 /**
- * Emits the nodes hoisted from the branches of a conditional expression. Each node is guarded, so that
- * it runs only if the condition is true (for `branches['&&']`) or false (for `branches['||']`). Returns
- * the expression to use for the condition, which is a new variable if any guard needs it.
+ * Adds to the plan the subqueries and lookups from the branches of a conditional expression. Each gets a
+ * guard, so that it runs only if its branch is taken. The nodes in `branches['&&']` run if the condition
+ * is true, and those in `branches['||']` if it is false.
+ *
+ * Returns the expression to use for the condition. If there are guards, this is a variable that holds
+ * the condition's value, so that the condition is evaluated only once.
  */
 function emitBranches(
   node: Expression,
@@ -151,7 +161,8 @@ function emitBranches(
   site: BindSite,
 ): Expression {
   const all = Object.values(branches).flatMap((hoisted) => hoisted ?? []);
-  // A condition that depends on the element of an inline expression cannot guard a hoisted node.
+  // The guard is evaluated once per row. It cannot use a condition that depends on an array element,
+  // such as CURRENT in `[* FILTER …]`.
   if (!all.some(canWait) || inlineNames(node, site) !== undefined) {
     all.forEach(site.emit);
     return bound;
@@ -168,14 +179,17 @@ function emitBranches(
 }
 
 /**
- * Whether a hoisted node needs a guard. A collection count does not, because it is cheap and never
- * fails.
+ * Whether a plan node from a conditional branch must be skipped when its branch is not taken. A
+ * collection count can always run, because it is cheap and never fails.
  */
 export function canWait(node: PlanNode): boolean {
   return node.type !== 'count';
 }
 
-/** Guards a hoisted node, so that it returns null or an empty array without running if the condition is false. */
+/**
+ * Adds a guard to a subquery or lookup node. If the condition is false, the node does not run, and its
+ * result is null or an empty array.
+ */
 function onlyWhere(condition: Expression, node: PlanNode): PlanNode {
   const { span } = condition;
   const orNull = (then: Expression): Expression => ({
@@ -610,7 +624,10 @@ function collectionOfIds(node: Expression): string | undefined {
   return names.size === 1 ? [...names][0] : undefined;
 }
 
-/** Finds an inline variable that `node` depends on. Such a node cannot be hoisted. */
+/**
+ * Returns the name of a per-element variable, such as CURRENT, on which `node` depends, if there is one.
+ * Such a node cannot be moved out of its expression into a separate plan node.
+ */
 export function inlineNames(node: Expression, site: BindSite): string | undefined {
   let found: string | undefined;
   const visit = (part: Expression): Expression => {

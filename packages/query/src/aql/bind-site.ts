@@ -3,7 +3,10 @@ import type { BindContext } from './bind-context.ts';
 import type { Pipeline, PlanNode } from '../plan/node.ts';
 import type { Scope } from './scope.ts';
 
-/** The position in a query at which an expression is bound: its scope, and the pipeline that receives hoisted nodes. */
+/**
+ * The place in a query at which an expression is bound. It provides the variables in scope, and receives
+ * the plan nodes for any subqueries and lookups inside the expression.
+ */
 export interface BindSite {
   readonly context: BindContext;
   readonly scope: Scope;
@@ -12,7 +15,10 @@ export interface BindSite {
   bindSubquery(clauses: readonly Clause[], scope: Scope): Pipeline;
   /** Binds a full-text search or scoring call. Returns undefined for other calls. */
   bindTextCall(node: FunctionCall, site: BindSite): Expression | undefined;
-  /** The variables of enclosing inline expressions: CURRENT and SATISFIES variables. */
+  /**
+   * The per-element variables in scope: CURRENT in `[* FILTER …]`, and the variable of a SATISFIES
+   * expression.
+   */
   readonly inline: ReadonlyMap<string, string>;
 }
 

@@ -9,7 +9,10 @@ import {
 } from '@themisdb/aql';
 import { themisError } from '@themisdb/protocol';
 
-/** The maximum number of references to existing values in one value, counted transitively through variables. */
+/**
+ * The maximum number of other values that one value may contain by reference. Indirect references count
+ * too: after `LET b = [a, a]`, the value `[b, b]` contains four.
+ */
 const copiesMax = 100_000;
 
 /**

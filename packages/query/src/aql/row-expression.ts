@@ -1,6 +1,6 @@
 // Row expressions are the expressions in a schema: indexed expressions, column defaults and generated
-// columns.
-// They are written in AQL, but a bare name refers to an attribute of the row, as in `LOWER(email)`.
+// columns. They are written in AQL, but a bare name refers to an attribute of the row, as in
+// `LOWER(email)`.
 
 import { parseExpression, printExpression, type Expression } from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';

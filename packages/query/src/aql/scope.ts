@@ -22,13 +22,17 @@ export class Names {
 
 interface Declared {
   readonly unique: string;
-  /** The number of FOR loops in the same query or subquery up to and including the declaration. */
+  /**
+   * The number of FOR loops that the variable's own query or subquery had begun when the variable was
+   * declared. A loop variable counts its own loop.
+   */
   readonly loops: number;
 }
 
 /**
- * The variables in scope at one point of a query or subquery. A subquery inherits the variables of the enclosing
- * queries, and its COLLECT clauses only hide its own.
+ * The variables in scope at one point of a query or subquery. A subquery inherits the variables of the
+ * enclosing queries. A COLLECT in the subquery hides only the subquery's own variables, not the
+ * inherited ones.
  */
 export class Scope {
   readonly #outer: Scope | undefined;

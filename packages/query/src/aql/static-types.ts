@@ -27,7 +27,10 @@ interface Composite {
 /** The inferred type of an expression. Undefined if the type is unknown or needs no special treatment. */
 export type StaticType = Scalar | Composite | undefined;
 
-/** The pseudo-variable under which the type of the current element of the innermost `[*]` is recorded. */
+/**
+ * The name under which the static type of an array element is recorded while the expression after a
+ * `[*]` is bound. No real variable can have this name.
+ */
 export const expansionItem = '[*]';
 
 export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
@@ -54,7 +57,10 @@ export function oneOrMany(row: StaticType): StaticType {
   return typeof row === 'object' ? { ...row, element: row } : undefined;
 }
 
-/** The type of an entity of any of the collections. A missing column reads as null, which fits every type. */
+/**
+ * Returns the static type of an entity that may come from any of the collections. A column that only
+ * some of them have keeps its type, because in the others it reads as null.
+ */
 export function entityType(collections: readonly Pick<CollectionInfo, 'columns'>[]): StaticType {
   const types = new Map<string, StaticType>();
   for (const { columns = [] } of collections) {
@@ -113,7 +119,10 @@ const joinsTypes =
   /^(NOT_NULL|FIRST_(LIST|DOCUMENT)|UNION|UNION_DISTINCT|(INTER|OUTER)SECTION|INTERLEAVE)$/;
 /** The aggregates and functions whose result depends on whether their argument holds decimals. */
 const dependsOnType = /^(SUM|AVG|AVERAGE|MIN|MAX|SORTED(_UNIQUE)?|ABS|ROUND|FLOOR|CEIL)$/;
-/** Types can share parts, so merging them without a limit could take exponential time. */
+/**
+ * The limit on the number of steps spent merging static types. Nested types can share their parts, so
+ * merging could otherwise take exponential time.
+ */
 const mergesMax = 100_000;
 
 /** For each column type, the function that converts the other operand of a comparison to that type. */
@@ -336,8 +345,8 @@ export class StaticTypes {
   }
 
   /**
-   * Infers the type of a value that may come from any of `nodes`. If they are decimals mixed with
-   * constants or parameters, the type is `decimal`.
+   * Infers the type of a value that may come from any of `nodes`, such as the branches of a ternary
+   * operator. A mixture of decimals with constants or parameters has the type `decimal`.
    */
   #common(nodes: readonly Expression[]): StaticType {
     const present = nodes.filter((node) => !isEmpty(node));

@@ -112,7 +112,10 @@ export interface ResultCacheStats {
   readonly misses: number;
   readonly bypasses: number;
   readonly evictions: number;
-  /** The number of queries that waited for an identical running query. `coalescedMs` is their total wait. */
+  /**
+   * The number of queries that waited for the result of an identical running query instead of executing.
+   * `coalescedMs` is the total time that they waited.
+   */
   readonly coalesced: number;
   readonly coalescedMs: number;
   readonly bytes: number;
@@ -243,8 +246,9 @@ export interface QueryRun {
   /** The commit timestamp of the query's own transaction, if it modified data. */
   readonly commitTimestamp: Timestamp | undefined;
   /**
-   * Makes the run fail with QUERY_KILLED at its next checkpoint. It has no effect once the run has ended or begun to
-   * commit, unless that commit conflicts. QUERY_KILLED therefore means that nothing was committed.
+   * Cancels the run, which fails with QUERY_KILLED shortly afterwards. A run that has ended or is
+   * committing is not cancelled, although a commit that conflicts is then not retried. QUERY_KILLED
+   * therefore always means that nothing was committed.
    */
   kill(): void;
   /** Ends the run and releases its snapshot. */
@@ -373,7 +377,7 @@ export interface ProfiledNode {
   readonly estimatedRows: number;
   /** Read statistics of a traversal or path search. */
   readonly graph?: Readonly<GraphReads>;
-  /** Per-shard statistics of a fragment that ran on all shards. */
+  /** Statistics per shard, if this part of the query was sent to all shards for execution. */
   readonly shards?: readonly ShardWork[];
   /** The bytes that the operator, or its fragments, wrote to temporary files. Present only if it spilled. */
   readonly spilledBytes?: number;

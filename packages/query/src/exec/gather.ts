@@ -12,7 +12,10 @@ export interface GatherDeps extends Pick<Fragment, 'body' | 'variables' | 'proje
   readonly registers: readonly number[];
 }
 
-/** Runs a fragment on every shard; rows come in the order of the shards. */
+/**
+ * The scatter-gather operator. It runs a part of the query (a fragment) on every shard, and emits the
+ * rows of one shard after another.
+ */
 export function makeGather(nodeId: number, deps: GatherDeps): Operator {
   return { nodeId, open: (input, run) => gatherRows(input, nodeId, deps, run) };
 }

@@ -50,12 +50,13 @@ export function readInputs(
 ): void {
   for (let i = 0; i < aggregates.length; i++) {
     const value = aggregates[i]!.value(row, context);
-    // Partial states from shards are exempt from the size limit of `weighed`, because each shard has
-    // checked its inputs.
+    // In the stage `whole`, the inputs are partial aggregates from the shards. They need no size check,
+    // because each shard has already checked the values that it aggregated.
     inputs[i] = stage === 'whole' ? value : weighed(value, context);
   }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
-  // A partial group carries the number of rows that it represents.
+  // For WITH COUNT INTO, each input row from a shard stands for a whole group of rows, and carries
+  // their number.
   else if (stage === 'whole' && count !== undefined) inputs[aggregates.length] = row[count]!;
 }
 

@@ -42,8 +42,8 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
       for (const code of deps.ranges) {
         for await (const range of rangesOf(code, outer, run, deps.reverse)) {
           yield* scanRange(deps, code.index, range, run, seen, { limit, ringRanges });
-          // An empty range emits no batch, so a long list of empty ranges would otherwise never reach a
-          // checkpoint.
+          // Check the time slice here, because the usual check happens once per batch. Empty ranges
+          // produce no batches, so a long list of them would block the event loop.
           if (run.checkpoint()) await run.pause();
         }
       }

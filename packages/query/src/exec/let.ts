@@ -21,8 +21,8 @@ async function* computeRows(input: Batches, register: number, value: Evaluate, r
           run.interrupted(error);
         }
       }
-      // The values stay charged until the batch is consumed. An operator that retains them longer
-      // charges them again.
+      // The memory of the computed values stays charged until the next operator has consumed the batch.
+      // An operator that keeps the values longer must charge for them itself.
       held.charge(run.memory.takeTransient());
       yield batch;
     }

@@ -14,8 +14,9 @@ export class Meter implements MemoryMeter {
   readonly #spillThreshold: number | undefined;
   #held = 0;
   /**
-   * The bytes that expressions have allocated since the last checkpoint. By the next checkpoint, their
-   * values are either garbage or charged by the operator that retains them.
+   * The bytes that expressions have allocated since the last call of `Run.checkpoint`. The count is
+   * reset at each call. By then, each value is either garbage or kept by an operator, which charges for
+   * it separately.
    */
   #transient = 0;
   #peak = 0;
@@ -60,7 +61,8 @@ export class Meter implements MemoryMeter {
   chargeTransient(bytes: number): void {
     if (this.#isClosed) return;
     this.#transient += bytes;
-    // Charge the pool too, because other queries run while a suspended expression holds its allocations.
+    // Charge the shared pool too. The expression may be paused while it holds this memory, and other
+    // queries run in the meantime.
     this.#pool.add(bytes);
     this.#check();
   }

@@ -35,8 +35,8 @@ export interface Operator {
 }
 
 /**
- * The initial row of an operator chain, including the variables that are constant for the chain. An aggregate over
- * empty input builds its single output row from it.
+ * The row with which a query or subquery starts. For a subquery, it holds the variables of the enclosing
+ * query. An aggregate that gets no input rows uses this row as the basis of its single output row.
  */
 export interface Origin {
   row: Row;
@@ -57,7 +57,10 @@ export interface Run {
   readonly pausable: EvaluationContext & { readonly mustPause: boolean };
   readonly memory: MemoryMeter;
   readonly counters: Counters;
-  /** The ring ranges of the last routed scan. */
+  /**
+   * The ranges of the hash ring that the most recent scan was restricted to, if it filtered on a shard
+   * key.
+   */
   ringRanges: readonly TokenRange[] | undefined;
   /** Rows per batch between operators. */
   readonly batchRows: number;
@@ -125,8 +128,9 @@ export interface MemoryMeter {
   charge(bytes: number): void;
   release(bytes: number): void;
   /**
-   * Returns the bytes that expressions have allocated since the last call or checkpoint. An operator that retains their
-   * values must charge that amount and release it later.
+   * Returns the bytes that expressions have allocated since the last call of this method or of
+   * `Run.checkpoint`. An operator that keeps the computed values must charge that amount, and release it
+   * later.
    */
   takeTransient(): number;
 }

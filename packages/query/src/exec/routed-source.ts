@@ -16,7 +16,10 @@ export interface RouteCode {
  */
 const valuesMax = 1000;
 
-/** Limits a source to the ring ranges of the shard key values that each outer row allows. */
+/**
+ * Wraps the source of a scan that filters on a shard key. For each outer row, it computes the possible
+ * shard key values, and reads only the parts of the hash ring where those values are stored.
+ */
 export function routedSource<Item>(
   source: Source<Item>,
   { attribute, value, many }: RouteCode,

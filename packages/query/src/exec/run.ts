@@ -153,7 +153,8 @@ export class Execution implements Run {
     this.#suspended = undefined;
     this.#hasRepeated = true;
     await this.pause();
-    // The first evaluation runs without a replay log, so create one and evaluate the expression again.
+    // Expressions are first evaluated without a replay log, because few ever pause. This one did pause,
+    // so create a log and evaluate it again (see `runtime/steps.ts`).
     if (replayLog === undefined) replayLog = new ReplayLog();
     else replayLog.add(await this.finish(unfinished.steps));
     replayLog.rewind();
@@ -206,7 +207,8 @@ export class Execution implements Run {
       });
     }
     if (this.warnings.length >= this.#options.maxWarningCount) return;
-    // A replayed expression may repeat its warnings.
+    // An expression that was paused is evaluated again from its start, and may raise the same warning
+    // twice.
     const isKnown = (known: QueryWarning): boolean =>
       known.code === code && known.message === message;
     if (this.#hasRepeated && this.warnings.some(isKnown)) return;

@@ -39,7 +39,10 @@ export interface ScanDeps<Item> {
   readonly limit: Evaluate | undefined;
 }
 
-/** A batch ends early at this many encoded bytes, because its rows are decoded before they are charged. */
+/**
+ * A batch ends early once its records total this many encoded bytes. Memory is charged only after a
+ * batch is decoded, so this limits how much can be allocated unchecked.
+ */
 const batchBytesMax = 1024 * 1024;
 
 /**

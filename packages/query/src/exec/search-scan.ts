@@ -18,11 +18,11 @@ export interface SearchScanDeps {
   readonly query: Evaluate;
   readonly wanted: Evaluate | undefined;
   readonly where: Evaluate | undefined;
-  /** Whether the non-matching records follow the hits. */
+  /** Whether the records that do not match the search are also returned, after all hits. */
   readonly rest: boolean;
   /**
-   * The candidates to which the search is restricted if too many hits fail the filters (see
-   * `SearchLimits`).
+   * A scan of another index that finds every row that can pass the filters. If the filters reject too
+   * many hits, the search is repeated on only those rows (see `SearchLimits`).
    */
   readonly within: { readonly entries: Source<IndexEntry>; readonly isNarrow: boolean } | undefined;
 }

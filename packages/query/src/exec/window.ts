@@ -143,7 +143,10 @@ function rowFrames(rows: Spool, before: number, after: number): Frames {
   return (i) => ({ from: Math.max(0, i - before), to: Math.min(rows.length, i + after + 1) });
 }
 
-/** A row's position and its frame bounds, on the same scale. */
+/**
+ * For a range-based window: the value by which a row is ordered, and the lowest and highest value in the
+ * row's frame.
+ */
 interface WindowPosition {
   readonly at: Numeric;
   readonly from: Numeric;

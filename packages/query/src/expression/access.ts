@@ -6,8 +6,9 @@ import { toInteger } from '../runtime/convert.ts';
 import type { Evaluate } from '../runtime/contract.ts';
 
 /**
- * Compiles attribute access, which propagates null. Register values are engine objects without inherited members, so a
- * plain property read finds only own attributes.
+ * Compiles an attribute access such as `doc.a.b`. Accessing an attribute of null gives null. The
+ * engine's objects inherit no members, so a plain JavaScript property read cannot find a name such as
+ * `constructor` by accident.
  */
 export function compileMember(node: Member | BoundMember, compiler: Compiler): Code {
   const steps: string[] = [];
@@ -45,7 +46,10 @@ export function bindMissing(name: string): Error {
   });
 }
 
-/** Reads the longest prefix of the path that a scan has put into a register of its own. */
+/**
+ * Uses an attribute that a scan has already extracted into a register. For `doc.a.b.c`, it looks for the
+ * longest such prefix, for example `doc.a.b`.
+ */
 function projectedCode(
   variable: string,
   steps: readonly string[],

@@ -27,8 +27,9 @@ import { compileInvariantList } from './invariant-list.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
 
 /**
- * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved at compile
- * time. Hoisted values are read from their registers.
+ * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved
+ * at compile time. The results of subqueries and lookups are computed by earlier operators, and are read
+ * from registers.
  *
  * @throws AQL_UNKNOWN_VARIABLE, AQL_BIND_MISSING, AQL_BIND_TYPE, AQL_UNKNOWN_FUNCTION, AQL_FUNCTION_ARGUMENTS or
  * NOT_IMPLEMENTED, each with the `span` in its details.

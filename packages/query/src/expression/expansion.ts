@@ -33,8 +33,9 @@ export function compileExpansion(node: Expansion, compiler: Compiler): Code {
     const bounds = limit === undefined ? unlimited : limit(row, context);
     if (bounds.count <= 0 || bounds.offset < 0) return [];
     const taking: Taking = { ...parts, values, count: bounds.count, row, context };
-    // Short arrays take a fast path, unless the time slice ends during it. A replay always takes the slow
-    // path, because its control flow must not depend on timing (see `runtime/steps.ts`).
+    // Short arrays take a fast path, which is left if the time slice ends. When a paused expression is
+    // evaluated again, the slow path is always used, because that evaluation must not depend on timing
+    // (see `runtime/steps.ts`).
     if (values.length <= shortLengthMax && context.replayLog === undefined) {
       const progress: Progress = { at: 0, skip: bounds.offset, out: [] };
       if (takeElements(taking, progress)) return progress.out;
@@ -131,7 +132,10 @@ function takeElements(taking: Taking, progress: Progress): boolean {
   return true;
 }
 
-/** Processes one element. It has no side effects until its last expression is evaluated, so it can be replayed. */
+/**
+ * Processes one array element. It changes `progress` only after its last expression has been evaluated,
+ * so it can safely be run again if an expression pauses.
+ */
 function takeElement(taking: Taking, progress: Progress): void {
   const { current, filter, row, context } = taking;
   row[current] = taking.values[progress.at]!;

@@ -30,8 +30,8 @@ function listFor(
   const known = isSame ? last.value : undefined;
   if (known !== undefined && context.replayLog === undefined) return known;
   const value = code.run(row, context);
-  // A replay recomputes the array, because it must repeat the same steps. Return the cached array
-  // anyway, since its hash index is already built.
+  // When a paused expression is evaluated again, it must repeat the same steps, so the array has been
+  // recomputed. Return the cached copy anyway, because its hash index is already built.
   if (known !== undefined) return known;
   if (isSame && isArray(value)) {
     context.invariantLists.set(code, { inputs: last.inputs, value }, valueBytes(value));

@@ -70,7 +70,10 @@ export function mapOperands(node: Expression, change: Change): Expression {
   }
 }
 
-/** A range used as the count must remain a range, so only its bounds are mapped. */
+/**
+ * Applies `change` to the count of a quantifier. In `[? 2..4 FILTER …]`, the range must not be replaced
+ * by an array, so `change` is applied only to its bounds.
+ */
 function mapQuantifier(node: Quantifier, change: Change): Quantifier {
   const { count } = node;
   if (count === undefined) return node;

@@ -31,7 +31,8 @@ export class Matches {
     test: (value: Value) => boolean,
     context: EvaluationContext,
   ): boolean {
-    // A replay never takes the fast path, because its control flow must not depend on timing.
+    // Skip the fast path when a paused expression is evaluated again, because that evaluation must not
+    // depend on timing (see `runtime/steps.ts`).
     if (values.length <= shortLengthMax && context.replayLog === undefined) {
       const decided = this.#continue({ values, test, at: 0, matches: 0 }, context);
       if (decided !== undefined) return decided;
@@ -73,7 +74,10 @@ interface Counting {
   matches: number;
 }
 
-/** Tests one element. It has no side effects until the test returns, so it can be replayed. */
+/**
+ * Tests one element. It changes nothing until the test has returned, so it can safely be run again if
+ * the test pauses.
+ */
 function testNext(counting: Counting): void {
   if (counting.test(counting.values[counting.at]!)) counting.matches++;
   counting.at++;

@@ -1,10 +1,7 @@
 // Exact arithmetic for `decimal` columns. At run time a decimal is a number or a string of digits, and
-// has no
-// type of its own. `aql/static-types.ts` infers which expressions are decimals, and replaces their
-// operators
-// with these functions. A result is a number if the operands were numbers and it can be represented
-// exactly.
-// Otherwise it is a string.
+// has no type of its own. `aql/static-types.ts` infers which expressions are decimals, and replaces
+// their operators with these functions. A result is a number if the operands were numbers and it can be
+// represented exactly. Otherwise it is a string.
 
 import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
 import {
@@ -204,16 +201,18 @@ function conversion(name: string, convert: (value: Value) => Value): AqlFunction
 }
 
 /**
- * Converts a decimal string to a double that can replace it in comparisons with decimals of up to 15
- * digits.
+ * Converts a decimal string to a double, for comparison with a column whose decimals have up to 15
+ * digits and are stored as doubles. The comparison gives the same result as it would with the exact
+ * decimal.
  */
 function comparableNumber(value: Value): Value {
   const decimal = typeof value === 'string' ? Decimal.tryFrom(value) : undefined;
   if (decimal === undefined) return value;
   const near = Math.min(Math.max(Number(value), -Number.MAX_VALUE), Number.MAX_VALUE);
   const side = decimal.compare(Decimal.tryFrom(near)!);
-  // Decimals of 15 digits are more than four doubles apart, so moving by one or two doubles cannot
-  // cross one.
+  // If the conversion rounded the value, nudge the double towards the exact value, so that it does not
+  // compare as equal to a stored decimal. The nudge cannot skip another stored decimal: it moves by one
+  // or two doubles, and decimals of 15 digits are more than four doubles apart.
   const step = Math.max(Math.abs(near) * Number.EPSILON, Number.MIN_VALUE);
   return finite(near + side * step) ?? near;
 }

@@ -41,8 +41,9 @@ function shapeIn(value: Value, context: Context): GeoShape {
 }
 
 /**
- * Runs the steps that parse a shape. If they are suspended, they finish outside `withShapes`, so a
- * validation error is passed back as a result and rethrown here.
+ * Parses a shape in time slices. A long parse is finished by the query's scheduler, where `withShapes`
+ * cannot catch its errors. An error about an invalid shape is therefore returned as a value, and thrown
+ * again here.
  */
 function settleShape(steps: Steps<GeoShape>, context: Context): GeoShape {
   const outcome = settle(outcomeOf(steps), context);

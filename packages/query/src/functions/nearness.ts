@@ -18,8 +18,9 @@ function metricNamed(name: Metric['name']): Metric {
 }
 
 /**
- * Defines a function that compares a stored vector with a query vector. The value is always exact. A SORT by it that
- * uses a vector index is approximate only in that it may miss entities.
+ * Defines a function that compares a stored vector with a query vector. The function's value is always
+ * exact. The search is approximate only in that a SORT on this value may use a vector index, which can
+ * miss some entities.
  */
 function nearness(name: string, summary: string): AqlFunction {
   const { measure } = nearnessMetrics.get(name)!;

@@ -12,7 +12,10 @@ import { matchesAcross } from './text.ts';
 
 type Context = EvaluationContext;
 
-/** Pairs the term statistics with the four arguments of each searched attribute. */
+/**
+ * Decodes the arguments of a scoring call. `searched` has four values for each searched attribute, and
+ * `counts` has the term statistics of each attribute.
+ */
 function searchedTexts(counts: Value, searched: readonly Value[]): readonly SearchedText[] {
   return (counts as readonly (readonly number[])[]).map((each, i) => {
     const [text, pattern, analyzer, boost] = searched.slice(i * 4) as [Value, Value, Value, Value];

@@ -55,9 +55,10 @@ function* levenshteinMatch(values: readonly Value[], context: Context): Steps {
 }
 
 /**
- * N-gram similarity (Kondrak, "N-gram similarity and distance", 2005). The positional variant is relative to the longer
- * text and gives partial credit for partly equal n-grams. The other variant is relative to the target and counts only
- * equal n-grams.
+ * Computes n-gram similarity (Kondrak, "N-gram similarity and distance", 2005), in one of two variants.
+ * The plain variant counts equal n-grams, and divides by the number of n-grams in the target. The
+ * positional variant also gives partial credit for n-grams that are partly equal, and divides by the
+ * number in the longer text.
  */
 function* ngramSimilarity(
   values: readonly Value[],

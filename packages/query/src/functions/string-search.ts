@@ -130,8 +130,9 @@ interface Found {
 }
 
 /**
- * Finds the next occurrence of any of several strings, from a position that only increases. The string listed first
- * wins a tie. Each string is searched in a single pass over the text.
+ * Finds successive occurrences of any of several search strings in a text. Each call must start at or
+ * after the position of the previous call, so the text is scanned only once per search string. If two
+ * strings match at the same position, the one listed first wins.
  */
 class Finder {
   readonly #text: string;

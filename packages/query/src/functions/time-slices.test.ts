@@ -6,9 +6,9 @@ import { testContext } from '../expression/testing.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { functionTable } from './table.ts';
 
-// No function may block the event loop, whatever its arguments. The work between two yields is measured by V8's
-// coverage counters, as the execution count of the hottest block. This needs no clock, and detects loops that do not
-// report their work.
+// No function may block the event loop, whatever its arguments. The test measures the work between two
+// yields without a clock: it uses V8's code coverage counters to find how often the busiest block of
+// code ran. This also detects loops that do not report their work.
 
 const size = 4_000;
 const sliceUnits = 1_000;

@@ -87,13 +87,16 @@ interface Match {
   readonly range: IndexRangePlan;
   readonly used: readonly Condition[];
   /**
-   * Whether different values can have the same index token, in which case a scan returns false positives
-   * and duplicates.
+   * Whether the index is on an encrypted attribute and stores the same search token for different
+   * values. A scan can then return false positives and duplicates.
    */
   readonly isLossy: boolean;
 }
 
-/** One field of an index, which holds an attribute's values, or tokens if the attribute is encrypted. */
+/**
+ * One field of an index. It holds an attribute's values or, if the attribute is encrypted, search tokens
+ * (keyed hashes) of the values.
+ */
 interface IndexedPath extends AttributePath {
   readonly search?: IndexedTokens['search'];
 }
@@ -179,7 +182,10 @@ function holdsAllRows(
   });
 }
 
-/** A global index is preferred to a local one of similar selectivity, which would have to ask every shard. */
+/**
+ * The factor by which the cost of a global index is reduced. It makes the optimizer prefer a global
+ * index to a local index of similar selectivity, because a local index must be searched on every shard.
+ */
 const globalCostShare = 0.5;
 
 function singleChoice(scan: ScanNode, match: Match, context: RuleContext): AccessChoice {

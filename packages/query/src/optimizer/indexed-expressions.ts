@@ -1,6 +1,5 @@
 // An expression index is planned like an index on an attribute. Both the index's field and each
-// occurrence of
-// the expression in the query are replaced with the same synthetic attribute.
+// occurrence of the expression in the query are replaced with the same synthetic attribute.
 
 import type { AttributePath, IndexInfo } from '@themisdb/storage';
 import { bindRowExpression } from '../aql/row-expression.ts';

@@ -2,8 +2,9 @@ import type { LimitNode, Pipeline, ScanNode, SortNode } from '../plan/node.ts';
 import { limitAfter } from './rules/sort-limit.ts';
 
 /**
- * A scan whose row order is preserved up to a SORT with LIMIT. If the scan can produce the sort order, the SORT can be
- * removed and the scan stops at the limit.
+ * A scan that is followed by a SORT with LIMIT, with nothing in between that changes the order of the
+ * rows. If an index lets the scan produce rows in the sort order, the SORT can be removed, and the scan
+ * can stop at the limit.
  */
 export interface OrderedScan {
   readonly scan: ScanNode;
@@ -37,7 +38,10 @@ export function findOrderedScan(pipeline: Pipeline): OrderedScan | undefined {
   };
 }
 
-/** Whether a node emits exactly one row per input row. The scan only determines the overall order if it runs once. */
+/**
+ * Whether a node emits exactly one row per input row. Only such nodes may precede the scan. Otherwise
+ * the scan would run several times, and its combined output would not be sorted.
+ */
 function keepsOneRow({ type }: Pipeline[number]): boolean {
   return type === 'let' || type === 'lookup' || type === 'count' || type === 'subquery';
 }

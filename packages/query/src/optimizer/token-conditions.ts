@@ -6,8 +6,9 @@ import { expressionConditions } from './indexed-expressions.ts';
 import type { ScanNode } from '../plan/node.ts';
 
 /**
- * Extracts a filter's conditions for a scan. An index of prefix tokens is unordered, so instead of range bounds it gets
- * the prefix or pattern itself as its lower bound.
+ * Extracts the conditions of a filter that an index scan can use. A prefix search normally becomes a
+ * range with two bounds. That does not work on an encrypted attribute, whose index is not in the order
+ * of the values. In that case, the prefix or LIKE pattern itself is passed on as the lower bound.
  */
 export function scanConditions(filter: Expression, scan: ScanNode): Condition[] {
   const { collection, variable } = scan;

@@ -11,8 +11,9 @@ import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
  * rules build new ones.
  *
  * All names in a plan's expressions are resolved. A `Reference` names a variable that is unique in the whole query
- * (`x~2` is the second variable called `x`), a bind parameter (`@name`) or a hoisted value (`#3`). Subqueries are
- * separate nodes that precede their use, so expressions are always synchronous.
+ * (`x~2` is the second variable called `x`), a bind parameter (`@name`) or a temporary variable (`#3`).
+ * A subquery is a separate node that runs first and stores its result in a temporary variable, so
+ * expressions are always synchronous.
  */
 export type PlanNode =
   | ScanNode
@@ -69,8 +70,9 @@ export interface Route extends EqualBound {
 }
 
 /**
- * Runs the first part of a query on every shard and concatenates the rows. The body starts with a scan. If it ends with
- * a COLLECT, that has the stage `partial`.
+ * Runs the first part of a query (`body`) on every shard, and concatenates the rows. The body starts
+ * with a scan. It may end with a COLLECT, which then computes only partial aggregates that a later node
+ * merges.
  */
 export interface GatherNode extends NodeBase {
   readonly type: 'gather';
@@ -151,7 +153,10 @@ export interface RangeBound {
   readonly inclusive: boolean;
 }
 
-/** An access path that the index kind plans and executes itself. The source filters are still rechecked. */
+/**
+ * An access path that is planned and executed by the index type itself, such as a geo search. The
+ * filters from which it was derived are still evaluated on each row.
+ */
 export interface KindAccess extends IndexPlan {
   readonly type: 'kind';
   readonly index: IndexInfo;
@@ -173,7 +178,10 @@ export interface SearchAccess {
   readonly rows?: number | undefined;
   /** The filters that the index can evaluate (`SearchRequest.where`). */
   readonly where?: Expression | undefined;
-  /** A pre-filter that includes every row that can pass the filters. */
+  /**
+   * A scan of another index that finds every row that can pass the filters. The search can be restricted
+   * to those rows.
+   */
   readonly within?: SearchLimits | undefined;
   /** The description in EXPLAIN, such as "nearest to @q by cosine". */
   readonly text: string;

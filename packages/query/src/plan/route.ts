@@ -3,8 +3,9 @@ import type { Route, ScanNode } from './node.ts';
 import { variablesOf } from './variables.ts';
 
 /**
- * Returns the route that a scan uses. A hash join builds its table once, so it can only use a route that
- * is the same for all rows.
+ * Returns the condition (route) from which a scan computes the shard key values to read, if there is
+ * one. A hash join builds its table only once, so it can use only a condition whose value is the same
+ * for all outer rows.
  */
 export function routeOf({ access, routes }: ScanNode): Route | undefined {
   if (access.type === 'primary') return undefined;

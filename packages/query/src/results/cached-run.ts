@@ -24,9 +24,10 @@ type Batches = AsyncGenerator<Value[], void>;
 const bookkeepingBytes = 500;
 
 /**
- * One execution of a query that uses the result cache. Entries are validated on use, never invalidated: the run takes a
- * snapshot as usual, and uses a cached result only if every source collection has the same version in that snapshot. A
- * cached result is therefore as fresh as a computed one, and the caller's transaction still checks permissions.
+ * One execution of a query that uses the result cache. Writes never invalidate cache entries. Instead,
+ * the run takes a snapshot as usual, and checks that every collection behind the cached result still has
+ * the same version in that snapshot. A cached result is therefore as fresh as a computed one, and the
+ * caller's transaction still checks permissions.
  */
 export class CachedRun {
   readonly #deps: CachedRunDeps;
@@ -71,7 +72,8 @@ export class CachedRun {
     const collectionVersions = await this.#collectionVersionsOf(this.#read);
     if (collectionVersions === undefined) return yield* computed;
     let result = await this.#find();
-    // Only coalesce with a run that sees the same collection versions.
+    // Identical queries that run at the same time share one computation, but only if they see the same
+    // collection versions.
     const flightKey = `${this.#key}${[...collectionVersions.values()].join()}`;
     const flight = cache.flights.get(flightKey);
     if (result === undefined && flight !== undefined) {
@@ -126,8 +128,11 @@ export class CachedRun {
   }
 
   /**
-   * Buffers batches until the result is complete, and then caches it, or until it is too large to cache. No batch is
-   * delivered before then, so that coalesced queries never wait for a slow consumer. Returns the buffered batches.
+   * Buffers the result batches, and caches the result once it is complete. Buffering stops early if the
+   * result becomes too large to cache. Returns the buffered batches.
+   *
+   * No batch is delivered in the meantime. Identical queries may be waiting for this result, and a slow
+   * client must not delay them.
    */
   async #fill(execution: Execution, computed: Batches, held: HeldMemory): Promise<Value[][]> {
     const { cache, memoryLimit } = this.#deps;
@@ -158,7 +163,10 @@ export class CachedRun {
     return batches;
   }
 
-  /** Undefined if a collection has no version, or if the caller's catalog has changed since planning. */
+  /**
+   * Returns the current versions of the collections. Returns undefined if the result must not be cached,
+   * because a collection reports no version or the caller's catalog has changed since planning.
+   */
   async #collectionVersionsOf(
     collectionIds: Iterable<number>,
   ): Promise<CollectionVersions | undefined> {

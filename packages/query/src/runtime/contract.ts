@@ -39,7 +39,10 @@ export interface EvaluationContext {
   nextTimeSlice(): void;
   /** Whether the caller handles `EvaluationSuspended`. If not, long computations run to completion without yielding. */
   readonly canPause: boolean;
-  /** Set while a suspended expression is being replayed. */
+  /**
+   * Set while an expression that was paused is being evaluated again. It holds the results that were
+   * already computed (see `steps.ts`).
+   */
   replayLog: ReplayLog | undefined;
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
@@ -49,7 +52,10 @@ export interface EvaluationContext {
 /** An array and the register values that it was computed from. */
 export interface InvariantList {
   readonly inputs: readonly Value[];
-  /** The cached array. It is stored only after the same inputs have occurred twice. */
+  /**
+   * The cached array. It is stored only once the same inputs have occurred twice, so that an array that
+   * differs for every row is never cached.
+   */
   readonly value: Value | undefined;
 }
 
@@ -61,7 +67,10 @@ export interface CompileScope {
    * The register that holds `variable.steps…`, if a scan projects that path. The compiler tries the longest path first.
    */
   projection(variable: string, steps: readonly string[]): number | undefined;
-  /** The register the planner filled for a hoisted node (subquery, DOCUMENT() …). */
+  /**
+   * Returns the register that holds the result of a subquery or DOCUMENT() call, which an earlier
+   * operator has computed.
+   */
   hoisted(node: Expression): number | undefined;
   /** A fresh register, for CURRENT in inline expressions and quantifier variables. */
   allocate(): number;

@@ -52,7 +52,8 @@ export function remainder(a: Numeric, b: Numeric): Numeric {
 export function power(base: Numeric, exponent: Numeric): Numeric {
   const near = Number(base) ** Number(exponent);
   const isExact = isInteger(base) && isInteger(exponent) && exponent >= 0;
-  // Results above 2^65 cannot fit in 64 bits. In the remaining cases the exponent is small, or the base is 0 or 1.
+  // Use the floating-point result unless it is an integer between 2^53 and 2^65, which may need all 64
+  // bits. Limiting the size of the result also keeps the exact bigint computation cheap.
   if (!isExact || Math.abs(near) < unsafe || !(Math.abs(near) < 2 ** 65)) return fromDouble(near);
   return fromInteger(BigInt(base) ** BigInt(exponent));
 }

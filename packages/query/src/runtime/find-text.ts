@@ -44,8 +44,8 @@ function* findLong(
   const unitAt = (of: string, i: number): number =>
     of.charCodeAt(backwards ? of.length - 1 - i : i);
   context.charge(search.length * 4);
-  // The failure function: the length of the longest proper prefix of `search` that is a suffix of its first i + 1
-  // units.
+  // The KMP failure function. If a mismatch follows i + 1 matched units, `borders[i]` of them can be
+  // kept as the start of the next match. For "abab", the table is [0, 0, 1, 2].
   const borders = new Int32Array(search.length);
   for (let i = 1, length = 0; i < search.length; i++) {
     while (length > 0 && unitAt(search, i) !== unitAt(search, length))

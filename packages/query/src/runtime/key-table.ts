@@ -64,7 +64,10 @@ const partsCount = 64;
 const slotBits = 12;
 const slotsCount = 1 << slotBits;
 
-/** Partition shares rise linearly, so that the last partition gets twice as many keys as the first. */
+/**
+ * Maps a few bits of a key's hash to a partition. Later partitions get more hash values, up to twice as
+ * many as the first, so that the partitions do not all rehash at once.
+ */
 const partOfSlot = Uint8Array.from({ length: slotsCount }, (_, slot) =>
   Math.floor(partsCount * Math.log2(1 + slot / slotsCount)),
 );

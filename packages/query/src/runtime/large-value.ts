@@ -14,8 +14,8 @@ export function isSmall(value: Value): boolean {
 }
 
 /**
- * Like `isSmall`, but also accounts for the work on a small value, because many of them add up in a long
- * expression.
+ * Like `isSmall`, but if the value is small, also reports the work of processing it. That work is tiny,
+ * but it adds up in an expression that processes many values.
  */
 export function countIfSmall(value: Value, context: EvaluationContext): boolean {
   const left = roomLeft(value, smallMax);

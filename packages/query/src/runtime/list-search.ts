@@ -42,7 +42,8 @@ export function indexOfValue(
     }
     if (list.every((item) => !isContainer(item))) return -1;
   }
-  // A replay must consume its log in the same order, so only first evaluations take the fast path.
+  // Skip the fast path when a paused expression is evaluated again. That evaluation must repeat the
+  // steps of the first one, when the index may not have existed yet.
   const known = context.replayLog === undefined ? context.listIndexes.get(list) : undefined;
   if (known !== undefined) return known.get(keyOf(value, context)) ?? -1;
   return settle(search(list, value, context), context);

@@ -35,7 +35,10 @@ export class EvaluationSuspended extends Error {
 /** The intermediate results of a replayed expression, in the order in which it requests them. */
 export class ReplayLog {
   readonly #values: unknown[] = [];
-  /** The completed parts (see `pausingAfter`), by the position at which they began. */
+  /**
+   * The subexpressions (see `pausingAfter`) that have been fully evaluated, keyed by the log position at
+   * which each began.
+   */
   readonly #parts = new Map<number, { run: Evaluate; value: Value; end: number }>();
   #position = 0;
 
@@ -48,7 +51,10 @@ export class ReplayLog {
     this.#position = 0;
   }
 
-  /** Evaluates a part of the expression, or skips it with all its logged results if it was completed before. */
+  /**
+   * Evaluates a subexpression. If an earlier attempt has already completed it, returns the saved value
+   * and skips the log entries that belong to it.
+   */
   recallPart(run: Evaluate, row: Row, context: EvaluationContext): Value {
     const start = this.#position;
     const known = this.#parts.get(start);

@@ -17,7 +17,10 @@ import { settle, type Steps } from './steps.ts';
  */
 export type ValueKey = null | boolean | Numeric | string;
 
-/** The prefix of keys that encode a non-primitive value. Strings that start with it are encoded too. */
+/**
+ * The first character of the key of an array or object. A string that happens to start with this
+ * character is encoded too, so that it cannot collide with such a key.
+ */
 const mark = '\u0000';
 
 export function valueKey(value: Value): ValueKey {

@@ -1,7 +1,9 @@
 /**
- * The multiplier of the process number in a node ID: process 2 of node 3 has the ID 2003. A new cluster
- * places the replicas of a shard on consecutive IDs, and this numbering puts consecutive IDs on
- * different machines.
+ * Each process of a node has its own node ID: process 2 of node 3 has the ID 2003. This is the factor
+ * for the process number.
+ *
+ * The process number comes first so that consecutive IDs belong to different machines. That matters
+ * because a new cluster places the replicas of a shard on consecutive IDs.
  */
 const stride = 1000;
 

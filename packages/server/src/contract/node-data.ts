@@ -17,7 +17,7 @@ export interface NodeData extends DatabaseDeps {
   readonly shards: ReadonlyMap<number, Replica>;
   /** The replica of shard 1. */
   readonly replica: Replica;
-  /** This node's latest view of which shard owns which ring tokens. */
+  /** This node's latest copy of the shard map, which assigns each range of the hash ring to a shard. */
   readonly shardMap: ShardMap;
   /** The number of shards known to this node, including those of which it has no replica. */
   readonly shardCount: number;

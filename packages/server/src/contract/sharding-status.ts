@@ -15,7 +15,8 @@ export interface ClusterGrowth {
   /** Returns the manager, and starts it first if necessary. */
   startManager(): Promise<Manager>;
   /**
-   * Opens the peer port before a node is registered, provided that this node's own address is known by then.
+   * Called before a node is added to the cluster's list of addresses. Opens this node's port for peer
+   * connections, provided that its own address is already known or is the one being registered.
    * @throws MEMBER_CHANGE_REFUSED if the port is in use.
    */
   listenForPeers(registered: NodeAddress): Promise<void>;

@@ -46,7 +46,10 @@ export class CertificateFolder {
   #current: Certificates;
   #seen: string;
   #settings: NodeSettings | undefined;
-  /** The profile from the most recent certificate of each other member, by node ID. */
+  /**
+   * For each other cluster member, by node ID, the restrictions in the certificate that it presented
+   * most recently.
+   */
   readonly members: Map<number, Profile> = new Map<number, Profile>();
   #isClosed = false;
   readonly #connections = new Map<Socket, Watched>();
@@ -154,9 +157,9 @@ export class CertificateFolder {
     const expires = new Date(this.#current.expiresMs).toISOString();
     log.write('info', 'new certificates are in force', { expires });
     for (const listener of this.#listeners) listener(this.#current);
-    // Close the connections whose certificate authority has been removed. If this node's restrictions
-    // have changed, also close the connections to other nodes, which learn of them only in a new
-    // handshake.
+    // Close the connections whose certificate authority has been removed. If the restrictions in this
+    // node's own certificate have changed, also close the connections to other nodes. Those nodes see
+    // the new certificate only when they reconnect.
     const hasNewLimits = JSON.stringify(this.#current.identity) !== before;
     for (const [socket, { certificate }] of this.#connections) {
       const kind = this.#current.identify(certificate)?.kind;

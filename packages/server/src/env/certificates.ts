@@ -80,8 +80,9 @@ export class Certificates {
   }
 
   /**
-   * Returns the context of the publicly issued `http.crt` if only that certificate covers the requested
-   * server name (SNI).
+   * Chooses the certificate for the server name that a client requests (SNI). Returns the TLS context of
+   * `http.crt`, a certificate from a public CA, if it covers that name and the node's own certificate
+   * does not.
    */
   publicContext(name: string): SecureContext | undefined {
     if (this.#ownHosts.includes(name) || !/^[\w.-]+$/.test(name)) return undefined;

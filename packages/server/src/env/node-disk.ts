@@ -148,9 +148,9 @@ class NodeFile implements DiskFile {
   }
 
   /**
-   * Preallocates space by writing and syncing zeros. With ftruncate alone, the space is not reserved, so
-   * a later write could hit a full disk, and the first write to each block changes metadata that the
-   * sync must commit too.
+   * Preallocates space by writing and syncing zeros. Using ftruncate would have two drawbacks. It does
+   * not reserve the space, so a later write could still find the disk full. And the first write to each
+   * block would change file metadata, which makes the following sync slower.
    *
    * Median latency on ext4 of a 6.4 kB write plus fdatasync in a 64 MiB file: 0.28 ms in a growing file,
    * 0.22 ms after ftruncate, 0.15 ms after zeros. Writing the zeros takes 60 to 240 ms.

@@ -3,8 +3,8 @@ import type { Services } from '../http/routing/services.ts';
 const everyMs = 10_000;
 
 /**
- * On the leader, periodically collects login activity from all nodes and saves it, so that requests need
- * not write it.
+ * Keeps logins that are in use from expiring. Each node tracks in memory when a login was last used. The
+ * leader periodically collects these times and saves them, so that requests cause no writes.
  */
 export function keepLoginsAlive(services: Services): void {
   const { env, stopping } = services;

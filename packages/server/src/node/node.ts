@@ -450,7 +450,8 @@ function makeServices(
     isCutOff: () => !data.replica.status().leader,
     env,
     database,
-    // Every node audits the revocation, because the node that accepted it may be the one being revoked.
+    // Every node writes the revocation to its own audit log. The log of the node that accepted the
+    // request is not enough, because that node may be the compromised one.
     onRevoked: ({ who, serial, reason }) =>
       audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
   });

@@ -11,7 +11,10 @@ export interface RoutingTable {
   readonly nodes: readonly NodeAddress[];
   /** The IDs of the nodes that are ready for requests. */
   readonly ready: readonly number[];
-  /** Sorted by first ring token, which is written as 16 hexadecimal digits. */
+  /**
+   * The ranges of the hash ring with their leaders, in ascending order. `first` is the start of the
+   * range, as 16 hexadecimal digits.
+   */
   readonly ranges: readonly { readonly first: string; readonly leader?: number | undefined }[];
   /** The serial numbers of revoked certificates. */
   readonly revoked: readonly string[];

@@ -130,8 +130,8 @@ test('a leader whose clock jumps serves by cluster time, and reports its offset'
     400,
   );
 
-  // After all clocks have jumped, one confirmation sent to any node releases the retention hold on
-  // every node.
+  // After the clocks have jumped, every node stops expiring data. Confirming the time on any one node
+  // must resume expiry on all of them.
   const held = async (): Promise<boolean[]> =>
     (await leader.send('GET', '/api/admin/clock')).json.nodes.map(
       (node: object) => 'retention_time' in node,

@@ -21,9 +21,9 @@ export interface ProcessSlot {
 }
 
 /**
- * The default number of shards per process. More shards keep shard 1 small, which matters because it is
- * replicated to every process. Fewer shards make queries cheaper, because a query may have to contact
- * all of them.
+ * The default number of shards per process, which is a compromise. With more shards, shard 1 holds less
+ * of the data, which helps because every process has a replica of shard 1. With fewer shards, a query
+ * that must contact all shards is cheaper.
  */
 const shardsPerProcess = 4;
 

@@ -42,13 +42,17 @@ export const capabilitiesFor: Readonly<Record<MemberChange['type'], readonly Cap
   replace: ['add_shard', 'remove_shard'],
 };
 
-/** Serializes a signed request as a proof, which is distributed with the cluster state. */
+/**
+ * Serializes a signed request, so that it can be stored in the cluster state. Other nodes use it as
+ * proof that an operator authorized the change.
+ */
 export function proofOf(request: SignedRequest): string {
   return JSON.stringify(signed.parse(request));
 }
 
 /**
- * Verifies a proof received from another node, and returns the operation that it authorizes.
+ * Verifies a serialized signed request that another node has presented as proof of authorization.
+ * Returns the operation that the operator signed.
  *
  * @throws SIGNATURE_INVALID, CAPABILITY_DENIED
  */
@@ -123,7 +127,10 @@ export function reshardingOf(
   return { type: 'move', from: shardOf(from), to: shardOf(to), range };
 }
 
-/** Parses a hexadecimal ring token, padding it to 16 digits with `fill`. */
+/**
+ * Parses a position on the hash ring from hexadecimal digits. A shorter text is padded to 16 digits with
+ * `fill`.
+ */
 function tokenOf(text: string, fill: '0' | 'f'): bigint {
   return BigInt(`0x${text.replace(/^0x/i, '').padEnd(16, fill)}`);
 }

@@ -40,7 +40,10 @@ import { proofOf, readProof } from './read-proof.ts';
  * 2. A job passes `check` only with the plan that was bound to its request, and only while the signer's
  * certificate is still trusted.
  */
-/** A signed request as stored, under the home key of its nonce. */
+/**
+ * A signed request as it is stored. Its key is derived from its nonce (see `homeKey`), so that a replay
+ * finds it.
+ */
 export interface AcceptedRequest extends SignedRequest, VerifiedRequest {
   /** The plan of the job that this request started, serialized by `planOf`. */
   readonly plan?: string;
@@ -81,8 +84,8 @@ export class SignedRequests implements JobAuthorizer {
     const accepted = { ...request, ...verifySignedRequest(request, needed, this.#trust) };
     const { nonce } = accepted;
     const key = homeKey(nonce);
-    // This fails unless this node leads the first shard, so other nodes forward the request with its
-    // nonce unspent.
+    // `prepare` fails unless this node is the leader of shard 1. The nonce has not been recorded yet at
+    // this point, so the request can still be forwarded to the leader.
     await this.prepare();
     await this.#database.transaction(async (transaction) => {
       const requests = transaction.collection(collectionName);

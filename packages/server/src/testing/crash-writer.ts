@@ -1,6 +1,6 @@
 // A process that writes as fast as it can until it is killed, and prints each write that was
-// acknowledged. Arguments: data folder, first number. Each writer owns its keys and works one
-// operation at a time, so at most one operation of each is in doubt.
+// acknowledged. Arguments: data folder, first number. Each writer has its own keys and performs one
+// operation at a time, so a crash leaves at most one operation per writer with an unknown outcome.
 import { writeSync } from 'node:fs';
 import { open } from '../node/storage/open.ts';
 

@@ -71,7 +71,7 @@ async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Pr
       .map(([uuid, value]) => [uuid, isKeyed === true ? decimalSortKey(value) : value])
       .filter(([, value]) => value !== null || !index.sparse);
     const found = [];
-    // Only lookups by value read the global entries.
+    // A global index is used only for equality lookups, so it has to be checked one value at a time.
     const lookups = index.global
       ? new Map(wanted.map(([, value]) => [stringifyJson(value!), [value!]])).values()
       : [[]];

@@ -1,6 +1,5 @@
 // The operations of the model-based test. Each operation is generated at random, and defines both its
-// call to
-// the embedded API and its effect on the model. To cover a new feature, add an operation here.
+// call to the embedded API and its effect on the model. To cover a new feature, add an operation here.
 
 import { objectFrom, type Prng, type Value } from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';

@@ -1,6 +1,6 @@
 import type { SlotHit } from '@themisdb/storage';
 
-/** Orders hits by descending score, and breaks ties by collection order. */
+/** Orders hits by descending score. Hits with equal scores are in the order of a collection scan. */
 export type HitOrder = (a: SlotHit, b: SlotHit) => number;
 
 /** Collects the top k hits in a heap whose root is the worst of them. */

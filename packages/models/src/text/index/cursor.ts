@@ -8,7 +8,7 @@ export interface Cursor {
   seek(target: number): void;
 }
 
-/** A cursor over an explicit list of slots. */
+/** A cursor over an explicit list of slots (document numbers). */
 export class ListCursor implements Cursor {
   readonly #slots: Uint32Array;
   readonly #counts: Uint32Array;
@@ -40,7 +40,7 @@ export class ListCursor implements Cursor {
   }
 }
 
-/** A cursor over all slots below a bound. */
+/** A cursor over all slots (document numbers) below a bound. */
 export class AllSlotsCursor implements Cursor {
   slot: number;
   readonly #end: number;
@@ -83,7 +83,10 @@ export class IntersectionCursor implements Cursor {
   }
 }
 
-/** The slots that occur in at least `needed` of the cursors. No cursor advances past the current slot. */
+/**
+ * A cursor over the slots (document numbers) that occur in at least `needed` of the given cursors. It
+ * never advances those cursors beyond its own current slot.
+ */
 export class MinMatchCursor implements Cursor {
   slot: number = 0;
   readonly #cursors: readonly Cursor[];
@@ -118,7 +121,10 @@ export class MinMatchCursor implements Cursor {
   }
 }
 
-/** The slots of one cursor, minus those of the others. */
+/**
+ * A cursor over the slots (document numbers) that occur in one cursor but in none of the excluded
+ * cursors.
+ */
 export class ExclusionCursor implements Cursor {
   readonly #cursor: Cursor;
   readonly #excluded: readonly Cursor[];

@@ -1,6 +1,6 @@
 import { detached } from '../memoize.ts';
 
-/** New terms are sorted in runs of this length. */
+/** Each time this many new terms have been added, they are sorted as one group (a run). */
 const runLength = 4096;
 
 /**
@@ -10,7 +10,10 @@ const runLength = 4096;
 export class Dictionary {
   readonly terms: string[] = [''];
   readonly #ids = new Map<string, number>();
-  /** Term ids in runs of `runLength`, each sorted by term. Newer terms are searched linearly. */
+  /**
+   * The term ids in groups of `runLength`. Each group is sorted by term, for prefix searches. The newest
+   * terms are not in a group yet, and are searched linearly.
+   */
   readonly #runs: Uint32Array[] = [];
   /** The total length of all terms, in UTF-16 units. */
   units = 0;

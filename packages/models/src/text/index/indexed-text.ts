@@ -24,7 +24,10 @@ export class IndexedText {
     this.analyzer = analyzer;
   }
 
-  /** Indexes the next slot. A long text takes several time slices. */
+  /**
+   * Indexes the attribute of the next document, whose number in the index is `slot`. A long text takes
+   * several time slices.
+   */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
     this.words.begin(slot);
     if (typeof value === 'string' && this.analyzer.tokens.spellingOf !== undefined)
@@ -54,7 +57,10 @@ export class IndexedText {
     }
   }
 
-  /** Returns the exact frequency of a term in a slot, given the capped `count` of its posting. */
+  /**
+   * Returns how often a term occurs in a document. `count` is the frequency stored in the posting list,
+   * which is capped at `countMax`, so higher frequencies are recounted.
+   */
   occurrences(term: number, slot: number, count: number): number {
     if (count < countMax) return count;
     let exact = 0;

@@ -7,12 +7,15 @@ import type { IndexedText } from './indexed-text.ts';
 import { countMax, noSlot, type PostingsReader } from './postings.ts';
 import type { Selection } from './vocabulary.ts';
 
-/** Iterates over the slots that match a pattern leaf. `count` is the frequency in the current slot. */
+/**
+ * Iterates over the documents that match one leaf (a word or phrase) of a search pattern. `count` is the
+ * number of matches in the current document.
+ */
 export interface LeafCursor extends Cursor {
   readonly count: number;
 }
 
-/** Opens cursors for one pattern leaf. */
+/** Opens cursors over the documents that match one leaf (a word or phrase) of a search pattern. */
 export interface LeafSource {
   readonly length: number;
   /** The term id, if the leaf matches exactly one term. */
@@ -26,14 +29,18 @@ function listSource(slots: Uint32Array, counts: Uint32Array): LeafSource {
   return { length: slots.length, open: () => new ListCursor(slots, counts) };
 }
 
-/** Resolves a pattern leaf against the index, ignoring slots from `end` on. */
+/**
+ * Looks up one leaf (a word or phrase) of a search pattern in the index. Documents numbered `end` or
+ * higher are ignored.
+ */
 export function* leafSource(
   leaf: LeafMatcher,
   text: IndexedText,
   end: number,
   meter: Meter,
 ): Steps<LeafSource> {
-  // Account for allocating an array with one element per slot, which leaves other than plain terms need.
+  // Any leaf other than a plain term needs an array with one element per document. Count the work of
+  // allocating it.
   if (leaf.type !== 'terms' && meter.work(end >> 3)) yield;
   switch (leaf.type) {
     case 'terms':
@@ -64,8 +71,9 @@ export function* leafSource(
 }
 
 /**
- * Opens a source for the selected words. The postings are sufficient, unless only some written forms of
- * a term are selected.
+ * Finds the documents that contain any of the selected words. Posting lists are stored per stem, so they
+ * are usually enough. If only some words with a given stem are selected ("running" but not "runs"), the
+ * words of each document must be checked too.
  */
 function* selectionSource(
   selection: Selection,
@@ -125,7 +133,7 @@ function* addPostings(
   }
 }
 
-/** Accumulates the number of occurrences in each slot. Slots may be added in any order. */
+/** Counts occurrences per slot (document number). Slots may be added in any order. */
 class Occurrences {
   readonly #counts: Uint32Array;
   #length = 0;
@@ -177,8 +185,8 @@ class TermCursor implements LeafCursor {
 }
 
 /**
- * Finds a phrase: intersects the postings of its parts, then checks the word positions in each candidate
- * slot.
+ * Finds a phrase. It intersects the posting lists of the phrase's words, and then checks the word
+ * positions in each remaining document.
  */
 function* phraseSource(
   parts: readonly PhrasePart[],

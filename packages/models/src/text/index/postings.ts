@@ -1,19 +1,25 @@
 import { assert } from '@themisdb/base';
 
 const pageCells = 0x10000;
-/** The capacities of a term's successive chunks. The last size repeats. */
+/**
+ * A posting list is a chain of chunks. These are the capacities of its first, second and later chunks;
+ * the last capacity is used for all further chunks.
+ */
 const chunkSizes = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096];
 
 /** The cap on a stored term frequency. Higher frequencies are counted from `SlotWords`. */
 export const countMax = 255;
 
-/** The offsets of a term's fields, which are adjacent so that adding a posting touches one cache line. */
+/**
+ * Each term has a fixed-size header, and these are the offsets of its fields. The fields are adjacent,
+ * so that adding a posting touches only one cache line.
+ */
 const field = {
   /** The first chunk. */
   first: 0,
   /**
-   * `link` is the cell after the last chunk. `level` is that chunk's size, as an index into
-   * `chunkSizes`.
+   * `link` is the cell at the end of the last chunk, which will point to the next chunk. `level` is the
+   * size of the last chunk, as an index into `chunkSizes`.
    */
   link: 1,
   level: 2,
@@ -21,7 +27,7 @@ const field = {
   next: 3,
   length: 4,
   lastSlot: 5,
-  /** The highest frequency in any slot, capped at `countMax`. */
+  /** The term's highest frequency in any one document, capped at `countMax`. */
   most: 6,
 } as const;
 const termCells = 8;
@@ -32,16 +38,17 @@ interface Page {
 }
 
 /**
- * Posting lists: for each term, the ascending slots that contain it, with frequencies. They are
- * append-only, because slots only increase. Each list is a chain of linked chunks in shared pages, at 5
- * bytes per posting.
+ * The posting lists of an inverted index. For each term, they list the slots (document numbers) that
+ * contain it, in ascending order and with the term's frequency. New documents get ever higher slots, so
+ * the lists are append-only. Each list is a chain of chunks in shared pages, and a posting takes 5
+ * bytes.
  */
 export class Postings {
   readonly #pages: Page[] = [];
   #end = 0;
   #terms = new Uint32Array(512 * termCells);
 
-  /** Records one more occurrence of a term in the newest slot. */
+  /** Records one more occurrence of a term in the document `slot`, which must be the newest document. */
   add(term: number, slot: number): void {
     const own = term * termCells;
     if (own >= this.#terms.length) this.#grow(own);
@@ -62,7 +69,7 @@ export class Postings {
     terms[own + field.lastSlot] = slot;
   }
 
-  /** Returns the number of slots that contain a term. */
+  /** Returns the number of documents that contain a term. */
   lengthOf(term: number): number {
     return this.#terms[term * termCells + field.length] ?? 0;
   }
@@ -123,7 +130,10 @@ function newPage(): Page {
   return { slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells).fill(1) };
 }
 
-/** A sentinel above every slot, which marks an exhausted reader. */
+/**
+ * A value above every real slot (document number). A reader has this slot once it has reached the end of
+ * its list.
+ */
 export const noSlot = 0x7fff_ffff;
 
 /** Reads the postings of a term. Those appended after it was opened are left out. */

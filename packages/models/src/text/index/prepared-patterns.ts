@@ -9,7 +9,7 @@ import type { IndexedText } from './indexed-text.ts';
 import { leafSource, type LeafSource } from './leaf-source.ts';
 import { patternsIn, type AttributePattern, type TextCondition } from './text-query.ts';
 
-/** A pattern whose leaves have been resolved against the index. */
+/** A search pattern whose words and phrases have been looked up in the index. */
 export interface PreparedPattern {
   readonly text: IndexedText;
   readonly pattern: Pattern;
@@ -25,7 +25,10 @@ const cacheSize = 4;
 /** Resolves patterns against the index, and computes their statistics. */
 export class PreparedPatterns {
   readonly #textOf: (path: readonly string[]) => IndexedText;
-  /** Keyed by attribute, pattern and end slot. */
+  /**
+   * The cache key consists of the attribute, the pattern and the number of documents that the search can
+   * see.
+   */
   readonly #cache: LRUCache<string, PreparedPattern>;
   /** The most recent document and word counts of each attribute. */
   readonly #totals = new WeakMap<IndexedText, Totals>();
@@ -52,7 +55,10 @@ export class PreparedPatterns {
     return prepared;
   }
 
-  /** Returns the scoring statistics of the visible slots; see `scorersOf`. */
+  /**
+   * Returns the statistics that relevance scores need, counted over the documents in `visible`.
+   * `scorersOf` describes the format.
+   */
   *countsIn(given: AttributePattern, visible: SlotSet, meter: Meter): Steps<readonly number[]> {
     const { text, sources } = yield* this.prepare(given, visible.end, meter);
     const { documents, words } = yield* this.#totalsOf(text, visible, meter);
@@ -61,7 +67,7 @@ export class PreparedPatterns {
     return counts;
   }
 
-  /** Estimates the number of slots that match a condition. */
+  /** Estimates the number of documents that match a condition. */
   estimate(condition: TextCondition): number {
     if ('all' in condition) return Math.min(...condition.all.map((each) => this.estimate(each)));
     if ('any' in condition) {
@@ -75,8 +81,8 @@ export class PreparedPatterns {
       .filter(isWanted)
       .map((leaf) => texts.reduce((sum, each) => sum + estimateLeaf(leaf, each), 0))
       .sort((a, b) => a - b);
-    // If several words are required, the rarer ones bound the matches. If one is enough, their counts
-    // add up.
+    // If a document must contain several words, the rarer words limit the number of matches. If any one
+    // word is enough, the estimate is the sum of the counts of all words.
     if (needed > 1) return counts[counts.length - needed] ?? 0;
     return needed <= 0 ? text.words.slots : counts.reduce((sum, count) => sum + count, 0);
   }

@@ -1,12 +1,16 @@
 import { assert } from '@themisdb/base';
 
 const pageBytes = 0x10_0000;
-/** Marks a position increment other than 1. No word has this id. */
+/**
+ * A marker in the list of word ids. It is used where a word does not directly follow the previous one,
+ * for example after a dropped stop word. No real word has this id.
+ */
 const jump = 0;
 
 /**
- * A forward index: the word ids (see `Vocabulary`) of each slot in text order, as varints of 1 to 3 bytes. It supplies word
- * positions and written forms, which the postings do not store.
+ * A forward index: for each slot (document number), the ids of the document's words in text order. It
+ * supplies word positions and unstemmed words, which the posting lists do not store. The ids come from
+ * `Vocabulary`, and are stored as varints of 1 to 3 bytes.
  */
 export class SlotWords {
   readonly #pages: Uint8Array[] = [];
@@ -18,7 +22,7 @@ export class SlotWords {
   slots = 0;
   #position = -1;
 
-  /** Starts a slot. Its words must then be added in position order. */
+  /** Starts the next document. Its words must then be added in position order. */
   begin(slot: number): void {
     assert(slot === this.slots, 'slots rise by one');
     if (slot === this.#starts.length) {

@@ -72,11 +72,11 @@ class TextIndex implements InMemoryIndex {
   readonly #texts: readonly IndexedText[];
   readonly #patterns: PreparedPatterns;
   readonly #meter = new Slices();
-  /** The attribute values of slots that are queued for indexing. */
+  /** The attribute values of the documents that are waiting to be indexed. */
   #put: (readonly Value[])[] = [];
   /** The total length of the queued texts, in UTF-16 units. */
   #queuedUnits = 0;
-  /** The number of slots received, and the number already indexed. */
+  /** `#slots` counts the documents received so far, and `#done` counts those that are already indexed. */
   #slots = 0;
   #done = 0;
   #adding: Steps<void> | undefined;
@@ -146,7 +146,7 @@ class TextIndex implements InMemoryIndex {
     return this.#texts.reduce((sum, text) => sum + text.bytes, this.#queuedUnits);
   }
 
-  /** Indexes the queued slots below `end`, which must happen before they are searched. */
+  /** Indexes the waiting documents whose number is below `end`. Call this before searching them. */
   *#indexQueued(end: number): Generator<[], void> {
     while (this.#done < end) {
       this.work();

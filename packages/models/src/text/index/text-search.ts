@@ -24,7 +24,10 @@ import {
 } from './text-query.ts';
 import { searchWindows, type SearchedWord, type WindowQuery } from './window-search.ts';
 
-/** The leaves of one scored pattern, which advance in step with the condition's cursor. */
+/**
+ * The cursors that supply term frequencies for scoring one pattern. They are advanced to each document
+ * that matches the query's condition.
+ */
 interface ScoredLeaves {
   readonly text: IndexedText;
   readonly boost: number;
@@ -34,7 +37,10 @@ interface ScoredLeaves {
 /** The number of hits per batch if the query has no limit. */
 const hitsDefault = 1000;
 
-/** Finds the slots that match a query. It yields an empty list at the end of each time slice. */
+/**
+ * Finds the documents that match a query. Its generators yield an empty list at the end of each time
+ * slice, so that the caller can pause.
+ */
 export class TextSearch {
   readonly #patterns: PreparedPatterns;
   readonly #query: TextQuery;
@@ -106,8 +112,9 @@ export class TextSearch {
   }
 
   /**
-   * Converts the query for `searchWindows` if it is a plain disjunction of terms, or requires some terms
-   * of one attribute. Otherwise returns undefined.
+   * Converts the query to the input of the faster `searchWindows`, if possible. That works for a query
+   * that matches any of several words, and for one that requires a number of words in a single
+   * attribute. Returns undefined for other queries.
    */
   #wordsOnly(): WindowQuery | undefined {
     const { condition, score } = this.#query;
@@ -218,7 +225,10 @@ function atLeast(needed: number, cursors: readonly Cursor[]): Cursor {
     : new MinMatchCursor(cursors, needed);
 }
 
-/** Sums the scores in the same order as `scoreTexts`. */
+/**
+ * Sums the scores in the same order as `scoreTexts`, so that an index search and a scan round
+ * identically.
+ */
 function scoreOf(scored: readonly ScoredLeaves[], slot: number): number {
   let total = 0;
   for (const { text, boost, leaves } of scored) {

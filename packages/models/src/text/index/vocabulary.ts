@@ -6,9 +6,12 @@ import { Dictionary } from './dictionary.ts';
 
 /** The words that a test accepts. */
 export interface Selection {
-  /** The ids of the terms (stems) that match in all their written forms. */
+  /** The ids of the stems for which the test accepts every word that has the stem. */
   readonly terms: ReadonlySet<number>;
-  /** The ids of the terms that match in only some written forms, and the ids of those forms. */
+  /**
+   * The ids of the stems for which the test accepts only some words, such as "running" but not "runs".
+   * The next field has the ids of those words.
+   */
   readonly partialTerms: ReadonlySet<number>;
   readonly words: ReadonlySet<number>;
 }
@@ -20,7 +23,10 @@ export interface Selection {
  */
 export class Vocabulary {
   readonly terms: Dictionary = new Dictionary();
-  /** Keyed by the written form, followed by NUL and the term if that differs. */
+  /**
+   * The ids of the words. The key is the unstemmed word; if its stem is different, a NUL and the stem
+   * are appended.
+   */
   readonly #words = new Dictionary();
   /** The term id and the length of the written form, by word id. */
   readonly #termOf: number[] = [0];
@@ -50,7 +56,7 @@ export class Vocabulary {
     return this.#termOf[word]!;
   }
 
-  /** The term of a word, and its alias if it has one. */
+  /** Returns the stem of a word and, if it differs, the stem of the same word without accents. */
   namesOf(word: number): readonly string[] {
     const term = this.terms.terms[this.termOf(word)]!;
     const alias = this.#aliasOf.get(word);

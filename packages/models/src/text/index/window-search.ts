@@ -6,12 +6,16 @@ import type { Cursor } from './cursor.ts';
 import type { IndexedText } from './indexed-text.ts';
 import { countMax, type PostingsReader } from './postings.ts';
 
-/** The base 2 logarithm of the number of slots per window. */
+/**
+ * Documents are scored in windows of consecutive document numbers. This is the base-2 logarithm of the
+ * window size.
+ */
 const windowBits = 13;
 const windowSlots = 1 << windowBits;
 /**
- * The summed scores of the essential terms for each slot of a window, and a bitmap of the non-zero ones.
- * Both are cleared before yielding.
+ * Scratch space for the current window: the score accumulated so far for each document, and a bitmap of
+ * the documents that have one. All searches share these arrays, so both are cleared before a search
+ * yields.
  */
 const sums = new Float64Array(windowSlots);
 const touched = new Int32Array(windowSlots / 32);
@@ -28,7 +32,10 @@ export interface SearchedWord {
 
 interface WindowWord extends SearchedWord {
   readonly reader: PostingsReader;
-  /** A second reader that trails `reader`, and seeks only to candidate slots. */
+  /**
+   * A second reader of the same posting list. While `reader` runs ahead to the end of a window, this one
+   * looks up individual candidate documents.
+   */
   readonly probe: PostingsReader;
   /** An upper bound on this term's score. */
   readonly max: number;
@@ -37,17 +44,21 @@ interface WindowWord extends SearchedWord {
 export interface WindowQuery {
   /** Sorted by group. */
   readonly terms: readonly SearchedWord[];
-  /** The number of terms that a slot must contain. */
+  /** The number of terms that a document must contain. */
   readonly needed: number;
   readonly excluded: readonly Cursor[];
   readonly visible: SlotSet;
 }
 
 /**
- * Finds the top-scoring slots one window at a time: each term adds its scores to an array, as in
- * Lucene's BooleanScorer. Once there are enough hits, terms that cannot lift a slot into the top k are
- * only looked up where other terms occur (MaxScore, Turtle and Flood 1995). Yields at the end of each
- * time slice.
+ * Finds the k documents with the highest scores. It processes one window of consecutive documents at a
+ * time, in which each search term adds its scores to an array, as in Lucene's BooleanScorer.
+ *
+ * Once there are k hits, the search uses the MaxScore optimization (Turtle and Flood, 1995). A term
+ * whose score is too low to bring a document into the top k is then looked up only for documents that
+ * contain another term.
+ *
+ * Yields at the end of each time slice.
  */
 export function* searchWindows(
   { terms: given, needed, excluded, visible }: WindowQuery,
@@ -72,7 +83,10 @@ export function* searchWindows(
     };
   });
   const byMax = [...terms].sort((a, b) => a.max - b.max);
-  /** Prefix sums of the upper bounds, from the weakest term up. */
+  /**
+   * `reached[i]` is the highest score that a document can get from the i + 1 lowest-scoring terms
+   * together.
+   */
   const reached = byMax.map((_, i) => byMax.slice(0, i + 1).reduce((sum, { max }) => sum + max, 0));
   for (;;) {
     const { scoreMin } = best;
@@ -94,7 +108,10 @@ export function* searchWindows(
   }
 }
 
-/** Adds a term's scores to the window, and returns the number of slots that contain it. */
+/**
+ * Adds a term's scores to the window, and returns the number of documents in the window that contain the
+ * term.
+ */
 function addScores(word: WindowWord, base: number, end: number): number {
   const { reader, boost } = word;
   let count = 0;
@@ -107,8 +124,8 @@ function addScores(word: WindowWord, base: number, end: number): number {
 }
 
 /**
- * Collects the slots of the window that could reach the threshold once the non-essential terms are
- * added.
+ * Collects the documents of the window that can still enter the top k. The low-scoring terms have not
+ * been added yet, so each document is assumed to get their maximum score.
  */
 function takeCandidates(
   base: number,

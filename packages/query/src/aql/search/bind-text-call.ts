@@ -87,7 +87,10 @@ function bindHighlight(node: FunctionCall, site: BindSite): Expression | undefin
   return { ...node, arguments: [text, bindExpression(words, site), ...merged] };
 }
 
-/** Binds a FILTER condition. FULLTEXT() skips scoring where only its truth value matters. */
+/**
+ * Binds a FILTER condition. Where only the truth value of a FULLTEXT() call matters, the call is
+ * replaced with a match test that computes no score.
+ */
 export function bindTest(node: Expression, site: BindSite): Expression {
   if (node.type === 'Binary' && (node.operator === '&&' || node.operator === '||')) {
     return { ...node, left: bindTest(node.left, site), right: bindTest(node.right, site) };

@@ -4,15 +4,19 @@ import { Expander } from './expander.ts';
 import { expanderOf, shortestPath, type PathEnds } from './path-finder.ts';
 import type { Step } from './step.ts';
 
-/** Yields the last step of every path with the fewest edges. */
+/**
+ * Finds all shortest paths, by number of edges. Each is yielded as its last step, from which `parent`
+ * leads back to the start.
+ */
 export async function* allShortestPaths(ends: PathEnds): AsyncGenerator<Step, void> {
   const shortest = await shortestPath(ends);
   if (shortest !== undefined) yield* boundedPaths(ends, shortest.depth, shortest.depth);
 }
 
 /**
- * Yields all simple paths of `min` to `max` edges. Distances to the target are computed up to half the path length, so
- * that the forward search can prune paths that cannot reach the target within `max`.
+ * Yields all paths of `min` to `max` edges that visit no vertex twice. A backward search from the target
+ * first finds the distance of every vertex within about `max / 2` edges. The forward search uses these
+ * distances to abandon paths that cannot reach the target in time.
  */
 export async function* boundedPaths(
   ends: PathEnds,

@@ -17,8 +17,9 @@ interface Frame {
 const aheadMax = 64;
 
 /**
- * Depth-first traversal in preorder. Siblings are prefetched in growing batches, so a traversal that stops early has
- * read at most twice as much as it yielded.
+ * Depth-first traversal in preorder. The edges of several sibling vertices are read together, in batches
+ * that grow as the traversal continues. A traversal that stops early has therefore read at most twice as
+ * much as it needed.
  */
 export async function* depthFirst(
   starts: readonly Step[],

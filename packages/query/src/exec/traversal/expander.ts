@@ -12,7 +12,10 @@ import type { StepTests } from './step-tests.ts';
 import { nextStep, stepBytes, type Step } from './step.ts';
 import { weightOf } from './weights.ts';
 
-/** The children of one step, and a continuation for the next page of edges. */
+/**
+ * The steps that extend a path by one edge, for one page of the edges of its last vertex, and a function
+ * that reads the next page.
+ */
 export interface Children {
   readonly steps: readonly Step[];
   readonly next: (() => Promise<Children>) | undefined;
@@ -111,7 +114,8 @@ export class Expander {
 
   async #allowed(candidates: readonly Step[][]): Promise<Step[][]> {
     const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
-    // `allowed` is a subsequence of the candidates, so a single pass can split it into the original groups.
+    // `allowed` has the remaining candidates of all groups in their original order, so a single pass
+    // can assign them back to their groups.
     let at = 0;
     return candidates.map((steps) => steps.filter((step) => step === allowed[at] && ++at > 0));
   }

@@ -56,8 +56,9 @@ export class IndexNeighbours implements Neighbours {
   }
 
   /**
-   * Returns the in-memory adjacency lists, if they can be used. They store only the two endpoints of an
-   * edge.
+   * Returns the in-memory adjacency lists of the vertices. These lists hold only the endpoints of each
+   * edge, so none are returned if the query needs other attributes from the edge index, such as a
+   * weight.
    */
   async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
     if (side.index.paths.length > 1 || side.weightInEntry !== undefined) return [];

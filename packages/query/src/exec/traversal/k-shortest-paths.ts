@@ -11,9 +11,13 @@ interface Candidate {
 }
 
 /**
- * Yields the last step of each simple path, in order of increasing weight. This is Yen's algorithm with Lawler's
- * refinement: each found path spawns a candidate at every vertex from its deviation point on, using an edge that no
- * found path with the same prefix took. Paths are computed lazily.
+ * Yields the loop-free paths to the target in order of increasing weight, each as its last step. Paths
+ * are computed lazily.
+ *
+ * This is Yen's algorithm. Each path that is found produces new candidates. A candidate follows that
+ * path up to some vertex, and then takes an edge that no earlier path took at that point. With Lawler's
+ * refinement, vertices before the point where the path left its own parent are skipped, because they
+ * were already tried.
  */
 export async function* kShortestPaths(ends: PathEnds): AsyncGenerator<Step, void> {
   const found: (readonly Step[])[] = [];

@@ -23,8 +23,8 @@ export function repeatsEdge(step: Step): boolean {
 }
 
 /**
- * Whether an earlier step on the path satisfies `isSame`. Path segments cache the results of `nameOf`,
- * so all calls for one traversal must pass the same function.
+ * Whether an earlier step on the path satisfies `isSame`. On a long path, the results of `nameOf` are
+ * cached in sets (see `PathSegment`), so all calls for one traversal must pass the same `nameOf`.
  */
 function repeats(
   step: Step,
@@ -60,7 +60,10 @@ function vertexOf(step: Step): string {
   return step.vertex;
 }
 
-/** Returns a name for the step's edge. Edges in different collections may have the same name. */
+/**
+ * Returns a string that represents the step's edge in a set. It is not unique across collections, so a
+ * match must be confirmed by comparing the edges.
+ */
 function edgeOf(step: Step): string {
   return step.edge!.uuid;
 }

@@ -45,7 +45,10 @@ export class StepTests {
     });
   }
 
-  /** Returns the traversable steps at which a path may end. */
+  /**
+   * Returns the steps whose paths may be returned as results. The given steps must already have been
+   * accepted by `passable`.
+   */
   async endings(steps: readonly Step[]): Promise<readonly Step[]> {
     if (this.#tests.length === 0) return steps;
     const whole = await this.#filter(steps, (step, context) =>
@@ -102,8 +105,8 @@ export class StepTests {
 }
 
 /**
- * Whether a path that is too short for the tested position passes the test. The missing edge or vertex
- * counts as null.
+ * Evaluates a condition on a position that the path does not have, such as `p.edges[2]` on a path with
+ * one edge. The missing edge or vertex counts as null.
  */
 function holdsWithoutPart(
   tests: readonly StepTestCode[],

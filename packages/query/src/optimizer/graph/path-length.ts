@@ -7,8 +7,9 @@ import { Usage } from '../../plan/usage.ts';
 import { depthPart, type TraversalNode } from '../../plan/graph/graph-node.ts';
 
 /**
- * Replaces `LENGTH(p.edges)` with the step's depth, which needs no edge reads. It does not apply if a later node uses
- * the whole path, because that would expose the internal depth attribute.
+ * Replaces `LENGTH(p.edges)` with an internal attribute of the path that holds its depth, so that the
+ * edges need not be read. The rewrite is skipped if a later node uses the whole path, as in `RETURN p`,
+ * because the internal attribute would appear in the result.
  */
 export function countByDepth(node: TraversalNode, rest: Pipeline): Pipeline {
   const { path } = node;

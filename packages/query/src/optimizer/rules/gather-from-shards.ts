@@ -97,7 +97,8 @@ function givesOneRow(node: PlanNode): boolean {
 }
 
 function canRunOnShard(scan: ScanNode): boolean {
-  // A routed or co-located scan needs only some shards, whereas a fragment would run on all of them.
+  // Do not send the query to all shards if the scan needs only some of them. That is the case if it
+  // filters on a shard key, or if its namespace is co-located on one shard.
   if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
   if (usesGlobalIndex(scan.access)) return false;
   // Attributes are decrypted on the node that authenticated the caller. The shards would compare ciphertext.

@@ -8,9 +8,12 @@ import { definitionsOf, variablesOf } from '../../plan/variables.ts';
 import { mapNested, type Rule } from '../rule.ts';
 
 /**
- * Limits a scan to the ring ranges of the shard key values that `==` and `IN` allow. Equality is transitive, so
- * `o.tenant == @t AND c.tenant == o.tenant` routes both scans by `@t`, in either join order and into subqueries.
- * The values are computed at run time, so a cached plan serves every tenant and survives range moves.
+ * Restricts a scan that filters on its shard key with `==` or `IN` to the shards that store those
+ * values. The rule follows chains of equalities, also into subqueries. For example, `o.tenant == @t AND
+ * c.tenant == o.tenant` restricts both scans to the shard of `@t`.
+ *
+ * The shards are determined at run time, so a cached plan works for any value of `@t`, even after data
+ * has moved between shards.
  */
 export const routeByShardKey: Rule = {
   name: 'route-by-shard-key',
@@ -73,9 +76,10 @@ function subjectOf(expression: Expression): string | undefined {
 }
 
 /**
- * Returns the best route for a scan. If that route varies by row, the best route that is fixed for the
- * whole query is returned too. Routes must not use the variables in `undefinedYet`, which have no value
- * when the scan starts.
+ * Returns the conditions (routes) from which a scan can compute its shard key values. The first is the
+ * most selective one. If its value differs from row to row, the best condition whose value is constant
+ * for the whole query is returned too. No route uses the variables in `undefinedYet`, which have no
+ * value when the scan starts.
  */
 function routesOf(
   { collection, variable }: ScanNode,

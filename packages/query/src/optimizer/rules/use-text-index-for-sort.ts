@@ -28,9 +28,9 @@ import { definitionsOf, variablesOf } from '../../plan/variables.ts';
 import { rowsWanted } from './sort-limit.ts';
 
 /**
- * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n`, or a sort by the BM25() of an indexed search, with a top-k search
- * of the text index. A variable that holds the FULLTEXT() score also gets it from the index, which computes the same
- * value as a scan.
+ * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n` with a top-k search of a text index, and likewise a
+ * sort by BM25(). If the query also stores the FULLTEXT() score in a variable, the score is taken from
+ * the index instead of being recomputed. The two values are identical.
  */
 export const useTextIndexForSort: Rule = {
   name: 'use-text-index-for-sort',
@@ -112,7 +112,8 @@ function bestFirst(
     if (found !== undefined) {
       const condition = conditionOf(found);
       const isSame = sameExpression(condition, own.query);
-      // Rows that match the condition but not the FULLTEXT() terms must score 0, which the index cannot express.
+      // Give up if the query filters on one search but sorts by the FULLTEXT() score of another. A row
+      // that matches only the filter must score 0, and an index query cannot express that.
       if (score.name === 'fulltext' && !isSame) return undefined;
       return { ...found, query: query(condition), text: `${found.text}, best first by ${by}` };
     }

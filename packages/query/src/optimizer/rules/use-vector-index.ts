@@ -85,7 +85,8 @@ function comparisonsOf(
 }
 
 /**
- * Converts a call of HAS_VALUE() to the plain comparison that it implies when the value is not an array.
+ * Converts a call such as `HAS_VALUE(d.year, ">", 2020)` to `d.year > 2020`. The call implies this
+ * comparison as long as the attribute is not an array.
  */
 function elementComparison(node: Expression): Expression | undefined {
   if (node.type !== 'FunctionCall' || node.name !== 'HAS_VALUE') return undefined;
@@ -119,7 +120,9 @@ const narrowShare = 0.03;
 const narrowRowsMax = 300;
 
 /**
- * Derives a pre-filter for the search from the scan's index. Returns `better` if that index alone is the better plan.
+ * Decides how to use the index that the scan already has. It may become a pre-filter, which limits the
+ * vector search to the rows that it finds. If it finds so few rows that the vector index is not worth
+ * using, the result is `'better'`.
  */
 function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better' | undefined {
   const { access, collection } = scan;
@@ -130,7 +133,10 @@ function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better'
   return { access, isNarrow: rows < Math.min(count * narrowShare, narrowRowsMax) };
 }
 
-/** Whether a node is the filter added by `filterMissingVectors`, which is redundant for hits of a vector index. */
+/**
+ * Whether a node is the filter that `filterMissingVectors` added to drop rows without a vector. A vector
+ * index never returns such rows, so the filter can be removed.
+ */
 function isMeasured(node: PlanNode, key: Expression): boolean {
   if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
   const { operator, left, right } = node.condition;

@@ -69,7 +69,10 @@ export interface SearchedAttribute {
   readonly pattern: Expression;
 }
 
-/** The condition that one or more attributes match their common pattern together. */
+/**
+ * Builds the index condition for one search over one or more attributes. Each searched word may occur in
+ * any of the attributes.
+ */
 export function conditionAcross(
   attributes: readonly SearchedAttribute[],
 ): Omit<TextCondition, 'isExact'> {
@@ -115,7 +118,8 @@ function isTextual(pattern: Expression, context: RuleContext): boolean {
 
 function isTexts(node: Expression, context: RuleContext): boolean {
   if (node.type === 'Array') return node.elements.every((element) => isText(element, context));
-  // Long literals look like parameters, but are fixed for the plan.
+  // The binder turns a long literal into a parameter named `@#…`. Unlike a real parameter, it has the
+  // same value in every execution of the plan.
   if (node.type === 'Reference' && node.name.startsWith('@#')) {
     const value = context.param(node.name.slice(1));
     return isArray(value) && value.every((each) => typeof each === 'string');

@@ -9,7 +9,10 @@ export interface EdgeSide {
   readonly collection: CollectionInfo;
   readonly near: '_from' | '_to';
   readonly far: '_from' | '_to';
-  /** Skips self-loops, which the opposite side has already returned. */
+  /**
+   * Whether to skip edges from a vertex to itself. With the direction ANY, both directions would
+   * otherwise return such an edge.
+   */
   readonly skipLoops: boolean;
   readonly index: IndexInfo;
   /** Known values for the index fields after the near endpoint, in field order. */
@@ -31,8 +34,9 @@ export function edgeSides(edge: EdgePlan): EdgeSide[] {
 type End = EdgeSide['near'];
 
 /**
- * Chooses the index that starts with the near endpoint and continues with the most known attributes. Ties go to an
- * index that also covers the far endpoint and the weight.
+ * Chooses the index for finding the edges of a vertex. The index must start with the attribute `near`,
+ * which is `_from` or `_to`. The best index is the one with the most following fields whose values the
+ * query fixes. If there is a tie, an index that also contains the other endpoint and the weight wins.
  */
 function sideOf({ collection, known, weight }: EdgePlan, near: End, far: End): EdgeSide {
   const choices = collection.indexes

@@ -7,10 +7,12 @@ import { requiresSignature } from './signed.ts';
 const vouchedFor: ReadonlySet<Permission> = new Set([...roles.owner.permissions, 'server:observe']);
 
 /**
- * Returns the effective principal of a request that node `forwardedBy` has forwarded. If that node's
- * certificate restricts it to certain shards or tokens, the principal is limited to reading and writing
- * data. Otherwise the node could impersonate an administrator to obtain a backup or a new credential.
- * Signed requests are exempt, because their signature is verified independently of the forwarding node.
+ * Returns the effective principal of a request that the node `forwardedBy` has forwarded.
+ *
+ * A node's certificate may allow it to store only part of the data. Requests forwarded by such a node
+ * are limited to reading and writing data. Otherwise the node could claim to act for an administrator,
+ * and obtain a full backup or a new credential. Signed requests are exempt, because their signature is
+ * verified independently of the forwarding node.
  */
 export function principalVia(
   forwardedBy: number,

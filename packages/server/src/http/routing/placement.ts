@@ -10,10 +10,11 @@ type PathParams = Readonly<Record<string, string>>;
  * The node on which a request runs:
  *
  * - `here`: the node that received the request, without any consistency guarantee.
- * - `catalog`: the receiving node, once its catalog is as fresh as X-Themis-Consistency requires. With
- *   `isPlanning`, the local catalog is used as it is while shard 1 has no leader, just as when a query runs.
+ * - `catalog`: the receiving node, once its catalog is as fresh as X-Themis-Consistency requires. If
+ *   `isPlanning` is set and shard 1 has no leader, the node uses its current catalog instead of waiting.
  * - `read`: the receiving node, whose transaction contacts the shards that it reads. `consistency`
- *   overrides the header. With `ringToken`, a strong read runs on the leader of the token's shard.
+ *   overrides the header. `ringToken` is a position on the hash ring; if it is given, a strong read runs
+ *   on the leader of the shard that owns that position.
  * - `write`: the leader of the first shard that the request writes to, which saves RPCs. This is the shard
  *   that owns `ringToken`, if given, and otherwise the shard that owns the idempotency record.
  * - `leader`: the leader of shard 1, which holds the catalog and the users. If there is no leader, the
@@ -37,8 +38,8 @@ export type Placement =
   | {
       readonly type: 'write';
       /**
-       * Returns the ring token of the entity that the request names, or undefined if it names none.
-       * Throws if the name is invalid.
+       * Returns the position on the hash ring of the entity that the request names, or undefined if it
+       * names none. Throws if the name is invalid.
        */
       readonly ringToken?: (ctx: RequestContext, path: PathParams) => bigint | undefined;
     }
@@ -73,7 +74,10 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
   };
 }
 
-/** Returns the placement of a request that has a shard key, given as its ring token. */
+/**
+ * Adjusts a placement so that the request runs on the shard that owns `ringToken`, the position of the
+ * request's shard key on the hash ring.
+ */
 export function nearToken(placement: Placement, ringToken: bigint | undefined): Placement {
   if (ringToken === undefined) return placement;
   return placement.type === 'read'
@@ -86,7 +90,10 @@ export function isColocated({ services: { data }, namespace }: RequestContext): 
   return data.shardMap.shards.length > 1 && data.store.catalog().isColocated(namespace);
 }
 
-/** Sends every read and write of a co-located namespace to its shard. */
+/**
+ * If the request's namespace is co-located on one shard, adjusts the placement of a read or write so
+ * that it runs on that shard.
+ */
 export function nearNamespace(ctx: RequestContext, placement: Placement): Placement {
   const isAboutData = placement.type === 'read' || placement.type === 'write';
   return isAboutData && isColocated(ctx)
@@ -95,8 +102,10 @@ export function nearNamespace(ctx: RequestContext, placement: Placement): Placem
 }
 
 /**
- * Adds `X-Themis-Placement`, from which clients and routers learn how to route the keys of a collection, and
- * `X-Themis-Shard-Key`, the percent-encoded attribute by which they route an entity that has no key yet.
+ * Adds the response headers from which clients and routers learn to send requests directly to the right
+ * shard. `X-Themis-Placement` says how the keys of the collection map to shards. `X-Themis-Shard-Key`
+ * has the percent-encoded name of the shard key attribute, which is needed for a new entity that has no
+ * key yet.
  */
 export function withPlacementRule(
   { services: { data }, namespace }: RequestContext,
@@ -118,8 +127,9 @@ export function withPlacementRule(
 }
 
 /**
- * Adds `X-Themis-Owner`, which tells the client that the node it has just contacted holds all
- * transactions and cursors whose IDs have the same prefix as `id`.
+ * Adds the response header `X-Themis-Owner`, whose value is the prefix of `id`. All transactions and
+ * cursors whose IDs have this prefix live on this node, so the client can send their requests here
+ * directly.
  */
 export function withOwner(
   { transport, services }: RequestContext,

@@ -56,7 +56,10 @@ import { smallBodyBytesMax } from '../transport/body.ts';
 /** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
 const notImplementedStatus = 501;
 const keyLengthMax = 255;
-/** Most requests finish within this time, so their abort listeners are never installed. */
+/**
+ * The delay before a request starts listening for disconnects and timeouts. Most requests finish sooner,
+ * and so avoid the cost of those listeners.
+ */
 const unwatchedMs = 20;
 
 /**
@@ -105,9 +108,15 @@ export class RequestContext implements Caller {
   signedRequest: AcceptedRequest | undefined;
   /** Set if the principal lost its permission while the request was running. */
   denied: Error | undefined;
-  /** The commit token to send with an error that depends on the state of the data. */
+  /**
+   * The commit token to send with an error such as "not found". It tells the client which state of the
+   * data the error is based on.
+   */
   readToken: string | undefined;
-  /** The ring token of the request's shard key, at which its idempotency record is stored. */
+  /**
+   * The position of the request's shard key on the hash ring. The request's idempotency record is stored
+   * on the shard that owns this position.
+   */
   shardKeyToken: bigint | undefined;
   /** The consistency of the request's transactions, once its placement is known. */
   consistency: Consistency | undefined;
@@ -164,7 +173,10 @@ export class RequestContext implements Caller {
     return (this.#namespace ??= this.#readNamespace());
   }
 
-  /** Takes the namespace from a URN, unless the request has the header. Call before any permission check. */
+  /**
+   * Sets the request's namespace from the URN in `reference`, unless the header X-Themis-Namespace is
+   * present. Call this before any permission check.
+   */
   takeNamespaceOf(reference: string): void {
     if (this.header('x-themis-namespace') === undefined)
       this.#namespace = this.#readNamespace(namespaceInUrn(reference));

@@ -5,8 +5,9 @@ import type { HttpResponse } from '../transport/response.ts';
 import type { RequestContext } from './request-context.ts';
 
 /**
- * Adapts a `RequestContext` to the cluster's request routing. It is a class because V8 retains the
- * getters of an object literal, and with them the whole request, until the next full garbage collection.
+ * Adapts a `RequestContext` to the cluster's request routing. This is a class rather than an object
+ * literal for the sake of memory use. V8 keeps the getters of an object literal alive until the next
+ * full garbage collection, and they would keep the whole request alive too.
  */
 export class RoutedRequest implements ClusterRequest<HttpResponse> {
   readonly forwardedBy: number | undefined;

@@ -42,7 +42,8 @@ export async function runRoute(
     mustBeAllowed(ctx, permission, isAllowed);
   } catch (error) {
     if (ctx.transport.forwardedBy === undefined) throw error;
-    // The forwarding node allowed the request, so it may have newer users, logins or grants than this node.
+    // The request is denied here, but the node that forwarded it allowed it. That node may have seen
+    // newer users or grants, so catch up before deciding.
     await ctx.services.access.catchUp();
     mustBeAllowed(ctx, permission, isAllowed);
   }
@@ -123,7 +124,8 @@ async function nearFirstRead(
   let remote: number | undefined;
   let hasReturned = false;
   const beforeRemoteRead = (shard: number): void => {
-    // The later pages of a cursor stay on this node.
+    // Once the first response has been sent, a cursor exists on this node, and the request can no
+    // longer be forwarded.
     if (hasReturned) return;
     remote = shard;
     throw themisError('NOT_LEADER', { message: `this node has no replica of shard ${shard}` });
@@ -162,7 +164,8 @@ function setConsistency(ctx: RequestContext, placement: Placement): Promise<void
     : readConsistency(ctx, inBody));
   const { store } = services.database;
   if (after === undefined || after <= store.lastCommit) return undefined;
-  // In a cluster, a token that is newer than this node's state may have been issued by another node.
+  // A commit token that is ahead of this node's state is not necessarily invalid: another node of the
+  // cluster may have issued it.
   const isPlausible = isWrite || services.cluster.nodes.hasOthers;
   if (isPlausible && !isFarAhead(after, services.env.clock)) return undefined;
   return store.beginSnapshot({ readOnly: true }).then((transaction) => {
@@ -272,9 +275,9 @@ function transactionOf(route: Route, { transactionId }: RequestContext): Placeme
 }
 
 /**
- * Attaches the latest commit that this node has seen, as a commit token, to the response and to errors
- * that depend on the data. If the namespace is co-located, the response also says so in
- * `X-Themis-Placement`.
+ * Adds a commit token to the response, which identifies the latest commit that this node has seen.
+ * Errors that depend on the data, such as "not found", get the token too. For a co-located namespace,
+ * the header `X-Themis-Placement` is also added.
  */
 async function withReadToken(
   ctx: RequestContext,

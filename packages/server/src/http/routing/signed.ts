@@ -8,8 +8,8 @@ import type { RequestContext } from './request-context.ts';
 import type { Route } from './route.ts';
 
 /**
- * Whether the route changes the cluster. Derived from the permission, so that a new route cannot omit
- * the check.
+ * Whether the route changes the cluster, and therefore needs an operator's signature. This is derived
+ * from the route's method and permission, so that the check cannot be forgotten for a new route.
  */
 export function requiresSignature({ method, permission }: Route): boolean {
   return permission === 'server:manage' && method !== 'GET';

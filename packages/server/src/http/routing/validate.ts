@@ -23,8 +23,9 @@ export function validate<Schema extends z.ZodType>(
 const stopAtFirstIssue = { abortEarly: true } as z.core.ParseContext<Issue>;
 
 /**
- * Like `validate`, for a long body. Zod cannot pause, and builds an issue for every bad element, so the
- * number of elements that it visits is limited. Documents and parameters do not count.
+ * Like `validate`, for a long body. Zod cannot yield to the event loop, and it builds an error object
+ * for every invalid element, so the number of list elements is limited first. The contents of documents
+ * and bind parameters do not count, because Zod does not inspect them.
  *
  * @throws LIMIT_EXCEEDED if the lists of the body have more than `elementsMax` elements in total.
  */

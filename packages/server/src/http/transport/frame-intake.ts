@@ -3,9 +3,9 @@ import type { Timers } from '@themisdb/base';
 export const requestsPerTurn = 24;
 
 /**
- * Starts the requests of one connection in order, a limited number per event loop iteration. If all
- * started at once, they would move through each stage in lockstep, and client, server and disk would take
- * turns instead of overlapping.
+ * Starts the requests of one connection in order, but only a few per event loop iteration. If a burst of
+ * requests all started at once, they would also all wait for the disk at once and finish at once.
+ * Client, server and disk would then take turns being idle instead of working in parallel.
  */
 export class FrameIntake {
   readonly #timers: Pick<Timers, 'yield'>;

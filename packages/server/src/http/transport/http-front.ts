@@ -55,7 +55,8 @@ export class HttpFront {
   ): Promise<HttpFront> {
     const principals = new WeakMap<Socket, Principal>();
     const server = makeServer(certificates, principals, {
-      // Node would keep the first of two Authorization headers, and a proxy may have checked the second.
+      // Join duplicate headers, so that a request with two Authorization headers is rejected. By
+      // default Node would use the first one, although a proxy may have checked the second.
       joinDuplicateHeaders: true,
       headersTimeout: headersTimeoutMs,
       // Bodies have a time limit of their own (`body.ts`), because an import may take hours.
@@ -141,7 +142,8 @@ function makeServer(
   });
   certificates.onChange(({ context }) => server.setSecureContext(context));
   server.on('secureConnection', (socket: TLSSocket) => {
-    // The event fires again after each declined upgrade.
+    // This event fires again for the same socket whenever a protocol upgrade is declined and the socket
+    // is handed back to the HTTP server.
     if (principals.has(socket)) return;
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return;
@@ -178,7 +180,8 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
  */
 function shareConnections(server: Server, connectionsMax: number): void {
   const slots = new Quota(connectionsMax, 0.9);
-  // The event fires again after each declined upgrade.
+  // The connection event fires again for the same socket whenever a protocol upgrade is declined, so
+  // remember which sockets were counted.
   const counted = new WeakSet<Socket>();
   server.on('connection', (socket: Socket) => {
     const { remoteAddress: address = '' } = socket;

@@ -13,9 +13,9 @@ interface Entry {
 const queuedMax = 10_000;
 
 /**
- * Orders pipelined HTTP requests. Node emits them all at once and orders only the responses, so a read
- * could miss the write before it. This class lets only safe requests run concurrently (RFC 9112, section
- * 9.3.2).
+ * Orders pipelined HTTP requests. Node starts them all at once and orders only their responses, so a
+ * read could miss the write that was sent before it. This class lets requests run concurrently only if
+ * their methods are read-only, such as GET (RFC 9112, section 9.3.2).
  */
 export class Pipelines {
   readonly #last = new WeakMap<Socket, Entry>();

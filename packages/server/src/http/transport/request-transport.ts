@@ -17,8 +17,8 @@ export interface RequestTransport {
   /** The node that forwarded the request, if any. */
   readonly forwardedBy: number | undefined;
   /**
-   * Whether the request came through a router. The router has checked the host name, and the client
-   * should keep using it.
+   * Whether the request came through a router. If so, the Host header is not checked again, and the
+   * response does not direct the client to the address of an individual node.
    */
   readonly isRouted?: boolean;
   /** The node or router that passed the request on and vouches for its principal, such as `node 4`. */

@@ -34,7 +34,8 @@ test('with shards, other nodes report the true outcome of the commits of a lost 
       }, waitOptions);
     expect(await outcome(committed)).toBe('committed');
     expect(await outcome(open)).toBe('TRANSACTION_LOST');
-    // The idempotency key is now in use, which fences off a commit that is still in flight.
+    // The failed retry has stored a record under the idempotency key, so the original commit can no
+    // longer succeed, even if it is still in flight.
     expect(await outcome({ ...open, 'if-match': 'x' })).toBe('IDEMPOTENCY_MISMATCH');
   }
 });

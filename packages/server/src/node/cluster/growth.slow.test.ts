@@ -56,8 +56,8 @@ test('a node returns after all the members that it knew but one have changed, an
   await cluster.stopNode(first);
   await operator.order('/api/v1/reshard/split', { from: 'shard-002' });
   await operator.untilBalanced();
-  // Restart the second node without the manager role, so that the next leader of shard 1 is unknown to
-  // the absent node.
+  // Restart the second node without the manager role. Leadership of shard 1 must then pass to one of
+  // the new nodes, which the stopped node has never heard of.
   await cluster.stopNode(second);
   await cluster.startNode(second, { roles: 'shard' });
   await cluster.startNode(absent, { 'cluster-shards': 5 });

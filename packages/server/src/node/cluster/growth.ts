@@ -65,8 +65,9 @@ export class Growth implements ClusterGrowth {
 }
 
 /**
- * Completes the settings of a server that was started without `cluster.node`. Its cluster has the name in its
- * certificate. If other nodes were added to it, it is node 1 and listens on its registered peer port.
+ * Completes the settings of a server that was started without `cluster.node`. The name of its cluster is
+ * taken from its certificate. If other nodes have been added since, the server becomes node 1 and
+ * listens on the peer port that was registered for it.
  */
 export function withGrownCluster(
   config: ServerConfig,

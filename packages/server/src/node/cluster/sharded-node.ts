@@ -160,8 +160,9 @@ export class ShardedNode {
   }
 
   /**
-   * Rechecks admissions periodically, because members and certificate authorities can change without a
-   * new cluster state.
+   * Periodically verifies the signed requests that add nodes and shards again. The outcome depends on
+   * the members and on the certificate authorities, both of which can change without a new cluster
+   * state.
    */
   #keepReviewing(): void {
     const { data, config, copy } = this.#deps;
@@ -177,8 +178,8 @@ export class ShardedNode {
   }
 
   /**
-   * Adds new shards to the coordinator once they have had a leader. Reads wait for every shard, so adding
-   * one earlier would block them.
+   * Adds each new shard to the coordinator, but only after the shard has elected a leader. A read may
+   * wait for every shard that the coordinator knows, so a shard without a leader would block reads.
    */
   #addElectedShards(): void {
     const { data, shards, cluster } = this.#deps;

@@ -2,8 +2,8 @@ import { hasCode, type Disk, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 /**
- * A marker file beside `state/`, which records that the state is damaged and must be fetched from a
- * peer.
+ * The name of a marker file. Its presence means that the storage engine's files in `state/` are damaged,
+ * and must be replaced with a copy from a peer.
  */
 const mark = 'state.damaged';
 

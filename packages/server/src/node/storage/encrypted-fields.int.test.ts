@@ -128,8 +128,8 @@ test('a key rotation resumes after a restart, after which the old root key is no
   await copy.stop();
   expect(emails.json.results.sort()).toEqual(secrets.toSorted());
 
-  // Restore to a version at which the entities still had search tokens from the first key, which the
-  // later backup no longer uses.
+  // Restore to a point before the key rotation. The entities were then indexed with the first key,
+  // although the later backup lists only the new key as being in use.
   const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
   await restoreInto(`${data}-early`, deps(), { upTo });
   const early = await start({ data: `${data}-early`, 'encryption-keys': keys });

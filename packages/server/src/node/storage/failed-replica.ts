@@ -6,10 +6,12 @@ import { markDamaged } from './damaged-state.ts';
 export const failedReplicaExitCode = 74;
 
 /**
- * Ends the process when one of its replicas has stopped, so that a supervisor can restart it; the peers
- * continue without it. If the engine is damaged, the data is marked first, so that the next start fetches the
- * state from a peer. A node without peers is not marked: its next start tries the disk again, which may
- * work by then.
+ * Ends the process when one of its replicas has failed, so that a supervisor can restart it. The other
+ * nodes continue in the meantime.
+ *
+ * If the storage engine is damaged, a marker file is written first, which makes the next start fetch a
+ * fresh copy from a peer. A node without peers writes no marker. Its next start tries the disk again,
+ * which may work by then.
  */
 export function endWhenReplicaFails(
   replicas: Iterable<Replica>,

@@ -134,7 +134,8 @@ export class RouterNode {
   #choose(token: string | undefined): number | undefined {
     const { ready, ranges, nodes } = this.#table;
     const best = this.#connected(ready);
-    // If one shard has no leader, no node is ready, but all nodes still serve the other shards.
+    // Fall back to any connected node. All nodes report that they are not ready while one shard has no
+    // leader, but they can still serve the other shards.
     const usable = best.length > 0 ? best : this.#connected(nodes.map(({ id }) => id));
 
     const leader = token && ranges.findLast(({ first }) => first <= token)?.leader;
@@ -172,8 +173,8 @@ export class RouterNode {
 }
 
 /**
- * Returns the ring token of the entity in a path, if any. Invalid paths are left for the receiving node to
- * reject.
+ * If a URL path names an entity, returns the entity's position on the hash ring. An invalid path is not
+ * rejected here, but by the node that receives the request.
  */
 function tokenOfPath(
   path: string,
@@ -190,7 +191,7 @@ function tokenOfPath(
     if (id === undefined) return undefined;
     const placement = {
       uuidNamespace: collectionUuidNamespace(namespace, id.collection),
-      // The name of the attribute does not affect the placement.
+      // The position depends only on whether the collection has a shard key, so any attribute name will do.
       shardKey: withShardKey.has(`${namespace}/${id.collection}`) ? '' : undefined,
     };
     return tokenText(tokenOf(placement, 'uuid' in id ? id.uuid : uuidOfKey(placement, id.key)));

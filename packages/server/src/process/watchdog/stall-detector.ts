@@ -22,8 +22,9 @@ export interface Finding {
 const warnAfterMs = [1000, 10_000];
 
 /**
- * The most time that one sample can account for, which is twice the usual interval. A longer gap means
- * that the watchdog thread was suspended too.
+ * The most time that is counted between two samples, which is twice the usual interval. A longer gap
+ * means that the whole process was suspended, including the watchdog thread, so the event loop is not to
+ * blame.
  */
 const sampleMsMax = 1000;
 

@@ -16,7 +16,10 @@ export interface ShardPlacement {
   readonly term: number;
   readonly leader: number | null;
   readonly leader_url: string | undefined;
-  /** The shard's ring token ranges, as 16 hexadecimal digits. `last` is inclusive. */
+  /**
+   * The ranges of the hash ring that the shard owns. Each bound has 16 hexadecimal digits, and `last` is
+   * inclusive.
+   */
   readonly ranges: readonly { readonly first: string; readonly last: string }[];
 }
 

@@ -91,8 +91,9 @@ export const importRoutes: readonly Route[] = [
 ];
 
 /**
- * Whether every line was written. Ignored and failed lines depend on reads of existing data, which need
- * a leadership check.
+ * Whether every line was written. If so, the commit proves that this node was the leader. A line that
+ * was ignored or rejected was judged against existing data, which a deposed leader may have read stale,
+ * so leadership must then be checked separately.
  */
 function hasOnlyWritten({ lines, created, updated }: ImportCounts): boolean {
   return lines > 0 && created + updated === lines;

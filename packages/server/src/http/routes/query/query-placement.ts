@@ -21,9 +21,9 @@ interface QueryInput {
 }
 
 /**
- * Chooses the node for a query. A query with a shard key runs on the leader of that key's shard. A read
- * without one runs on the node that received it, unless this node has no replica of the first shard that
- * it reads.
+ * Chooses the node that runs a query. If the request has a shard key, this is the leader of the shard
+ * that owns the key. Any other read-only query starts on the node that received it, and is forwarded if
+ * that node has no replica of the first shard that the query reads.
  */
 export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awaitable<Placement> {
   const { queries } = ctx.services.database;
@@ -52,8 +52,9 @@ function ringTokenOf(
   ctx: RequestContext,
   { shard_key: key, options }: QueryInput['body'],
 ): bigint | undefined {
-  // Only a shard key value may place the idempotency record. The ring token of an entity depends on
-  // this node's catalog, so a retry on another node might look for the record on a different shard.
+  // A shard key value also decides which shard stores the idempotency record. An entity reference must
+  // not decide that, because its position on the hash ring depends on this node's catalog. A retry on
+  // another node might then look for the record on a different shard.
   const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
   if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
   try {

@@ -18,10 +18,11 @@ export function shardOfKey(ctx: RequestContext, key: string): ShardOfKey {
 }
 
 /**
- * Returns the ring token of a key. The key names an entity, which need not exist, if it is a UUID, a
- * URN, or `collection/key` with an existing collection. Any other text is a shard key value. For a UUID
- * the distinction does not matter, because both interpretations give the same upper 32 bits of the
- * token.
+ * Returns the position of a key on the hash ring (its ring token).
+ *
+ * The key names an entity if it is a UUID, a URN, or `collection/key` with an existing collection. The
+ * entity need not exist. Any other text is a shard key value. A UUID could be either, but both readings
+ * give the same upper 32 bits of the position.
  *
  * @throws The errors of `resolveReference`, if the reference is invalid.
  */

@@ -204,7 +204,7 @@ export class JsonParser {
           return value;
         }
         if (this.#add(value, around)) break;
-        value = Array.isArray(around.value) ? withoutRoom(around.value) : around.value;
+        value = Array.isArray(around.value) ? withoutSpareCapacity(around.value) : around.value;
         open.pop();
       }
     }
@@ -311,7 +311,7 @@ export class JsonParser {
       code = this.#next();
     }
     this.#at++;
-    return withoutRoom(out);
+    return withoutSpareCapacity(out);
   }
 
   #object(depth: number): Value {
@@ -596,7 +596,7 @@ interface OpenValue {
 }
 
 /** Trims spare capacity. V8 grows an array to 17 slots, but most arrays hold only a few elements. */
-function withoutRoom(list: Value[]): Value[] {
+function withoutSpareCapacity(list: Value[]): Value[] {
   return list.length <= 8 ? list.slice() : list;
 }
 

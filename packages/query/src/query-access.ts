@@ -98,7 +98,7 @@ function touchesOf(node: Node, names: Names): readonly DataAccess[] {
     case 'Query':
     case 'Subquery':
       return node.clauses.flatMap((clause, i) =>
-        clause.type === 'For' ? touchesOfLoop(clause, node.clauses.slice(i + 1), names) : [],
+        clause.type === 'For' ? accessesOfLoop(clause, node.clauses.slice(i + 1), names) : [],
       );
     case 'EdgeCollection':
       return [{ collection: nameOf(node.collection, names.params), key: undefined, writes: false }];
@@ -106,7 +106,7 @@ function touchesOf(node: Node, names: Names): readonly DataAccess[] {
     case 'PathSearch':
       return [unknownRead];
     case 'FunctionCall':
-      return touchesOfCall(node, names);
+      return accessesOfCall(node, names);
     case 'Insert':
     case 'Update':
     case 'Replace':
@@ -124,7 +124,7 @@ const unknownRead: DataAccess = { collection: undefined, key: undefined, writes:
  * Returns the data accesses of a FOR over a collection. If the FILTERs directly after it require one
  * `_key`, the access names that key.
  */
-function touchesOfLoop(loop: For, after: readonly Clause[], names: Names): readonly DataAccess[] {
+function accessesOfLoop(loop: For, after: readonly Clause[], names: Names): readonly DataAccess[] {
   const collection = collectionOf(loop.source, names);
   if (collection === undefined) return [];
   if (loop.target.type === 'Pattern') return [{ collection, key: undefined, writes: false }];
@@ -133,7 +133,7 @@ function touchesOfLoop(loop: For, after: readonly Clause[], names: Names): reado
   const key = after
     .slice(0, end < 0 ? after.length : end)
     .flatMap((clause) => (clause.type === 'Filter' ? conjuncts(clause.condition) : []))
-    .map((condition) => keyAskedFor(condition, name, names))
+    .map((condition) => keyFromEquality(condition, name, names))
     .find((found) => found !== undefined);
   if (key !== undefined && names.variables.get(name) === 1) names.keys.set(name, key);
   return [{ collection, key, writes: false }];
@@ -145,7 +145,11 @@ function conjuncts(condition: Expression): readonly Expression[] {
 }
 
 /** Extracts `text` from `variable._key == text`. */
-function keyAskedFor(condition: Expression, variable: string, names: Names): string | undefined {
+function keyFromEquality(
+  condition: Expression,
+  variable: string,
+  names: Names,
+): string | undefined {
   if (condition.type !== 'Binary' || condition.operator !== '==') return undefined;
   const isKey = (side: Expression): boolean =>
     side.type === 'Member' &&
@@ -207,7 +211,7 @@ function plainKey(value: Value | undefined): string | undefined {
 }
 
 /** The accesses of functions that read documents, or count or list collections. */
-function touchesOfCall(call: FunctionCall, names: Names): readonly DataAccess[] {
+function accessesOfCall(call: FunctionCall, names: Names): readonly DataAccess[] {
   const [first, second] = call.arguments;
   switch (call.name) {
     case 'DOCUMENT': {

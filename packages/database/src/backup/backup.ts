@@ -30,7 +30,7 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
-import { mustHaveReached } from '../changes/changes.ts';
+import { mustNotBeAheadOfLog } from '../changes/changes.ts';
 import { indexSpecOf, specOf } from '../collections/declarations.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
@@ -67,7 +67,7 @@ async function* chunksOf(session: Session, after: ResumeToken | undefined): Asyn
   // B1: there must be no `await` between opening the snapshot and taking the token.
   session.database.mustBeOpen();
   const { store } = session.database;
-  if (after !== undefined) mustHaveReached(store, after);
+  if (after !== undefined) mustNotBeAheadOfLog(store, after);
   // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
   // collection grants.
   const transaction = await store.beginSnapshot({ readOnly: true });

@@ -211,7 +211,7 @@ export class Restore implements NdjsonSink {
       foreignKeys: foreignKeys?.filter((key) =>
         hasTarget(store.catalog(), { from: collection, key }),
       ),
-      ...(isSameRing && { encryption: withAllTokenKeys(encryption) }),
+      ...(isSameRing && { encryption: withRotationInProgress(encryption) }),
     };
     if (Object.values(wanted).some((each) => each !== undefined))
       await store.alterCollection(collection, wanted);
@@ -456,7 +456,9 @@ function constraintsThatHold(
  * restored documents may date from before a rotation finished, so they may use any of the keys and must
  * be re-encrypted.
  */
-function withAllTokenKeys(encryption: AlterableSpec['encryption']): AlterableSpec['encryption'] {
+function withRotationInProgress(
+  encryption: AlterableSpec['encryption'],
+): AlterableSpec['encryption'] {
   const keyring = encryption?.keyring;
   if (keyring?.tokenKeys === undefined || keyring.state === 'destroyed') return encryption;
   const tokenKeys = Array.from({ length: keyring.tokenKeys.at(-1)! }, (_, n) => n + 1);

@@ -29,7 +29,7 @@ import {
 } from '@themisdb/storage';
 import { mustBeEncrypted } from './client-encrypted.ts';
 import { Keyrings, tokenKeysOf } from './keyrings.ts';
-import { mustBeFreeUnderOldKeys } from './mixed-tokens.ts';
+import { mustBeUniqueUnderOldKeys } from './mixed-tokens.ts';
 
 /**
  * Describes the search tokens that an index stores for an encrypted attribute. `key` is the version of
@@ -57,7 +57,7 @@ export class DocumentCipher {
         return { ...given, encrypt: (document) => mustBeEncrypted(collection, document) };
       }
       const afterWrite: CollectionRules['afterWrite'] = async (transaction, write) => {
-        await mustBeFreeUnderOldKeys(this, transaction, collection, write);
+        await mustBeUniqueUnderOldKeys(this, transaction, collection, write);
         await given?.afterWrite?.(transaction, write);
       };
       return {

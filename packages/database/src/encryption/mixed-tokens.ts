@@ -61,7 +61,7 @@ function boundsOf(ranges: readonly IndexRange[]): Value {
  *
  * @throws UNIQUE_VIOLATION if another entity has the same value under an older key.
  */
-export async function mustBeFreeUnderOldKeys(
+export async function mustBeUniqueUnderOldKeys(
   cipher: DocumentCipher,
   transaction: Transaction,
   collection: CollectionInfo,

@@ -215,7 +215,7 @@ export class Importer implements NdjsonSink {
   add(entry: NdjsonLine): void {
     const { line } = entry;
     if (line <= this.#skipLine) return;
-    if ('error' in entry) this.#refuse(line, mustConcernLine(entry.error));
+    if ('error' in entry) this.#refuse(line, rethrowIfOutOfMemory(entry.error));
     else if (!isObject(entry.value)) this.#refuse(line, notAnObject());
     else this.#addDocument(line, entry.value);
     this.#releaseLine();
@@ -426,7 +426,7 @@ export class Importer implements NdjsonSink {
       if (typeof outcome === 'string') counts[outcome]++;
       else {
         counts.failed++;
-        this.#describe(errors, lines[i]!, mustConcernLine(outcome.error));
+        this.#describe(errors, lines[i]!, rethrowIfOutOfMemory(outcome.error));
       }
     });
     counts.lines += refused.count;
@@ -479,7 +479,7 @@ function documentOf({ documents }: ImportBatch, i: number): ValueObject {
  * Rethrows an out-of-memory error instead of reporting it for one line. Such an error ends the import,
  * because the line is valid and has to be sent again.
  */
-function mustConcernLine(error: unknown): unknown {
+function rethrowIfOutOfMemory(error: unknown): unknown {
   if (hasCode(error, 'TOO_MANY_REQUESTS', 'TRANSACTION_TOO_LARGE')) throw error;
   return error;
 }

@@ -83,7 +83,7 @@ function circle(
 ): IndexPlan | undefined {
   if (shape === undefined || metres === undefined || !scope.isKnown(metres)) return undefined;
   const text = `within ${scope.show(metres)} m of ${scope.show(shape)}`;
-  return { inputs: { shape, metres, ...measure }, share: shareWithin(metres), text };
+  return { inputs: { shape, metres, ...measure }, share: selectivityOfRadius(metres), text };
 }
 
 const shareDefault = 0.01;
@@ -93,7 +93,7 @@ const earthArea = 5.1e14;
  * Estimates the fraction of all locations that lie within a given radius. Real locations are clustered,
  * so the estimate assumes a hundred times the density of an even spread over the earth.
  */
-function shareWithin(metres: Expression): number {
+function selectivityOfRadius(metres: Expression): number {
   if (metres.type !== 'Number') return shareDefault;
   return Math.min(1, (100 * Math.PI * Number(metres.value) ** 2) / earthArea);
 }

@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import type { Meter, Steps } from '../contract/meter.ts';
 import { edgesIn, edgesNear } from './arc-tree.ts';
 import { crosses, isOn, middle } from './arc.ts';
-import { encloses, ringOf, selfCrossingOf, wayFrom, type GeoRing } from './geo-ring.ts';
+import { encloses, ringOf, selfCrossingOf, testRayFrom, type GeoRing } from './geo-ring.ts';
 import { NotAShape } from './not-a-shape.ts';
 import { listOf, pathOf, shown, vectorOf } from './positions.ts';
 import { degree, samePoint, type Vector } from './vector.ts';
@@ -94,13 +94,13 @@ function* check({ outer, holes }: GeoPolygon, areaMin: number, meter: Meter): St
   }
   const large = holes.filter(({ area }) => area > areaMin);
   for (const [i, hole] of large.entries()) {
-    const outside = yield* strayPointOf(hole, outer, true, meter);
+    const outside = yield* pointOnWrongSideOf(hole, outer, true, meter);
     if (outside !== undefined)
       throw new NotAShape(
         `a hole must be inside the outer ring, and is not at ${shown(outside)}; separate areas need a MultiPolygon`,
       );
     for (const other of large.toSpliced(i, 1)) {
-      const shared = yield* strayPointOf(hole, other, false, meter);
+      const shared = yield* pointOnWrongSideOf(hole, other, false, meter);
       if (shared !== undefined)
         throw new NotAShape(`holes must not overlap, as they do at ${shown(shared)}`);
     }
@@ -108,13 +108,13 @@ function* check({ outer, holes }: GeoPolygon, areaMin: number, meter: Meter): St
 }
 
 /** Finds a point at which `ring` is on the wrong side of `other`. The rings may touch. */
-function* strayPointOf(
+function* pointOnWrongSideOf(
   ring: GeoRing,
   other: GeoRing,
   belongsInside: boolean,
   meter: Meter,
 ): Steps<Vector | undefined> {
-  if (encloses(other, wayFrom(ring.inner), meter) !== belongsInside) return ring.inner;
+  if (encloses(other, testRayFrom(ring.inner), meter) !== belongsInside) return ring.inner;
   for (const edge of edgesIn(ring.edges, other.edges)) {
     if (meter.work(20)) yield;
     const border = edgesNear(other.edges, edge, meter);
@@ -122,7 +122,7 @@ function* strayPointOf(
     if (border.some((each) => crosses(edge, each))) return edge.start;
     const point = middle(edge.start, edge.end);
     if (border.some((each) => isOn(each, point))) continue;
-    if (encloses(other, wayFrom(point), meter) !== belongsInside) return point;
+    if (encloses(other, testRayFrom(point), meter) !== belongsInside) return point;
   }
   return undefined;
 }

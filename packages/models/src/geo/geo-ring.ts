@@ -55,7 +55,7 @@ export function* ringOf(
   for (const edge of edgesIn(edges)) {
     const sides = sidesOf(edge, middle(edge.start, edge.end));
     const [inner, both] = sides.filter((each) =>
-      encloses({ edges, enclosesOrigin }, wayFrom(each), meter),
+      encloses({ edges, enclosesOrigin }, testRayFrom(each), meter),
     );
     if (inner !== undefined && both === undefined) {
       const area = enclosesOrigin ? 4 * Math.PI - Math.abs(sum) : Math.abs(sum);
@@ -86,13 +86,13 @@ function triangleArea(start: Vector, end: Vector): number {
  * `origin`. If the two points are equal or antipodal, no unique arc joins them, so the path takes a
  * detour.
  */
-export function wayFrom(point: Vector): readonly Arc[] {
+export function testRayFrom(point: Vector): readonly Arc[] {
   const way = arcOf(point, origin);
   const hasDirection = way.radius > 1e-6 && way.radius < 1 - 1e-6;
   return hasDirection ? [way] : [arcOf(point, detour), arcOf(detour, origin)];
 }
 
-/** Whether the start of a path from `wayFrom` is inside a ring, by the even-odd rule. */
+/** Whether the start of a path from `testRayFrom` is inside a ring, by the even-odd rule. */
 export function encloses(ring: Border, way: readonly Arc[], meter: Pick<Meter, 'work'>): boolean {
   let isInside = ring.enclosesOrigin;
   for (const arc of way) {
@@ -129,7 +129,7 @@ export function* selfCrossingOf(
   };
   const isReversed = (edge: Edge): boolean => {
     const sides = sidesOf(edge, middle(edge.start, edge.end));
-    const [onLeft, onRight] = sides.map((each) => encloses(ring, wayFrom(each), budget));
+    const [onLeft, onRight] = sides.map((each) => encloses(ring, testRayFrom(each), budget));
     return onRight! && !onLeft!;
   };
   for (const edge of edgesIn(edges)) {

@@ -11,7 +11,7 @@ import {
   tolerance,
   type Arc,
 } from './arc.ts';
-import { encloses, wayFrom, type GeoRing } from './geo-ring.ts';
+import { encloses, testRayFrom, type GeoRing } from './geo-ring.ts';
 import type { GeoShape } from './geo-shape.ts';
 import { between, chord, normalized, samePoint, type Vector } from './vector.ts';
 
@@ -20,7 +20,7 @@ export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> 
   const isOutside = (point: Vector): boolean =>
     !isInside(a, point, meter) && arcsAt(a, point, meter).length === 0;
   if (b.type === 'Point') return !isOutside(b.centroid);
-  if (yield* someSample(edgesIn(b.outline), [a.outline], isOutside, meter)) return false;
+  if (yield* someSegmentMidpoint(edgesIn(b.outline), [a.outline], isOutside, meter)) return false;
   if (b.polygons.length === 0) return true;
   // The outline of `b` is in `a`, but `b` may still fill or surround a hole of `a`.
   const isUncovered = (point: Vector): boolean => isInside(b, point, meter) && isOutside(point);
@@ -32,7 +32,8 @@ export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> 
     const isApart = edgesNear(b.outline, edge, meter).length === 0;
     if (isApart && (edge.start === outsideB || !isInside(b, edge.start, meter)))
       outsideB = edge.end;
-    else if (yield* someSample([edge], [a.outline, b.outline], bordersGap, meter)) return false;
+    else if (yield* someSegmentMidpoint([edge], [a.outline, b.outline], bordersGap, meter))
+      return false;
   }
   return true;
 }
@@ -41,7 +42,7 @@ export function* covers(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> 
 export function* contains(a: GeoShape, b: GeoShape, meter: Meter): Steps<boolean> {
   if (!(yield* covers(a, b, meter))) return false;
   if (b.polygons.length > 0) return true;
-  return yield* someSample(
+  return yield* someSegmentMidpoint(
     edgesIn(b.outline),
     [a.outline],
     (at) => isInterior(a, at, meter),
@@ -76,7 +77,7 @@ function isInterior(shape: GeoShape, point: Vector, meter: Meter): boolean {
  * Splits edges at the points where they meet the given outlines, and returns whether the midpoint of any
  * resulting piece passes the test.
  */
-function* someSample(
+function* someSegmentMidpoint(
   edges: Iterable<Arc>,
   outlines: readonly ArcTree[],
   test: (point: Vector, edge: Arc) => boolean,
@@ -165,7 +166,7 @@ export function equals(a: GeoShape, b: GeoShape, meter: Meter): boolean {
 /** Whether a point is inside any polygon of a shape. For a point on a border, either result is possible. */
 export function isInside({ polygons }: GeoShape, point: Vector, meter: Meter): boolean {
   if (polygons.length === 0) return false;
-  const way = wayFrom(point);
+  const way = testRayFrom(point);
   const isAround = (ring: GeoRing): boolean => encloses(ring, way, meter);
   return polygons.some(({ outer, holes }) => isAround(outer) && !holes.some(isAround));
 }

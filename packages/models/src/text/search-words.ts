@@ -50,7 +50,7 @@ export function searchWords(
   searchTokens(text, analyzer);
   const leaves = new Map<string, PatternLeaf>();
   const parsed = [...text.matchAll(items)];
-  mustWantWord(parsed);
+  mustHavePositiveTerm(parsed);
   for (const [item, [, minus, phrase, star, word]] of parsed.entries()) {
     const typed = phrase ?? word!;
     const isPrefix = star === '*' || word?.endsWith('*') === true;
@@ -82,7 +82,7 @@ export function searchWords(
  * Rejects a search that only excludes words. Exclusions only narrow a search, so it would silently find
  * nothing.
  */
-function mustWantWord(parsed: readonly RegExpMatchArray[]): void {
+function mustHavePositiveTerm(parsed: readonly RegExpMatchArray[]): void {
   const words = parsed.filter(([item]) => /[^\p{P}\s]/u.test(item));
   if (words.length === 0 || words.some(([, minus]) => minus !== '-')) return;
   throw themisError('AQL_INVALID_ARGUMENT', {

@@ -163,7 +163,7 @@ function emitBranches(
   const all = Object.values(branches).flatMap((hoisted) => hoisted ?? []);
   // The guard is evaluated once per row. It cannot use a condition that depends on an array element,
   // such as CURRENT in `[* FILTER …]`.
-  if (!all.some(canWait) || inlineNames(node, site) !== undefined) {
+  if (!all.some(needsGuard) || inlineNames(node, site) !== undefined) {
     all.forEach(site.emit);
     return bound;
   }
@@ -172,9 +172,9 @@ function emitBranches(
   const condition = reference(variable, span);
   site.context.types.declare(variable, site.context.types.of(bound));
   site.emit({ type: 'let', id: site.context.id(), variable, value: bound });
-  for (const each of branches['&&'] ?? []) site.emit(onlyWhere(condition, each));
+  for (const each of branches['&&'] ?? []) site.emit(withGuard(condition, each));
   const opposite: Expression = { type: 'Unary', span, operator: '!', operand: condition };
-  for (const each of branches['||'] ?? []) site.emit(onlyWhere(opposite, each));
+  for (const each of branches['||'] ?? []) site.emit(withGuard(opposite, each));
   return condition;
 }
 
@@ -182,7 +182,7 @@ function emitBranches(
  * Whether a plan node from a conditional branch must be skipped when its branch is not taken. A
  * collection count can always run, because it is cheap and never fails.
  */
-export function canWait(node: PlanNode): boolean {
+export function needsGuard(node: PlanNode): boolean {
   return node.type !== 'count';
 }
 
@@ -190,7 +190,7 @@ export function canWait(node: PlanNode): boolean {
  * Adds a guard to a subquery or lookup node. If the condition is false, the node does not run, and its
  * result is null or an empty array.
  */
-function onlyWhere(condition: Expression, node: PlanNode): PlanNode {
+function withGuard(condition: Expression, node: PlanNode): PlanNode {
   const { span } = condition;
   const orNull = (then: Expression): Expression => ({
     type: 'Ternary',

@@ -32,7 +32,7 @@ export function bindModification(clause: Modification, site: BindSite): void {
   const name = clause.type.toUpperCase();
   const options = bindModifyOptions(clause.options, name, context);
   const collection = bindTarget(clause.collection, site);
-  if (collection.model === 'timeseries') mustSuitPoints(clause, options, site);
+  if (collection.model === 'timeseries') mustBeSupportedForTimeSeries(clause, options, site);
   site.emit({
     type: 'modify',
     id: context.id(),
@@ -51,7 +51,7 @@ export function bindModification(clause: Modification, site: BindSite): void {
  * Rejects modifications that time series do not support. Points can only be inserted and removed, and an
  * INSERT replaces any point with the same time.
  */
-function mustSuitPoints(
+function mustBeSupportedForTimeSeries(
   clause: Modification,
   { overwriteMode }: ModifyOptions,
   { context }: BindSite,
@@ -110,7 +110,7 @@ function bindUpsert(clause: Upsert, site: BindSite): void {
   const change = bindExpression(clause.modify, { ...site, scope, emit });
   modify.push({ type: 'return', id: context.id(), value: change, distinct: false });
   const collection = bindTarget(clause.collection, site);
-  if (collection.model === 'timeseries') mustSuitPoints(clause, options, site);
+  if (collection.model === 'timeseries') mustBeSupportedForTimeSeries(clause, options, site);
   const fresh = context.names.declare('NEW');
   context.types.declare(fresh, rowType(collection.columns));
   site.scope.declare('OLD', old);

@@ -17,7 +17,7 @@ import { isNumber, type Value } from '@themisdb/base';
 import { bindCollect } from './bind-collect.ts';
 import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
-import { bindBranch, bindExpression, canWait, emitSubquery } from './bind-expression.ts';
+import { bindBranch, bindExpression, needsGuard, emitSubquery } from './bind-expression.ts';
 import { bindModification } from './bind-modify.ts';
 import { bindForOptions } from './bind-options.ts';
 import { bindWindow } from './bind-window.ts';
@@ -230,7 +230,7 @@ function bindFilter(clause: Filter, site: BindSite): void {
     emit({ type: 'filter', id: context.id(), condition: allOf(tests.splice(0), clause.condition) });
   for (const part of conjuncts(clause.condition)) {
     const { value, hoisted } = bindBranch(part, site, bindTest);
-    if (tests.length > 0 && hoisted.some(canWait)) emitTests();
+    if (tests.length > 0 && hoisted.some(needsGuard)) emitTests();
     hoisted.forEach(emit);
     tests.push(value);
   }

@@ -14,7 +14,7 @@ import { rowType, StaticTypes } from './static-types.ts';
 
 const textLengthMax = 1_000;
 /** The nondeterministic functions that a default may call. */
-const ofDefaults: ReadonlySet<string> = new Set([
+const functionsAllowedInDefaults: ReadonlySet<string> = new Set([
   'NOW',
   'DATE_NOW',
   'UUID',
@@ -63,7 +63,7 @@ export function checkRowExpression(
     if (/^(Subquery|BoundMember|.*Parameter)$/.test(node.type) || hasBoundProperty(node))
       throw new Refusal('it must not contain subqueries or bind parameters');
     if (node.type !== 'FunctionCall' || mustFindFunction(node).deterministic) return node;
-    if (use === 'default' && ofDefaults.has(node.name)) return node;
+    if (use === 'default' && functionsAllowedInDefaults.has(node.name)) return node;
     throw new Refusal(`the result of ${node.name}() does not depend on its arguments alone`);
   };
   try {

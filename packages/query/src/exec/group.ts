@@ -2,7 +2,7 @@ import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { CollectNode } from '../plan/node.ts';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { weighed } from '../runtime/large-value.ts';
+import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import type { Accumulator, AggregateFunction } from '../functions/index.ts';
 import { mapRows } from './map-rows.ts';
 import type { Origin, Row, Run } from './operator.ts';
@@ -52,7 +52,7 @@ export function readInputs(
     const value = aggregates[i]!.value(row, context);
     // In the stage `whole`, the inputs are partial aggregates from the shards. They need no size check,
     // because each shard has already checked the values that it aggregated.
-    inputs[i] = stage === 'whole' ? value : weighed(value, context);
+    inputs[i] = stage === 'whole' ? value : mustBeComparableAtOnce(value, context);
   }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
   // For WITH COUNT INTO, each input row from a shard stands for a whole group of rows, and carries

@@ -131,7 +131,7 @@ async function writeRow(row: Row, deps: ModifyDeps, run: Run): Promise<Outcome> 
   const { operation, collection, options } = deps;
   const { transaction } = run;
   const document = deps.document && (await valueOf(deps.document, row, run));
-  if (operation === 'insert') return insertOver(documentOf(document!, 'INSERT'), deps, run);
+  if (operation === 'insert') return insertOrOverwrite(documentOf(document!, 'INSERT'), deps, run);
   const clause = operation.toUpperCase();
   const key = deps.key === undefined ? document! : await valueOf(deps.key, row, run);
   const target = mustTarget(key, collection, clause);
@@ -179,7 +179,11 @@ function isOutdated(change: ValueObject, current: StoredRecord, attribute: strin
 }
 
 /** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
-async function insertOver(document: ValueObject, deps: ModifyDeps, run: Run): Promise<Outcome> {
+async function insertOrOverwrite(
+  document: ValueObject,
+  deps: ModifyDeps,
+  run: Run,
+): Promise<Outcome> {
   const { collection, options } = deps;
   try {
     return await run.transaction.insert(collection, document);

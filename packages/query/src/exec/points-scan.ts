@@ -37,7 +37,7 @@ export interface TimeBoundCode {
 export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
   return {
     async *open(outer, run, limit, ringRanges) {
-      mustBeNow(deps.collection, run);
+      mustNotReadPastSnapshot(deps.collection, run);
       const range = await rangeOf(deps.times, outer, run);
       if (range.from! > range.to!) return;
       const { ends } = deps;
@@ -148,7 +148,7 @@ function placeOf(value: Value): number {
 }
 
 /** Rejects `asOf` reads. Points are not versioned, and series created later would be silently missing. */
-function mustBeNow({ name }: CollectionInfo, { transaction }: Run): void {
+function mustNotReadPastSnapshot({ name }: CollectionInfo, { transaction }: Run): void {
   if (transaction.indexesReadable) return;
   throw themisError('NOT_IMPLEMENTED', {
     message: `collection "${name}" holds time series, whose points cannot be read at a past timestamp`,
@@ -157,7 +157,7 @@ function mustBeNow({ name }: CollectionInfo, { transaction }: Run): void {
 
 /** Counts the points of all series. */
 export async function countPoints(collection: CollectionInfo, run: Run): Promise<number> {
-  mustBeNow(collection, run);
+  mustNotReadPastSnapshot(collection, run);
   let count = 0;
   for await (const records of run.transaction.scan(collection)) {
     for (const { uuid } of records) {

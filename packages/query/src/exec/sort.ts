@@ -1,6 +1,6 @@
 import { compareValues } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { weighed } from '../runtime/large-value.ts';
+import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import { limitValue } from './limit.ts';
 import { HeldMemory } from './memory.ts';
 import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
@@ -120,8 +120,9 @@ async function* topRows(
 }
 
 function entryOf(row: Row, keys: readonly SortKeyCode[], context: EvaluationContext): Entry {
-  if (keys.length === 1) return { row, keys: [weighed(keys[0]!.value(row, context), context)] };
-  return { row, keys: keys.map((key) => weighed(key.value(row, context), context)) };
+  if (keys.length === 1)
+    return { row, keys: [mustBeComparableAtOnce(keys[0]!.value(row, context), context)] };
+  return { row, keys: keys.map((key) => mustBeComparableAtOnce(key.value(row, context), context)) };
 }
 
 function orderOf(keys: readonly SortKeyCode[]): Order<Entry> {

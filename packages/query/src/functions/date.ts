@@ -25,7 +25,7 @@ import {
 } from '@themisdb/protocol';
 import { toLocal, toUtc, zoneNames, type Zone } from '@themisdb/models';
 import { abbreviationOf, isSummerTime, timeZoneDatabase } from './date-zone-info.ts';
-import { define, define1, perRun, wrongType } from './define.ts';
+import { define, define1, nondeterministic, wrongType } from './define.ts';
 
 type Context = EvaluationContext;
 type List = readonly Value[];
@@ -148,14 +148,14 @@ function withZoneInfo(
 const zoneInfoUnits = 20_000;
 
 export const dateFunctions: readonly AqlFunction[] = [
-  perRun(
+  nondeterministic(
     define(
       'DATE_NOW() → number',
       'The time the query started, in milliseconds since 1970.',
       (_values, context) => context.nowMs,
     ),
   ),
-  perRun(
+  nondeterministic(
     define(
       'NOW() → string',
       'The time the query started, in the form of `timestamp` columns.',

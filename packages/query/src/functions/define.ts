@@ -87,7 +87,7 @@ export function converting(
 /**
  * Marks a function as nondeterministic: it depends on time, randomness or the database, or deliberately warns or fails.
  */
-export function perRun(entry: AqlFunction): AqlFunction {
+export function nondeterministic(entry: AqlFunction): AqlFunction {
   return { ...entry, deterministic: false };
 }
 

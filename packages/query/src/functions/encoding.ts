@@ -8,7 +8,7 @@ import { jsonInSteps, jsonOf } from '../runtime/json-steps.ts';
 import type { Steps } from '../runtime/steps.ts';
 import { checksumFunction, checksumOf, type Checksum } from './checksum.ts';
 import type { AqlFunction } from './contract.ts';
-import { converting, define, define1, defineSteps, perRun, wrongType } from './define.ts';
+import { converting, define, define1, defineSteps, nondeterministic, wrongType } from './define.ts';
 import { Fnv64 } from './fnv.ts';
 
 const base64Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
@@ -169,6 +169,10 @@ export const encodingFunctions: readonly AqlFunction[] = [
     'A 51-bit hash of any value. Equal values have equal hashes.',
     ([value], context) => hashOf(value!, context),
   ),
-  perRun(define1('RANDOM_TOKEN(length) → string', 'Random letters and digits.', randomToken)),
-  perRun(define('UUID() → string', 'A random UUID.', (_values, context) => uuid(context))),
+  nondeterministic(
+    define1('RANDOM_TOKEN(length) → string', 'Random letters and digits.', randomToken),
+  ),
+  nondeterministic(
+    define('UUID() → string', 'A random UUID.', (_values, context) => uuid(context)),
+  ),
 ];

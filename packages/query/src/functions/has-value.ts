@@ -8,7 +8,7 @@ import {
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
-import { weighed } from '../runtime/large-value.ts';
+import { mustBeComparableAtOnce } from '../runtime/large-value.ts';
 import type { Steps } from '../runtime/steps.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { AqlFunction } from './contract.ts';
@@ -45,7 +45,7 @@ function* hasValue(
       message: `HAS_VALUE() takes one of the operators ${[...tests.keys()].join(' ')} as a string, and an array of attribute names as its path.`,
     });
   }
-  const cost = 2 + (valueBytes(weighed(operand!, context)) >> 4);
+  const cost = 2 + (valueBytes(mustBeComparableAtOnce(operand!, context)) >> 4);
   const pending: [Value, depth: number][] = [[value!, 0]];
   for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     const [each, depth] = next;

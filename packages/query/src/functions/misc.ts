@@ -10,7 +10,7 @@ import {
   define1,
   define2,
   defineSteps,
-  perRun,
+  nondeterministic,
   warned,
   wrongType,
 } from './define.ts';
@@ -78,7 +78,7 @@ export const miscFunctions: readonly AqlFunction[] = [
   ),
   passThrough,
   alias('V8', passThrough),
-  perRun(
+  nondeterministic(
     defineSteps(
       'SLEEP(seconds) → null',
       'Sleeps for the given number of seconds.',
@@ -89,7 +89,7 @@ export const miscFunctions: readonly AqlFunction[] = [
       },
     ),
   ),
-  perRun(
+  nondeterministic(
     define(
       'CURRENT_USER() → string',
       'The name of the current user, or null if authentication is disabled.',
@@ -98,22 +98,22 @@ export const miscFunctions: readonly AqlFunction[] = [
   ),
   define('VERSION() → string', 'The version of the server.', () => version),
   define1('DECODE_REV(rev) → object', 'Decodes a _rev into its date and counter.', decodeRev),
-  perRun(
+  nondeterministic(
     define1(
       'NOOPT(value) → any',
       'Returns its argument and prevents optimization.',
       (value) => value,
     ),
   ),
-  perRun(
+  nondeterministic(
     define1(
       'NOEVAL(value) → any',
       'Returns its argument and prevents early evaluation.',
       (value) => value,
     ),
   ),
-  perRun(define('FAIL(reason?) → null', 'Aborts the query with an error.', fail)),
-  perRun(
+  nondeterministic(define('FAIL(reason?) → null', 'Aborts the query with an error.', fail)),
+  nondeterministic(
     define2(
       'ASSERT(condition, message) → bool',
       'Aborts the query with an error unless the condition is true.',
@@ -124,7 +124,7 @@ export const miscFunctions: readonly AqlFunction[] = [
       },
     ),
   ),
-  perRun(
+  nondeterministic(
     define2(
       'WARN(condition, message) → bool',
       'Raises a warning unless the condition is true.',
@@ -136,7 +136,7 @@ export const miscFunctions: readonly AqlFunction[] = [
       },
     ),
   ),
-  perRun(
+  nondeterministic(
     define(
       'CURRENT_DATABASE() → string',
       'The namespace the query runs in.',
@@ -170,12 +170,12 @@ export function dynamicCalls(
     return callee.call(values, context);
   };
   return [
-    perRun(
+    nondeterministic(
       define('CALL(name, argument?, more*) → any', 'Calls a function by name.', (values, context) =>
         call('CALL', values[0]!, values.slice(1), context),
       ),
     ),
-    perRun(
+    nondeterministic(
       define(
         'APPLY(name, arguments?) → any',
         'Calls a function by name with an array of arguments.',

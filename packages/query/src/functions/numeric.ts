@@ -1,7 +1,7 @@
 import { toNumber, toNumeric } from '../runtime/convert.ts';
 import { add, power, subtract } from '../runtime/exact.ts';
 import type { AqlFunction } from './contract.ts';
-import { alias, define, define1, define2, finite, perRun } from './define.ts';
+import { alias, define, define1, define2, finite, nondeterministic } from './define.ts';
 
 /** Defines a function of one number. A non-finite result becomes null without a warning. */
 function math(name: string, summary: string, calculate: (value: number) => number): AqlFunction {
@@ -20,7 +20,7 @@ function rounding(
   });
 }
 
-const rand = perRun(
+const rand = nondeterministic(
   define('RAND() → number', 'A random number from 0 up to, but not including, 1.', (_, context) =>
     context.random(),
   ),

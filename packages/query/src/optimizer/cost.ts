@@ -37,7 +37,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
       return plus(rows * found.rows, rows * found.cost);
     }
     case 'filter':
-      return plus(rows * shareOf(node.condition), rows * costs.row);
+      return plus(rows * selectivityOf(node.condition), rows * costs.row);
     case 'subquery': {
       const inner = estimatePipeline(node.body, statistics).at(-1)!;
       return plus(rows, inner.cost * (node.once ? 1 : rows));
@@ -75,7 +75,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
 function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): Estimate {
   const one = estimateAccess(node.access, node, statistics);
   let out = one.rows;
-  for (const filter of node.filters) if (!isImplied(filter, node)) out *= shareOf(filter);
+  for (const filter of node.filters) if (!isImplied(filter, node)) out *= selectivityOf(filter);
   const repeated = node.access.type === 'hash' ? 1 : input.rows;
   const probes = node.access.type === 'hash' ? input.rows * costs.hash : 0;
   let rows = out * input.rows;
@@ -130,7 +130,7 @@ export function estimateAccess(
     case 'points': {
       const series = estimateAccess(access.series, node, statistics);
       let { rows } = series;
-      for (const filter of access.seriesFilters) rows *= shareOf(filter);
+      for (const filter of access.seriesFilters) rows *= selectivityOf(filter);
       const each = access.times.reduce((n) => n * shares.rangeOpen, pointsPerSeries);
       const points = access.ends === undefined ? each : Math.min(each, limitOf(access.ends.count));
       return { rows: rows * points, cost: series.cost + rows * (costs.seek + points * costs.row) };
@@ -138,7 +138,7 @@ export function estimateAccess(
     case 'hash': {
       const build = estimateAccess(access.build, node, statistics);
       let { rows } = build;
-      for (const filter of access.buildFilters) rows *= shareOf(filter);
+      for (const filter of access.buildFilters) rows *= selectivityOf(filter);
       const matches = Math.max(1, rows) * Math.pow(shares.equality, access.keys.length);
       return { rows: matches, cost: build.cost + rows * costs.hash };
     }
@@ -190,7 +190,7 @@ function limitOf(node: Expression): number {
 }
 
 /** The estimated selectivity of a condition. */
-export function shareOf(condition: Expression): number {
+export function selectivityOf(condition: Expression): number {
   if (condition.type === 'Boolean') return condition.value ? 1 : 0;
   if (condition.type !== 'Binary') return shares.other;
   switch (condition.operator) {
@@ -204,9 +204,9 @@ export function shareOf(condition: Expression): number {
     case 'IN':
       return Math.min(1, shares.equality * listLengthOf(condition.right));
     case '&&':
-      return shareOf(condition.left) * shareOf(condition.right);
+      return selectivityOf(condition.left) * selectivityOf(condition.right);
     case '||':
-      return Math.min(1, shareOf(condition.left) + shareOf(condition.right));
+      return Math.min(1, selectivityOf(condition.left) + selectivityOf(condition.right));
     default:
       return shares.other;
   }

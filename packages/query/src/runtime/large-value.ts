@@ -52,7 +52,7 @@ const atOnceBytesMax = 64 * 1024 * 1024;
  *
  * @throws LIMIT_EXCEEDED if that would block the event loop for too long.
  */
-export function weighed(value: Value, context: EvaluationContext): Value {
+export function mustBeComparableAtOnce(value: Value, context: EvaluationContext): Value {
   if (typeof value === 'number' || isSmall(value)) return value;
   const bytes = valueBytes(value);
   context.work(bytes);

@@ -46,7 +46,7 @@ export const capabilitiesFor: Readonly<Record<MemberChange['type'], readonly Cap
  * Serializes a signed request, so that it can be stored in the cluster state. Other nodes use it as
  * proof that an operator authorized the change.
  */
-export function proofOf(request: SignedRequest): string {
+export function serializeSignedRequest(request: SignedRequest): string {
   return JSON.stringify(signed.parse(request));
 }
 
@@ -56,7 +56,7 @@ export function proofOf(request: SignedRequest): string {
  *
  * @throws SIGNATURE_INVALID, CAPABILITY_DENIED
  */
-export function readProof(proof: string, trust: Trust): SignedOperation {
+export function verifySerializedRequest(proof: string, trust: Trust): SignedOperation {
   const request = parsed(signed, proof);
   const [path] = request.target.split('?', 1) as [string];
   const body = request.body.trim() || '{}';

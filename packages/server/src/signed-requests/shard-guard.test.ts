@@ -10,7 +10,7 @@ import { makeNodeEnv } from '../env/index.ts';
 import { embedded, openData } from '../node/storage/open.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { storedRequest } from '../testing/test-signed-requests.ts';
-import { proofOf, readProof } from './read-proof.ts';
+import { serializeSignedRequest, verifySerializedRequest } from './read-proof.ts';
 
 // The test acts as a compromised manager: it forges the cluster state and tells real shards to move ranges.
 const root = mkdtempSync(join(tmpdir(), 'themis-guard-'));
@@ -37,7 +37,7 @@ const admissionsOn = (disk?: Disk): Admissions =>
     settings: makeConfig().cluster,
     disk,
     members: () => members,
-    read: (proof) => readProof(proof, trust),
+    read: (proof) => verifySerializedRequest(proof, trust),
     onVerified: () => undefined,
   });
 const guard = new ShardGuard({
@@ -57,7 +57,7 @@ const guard = new ShardGuard({
   ),
   ranges,
   copy: world as never,
-  read: (proof) => readProof(proof, trust),
+  read: (proof) => verifySerializedRequest(proof, trust),
   onVerified: (shard) => verified.push(shard),
   onRefused: () => undefined,
 });
@@ -71,7 +71,7 @@ afterAll(() =>
 const move = { from: 3, to: 2, first: 'f000000000000000', last: 'ffffffffffffffff' };
 const asked = { from: 'shard-003', to: 'shard-002', first: 'f' };
 const sign = (json: object, path = '/api/admin/rebalance', signer = admin): string =>
-  proofOf(storedRequest(signer, path, json));
+  serializeSignedRequest(storedRequest(signer, path, json));
 const owner = async (): Promise<number> => {
   await ranges.refreshMap();
   return ranges.shardMap.shardOf(moveOf(move).range.start);

@@ -16,7 +16,7 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { themisError, type Capability } from '@themisdb/protocol';
-import { proofOf, readProof } from './read-proof.ts';
+import { serializeSignedRequest, verifySerializedRequest } from './read-proof.ts';
 
 /*
  * Replay protection for signed requests, by a replicated set of nonces.
@@ -107,10 +107,10 @@ export class SignedRequests implements JobAuthorizer {
     await this.#database
       .collection(collectionName)
       .put(homeKey(request.nonce), { ...request, plan: planOf(job) });
-    return proofOf(request);
+    return serializeSignedRequest(request);
   }
 
-  readonly read = (proof: string): SignedOperation => readProof(proof, this.#trust);
+  readonly read = (proof: string): SignedOperation => verifySerializedRequest(proof, this.#trust);
 
   /**
    * @throws SIGNATURE_INVALID or CAPABILITY_DENIED unless a valid signed request authorizes the job's

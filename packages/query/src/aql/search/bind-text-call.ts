@@ -39,7 +39,7 @@ export function bindTextCall(node: FunctionCall, site: BindSite): Expression | u
 }
 
 /** For each function that takes an analyzer, the position of that argument. -1 means the last argument. */
-const analyzerPlaces: ReadonlyMap<string, number> = new Map([
+const analyzerArgumentPositions: ReadonlyMap<string, number> = new Map([
   ['TOKENS', 1],
   ['TOKENS_FLAT', 1],
   ['PHRASE', -1],
@@ -50,7 +50,7 @@ const analyzerPlaces: ReadonlyMap<string, number> = new Map([
 /** Replaces an analyzer name with its definition, because functions cannot access the catalog. */
 function withDefinition(node: FunctionCall, site: BindSite): Expression | undefined {
   const { context } = site;
-  const at = analyzerPlaces.get(node.name);
+  const at = analyzerArgumentPositions.get(node.name);
   const count = node.arguments.length;
   // PHRASE(text, phrase, 1, phrase) has no trailing analyzer.
   const hasAnalyzer = at === 1 || (count > 2 && (node.name !== 'PHRASE' || count % 2 === 1));

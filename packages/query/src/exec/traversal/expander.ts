@@ -147,7 +147,7 @@ export class Expander {
     let looked = 0;
     for (const step of steps) {
       looked += step.depth;
-      if (looked > looksMax) {
+      if (looked > stepsPerCheckpoint) {
         looked = 0;
         if (this.#run.checkpoint()) await this.#run.pause();
       }
@@ -201,7 +201,7 @@ export class Expander {
 }
 
 /** The number of path steps to examine between two checkpoints. */
-const looksMax = 50_000;
+const stepsPerCheckpoint = 50_000;
 const metBytes = 100;
 
 function bytesOf({ edge, record }: Step): number {

@@ -52,7 +52,7 @@ export class StepTests {
   async endings(steps: readonly Step[]): Promise<readonly Step[]> {
     if (this.#tests.length === 0) return steps;
     const whole = await this.#filter(steps, (step, context) =>
-      holdsWithoutPart(this.#tests, step, context),
+      holdsForMissingPosition(this.#tests, step, context),
     );
     return this.#keep(whole, ({ at }) => at === 'last');
   }
@@ -108,7 +108,7 @@ export class StepTests {
  * Evaluates a condition on a position that the path does not have, such as `p.edges[2]` on a path with
  * one edge. The missing edge or vertex counts as null.
  */
-function holdsWithoutPart(
+function holdsForMissingPosition(
   tests: readonly StepTestCode[],
   step: Step,
   context: EvaluationContext,

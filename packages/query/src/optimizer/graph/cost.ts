@@ -15,7 +15,7 @@ export function estimateWalk(
   let rows = 0;
   let seen = 0;
   let frontier = 1;
-  for (let depth = 0; depth <= Math.min(max, depthLooked); depth++) {
+  for (let depth = 0; depth <= Math.min(max, estimatedDepthMax); depth++) {
     if (depth >= min) rows += frontier;
     seen += frontier;
     frontier = Math.min(frontier * degree, Math.max(1, edges));
@@ -27,7 +27,7 @@ export function estimateWalk(
 
 const depthExpected = 3;
 /** The depth limit for estimates, because deeper traversals mostly revisit vertices. */
-const depthLooked = 20;
+const estimatedDepthMax = 20;
 
 function depthOf(depth: Expression, otherwise: number): number {
   return depth.type === 'Number' ? Number(depth.value) : otherwise;

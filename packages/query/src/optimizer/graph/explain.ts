@@ -22,7 +22,7 @@ export function traversalText(node: TraversalNode, show: Show): string {
     ...uniquenessText(node),
     ...node.tests.map((test) => testText(test, show)),
     ...(node.prune === undefined ? [] : [`prune ${show(node.prune.condition)}`]),
-    makingText(node),
+    outputsText(node),
   ];
   return parts.join(', ');
 }
@@ -36,7 +36,7 @@ export function pathSearchText(node: PathSearchNode, show: Show): string {
     `FOR ${variables.join(', ')} IN ${depth}${node.kind} ${show(node.start)} TO ${show(node.target)} ${graphText(node.graph)}`,
     ...weight,
     ...node.tests.map((test) => testText(test, show)),
-    makingText(node),
+    outputsText(node),
   ].join(', ');
 }
 
@@ -82,7 +82,7 @@ function testText({ part, at, condition }: StepTest, show: Show): string {
 }
 
 /** Lists the outputs that the node builds, unless it builds all of them. */
-function makingText({ output, vertex, edge, path }: TraversalNode | PathSearchNode): string {
+function outputsText({ output, vertex, edge, path }: TraversalNode | PathSearchNode): string {
   const made = [
     ...(vertex !== undefined && output.vertex ? ['vertex'] : []),
     ...(edge !== undefined && output.edge ? ['edge'] : []),

@@ -36,7 +36,7 @@ function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
   for (const [at, node] of pipeline.entries()) {
     if (node.type !== 'scan' || node.collection.shardKey === undefined) continue;
     const rest = pipeline.slice(at);
-    const end = rest.findIndex((each) => !letsFiltersPass(each));
+    const end = rest.findIndex((each) => !allowsFilterPushdown(each));
     const facts = [
       ...factsBefore(at),
       ...rest.slice(0, end < 0 ? undefined : end).flatMap(factsOf),
@@ -51,7 +51,7 @@ function withRoutes(pipeline: Pipeline, outer: readonly Fact[]): Pipeline {
  * Whether a later filter may be applied before this node without changing the query's result or side
  * effects.
  */
-function letsFiltersPass(node: PlanNode): boolean {
+function allowsFilterPushdown(node: PlanNode): boolean {
   if (node.type === 'subquery') return !node.modifies;
   if (node.type === 'let') return isMovable(node.value);
   if (node.type === 'filter') return isMovable(node.condition);

@@ -1,7 +1,7 @@
 import { isPersistent, type IndexInfo } from '@themisdb/storage';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import { costs } from '../cost-factors.ts';
-import { estimateAccess, shareOf } from '../cost.ts';
+import { estimateAccess, selectivityOf } from '../cost.ts';
 import { indexedAttributes, plannedPaths } from '../indexed-expressions.ts';
 import type {
   IndexAccess,
@@ -138,7 +138,7 @@ function isCheaper(
   const limit = limitAfter(pipeline.slice(at + 1));
   let kept = 1;
   for (const node of pipeline.slice(0, at))
-    if (node.type === 'filter') kept *= shareOf(node.condition);
+    if (node.type === 'filter') kept *= selectivityOf(node.condition);
   const wanted =
     limit?.count.type === 'Number'
       ? Number(limit.count.value)

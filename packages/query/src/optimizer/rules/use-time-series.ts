@@ -42,7 +42,7 @@ function accessOf(
   filters: readonly Expression[],
   context: RuleContext,
 ): { readonly access: PointsAccess; readonly covered: readonly Expression[] } | undefined {
-  const seriesFilters = filters.filter((filter) => isAboutTags(filter, scan.variable));
+  const seriesFilters = filters.filter((filter) => usesOnlyTags(filter, scan.variable));
   const timed = filters.flatMap((filter) => timeBoundsOf(filter, scan.variable) ?? []);
   const covered = [...seriesFilters, ...timed.map(({ source }) => source)];
   if (covered.length === 0) return undefined;
@@ -56,7 +56,7 @@ function accessOf(
 }
 
 /** Whether a filter uses only the variable's tags, and not its time, its value or the whole point. */
-function isAboutTags(filter: Expression, variable: string): boolean {
+function usesOnlyTags(filter: Expression, variable: string): boolean {
   let isUsed = false;
   let isOnlyTags = true;
   eachAccess(filter, ({ variable: name, steps }) => {

@@ -35,7 +35,7 @@ export const useVectorIndex: Rule = {
     const within = access && limitsOf(scan, context);
     if (access === undefined || within === 'better') return pipeline;
     const wanted = rowsWanted(limit);
-    const rest = between.filter((node) => !isMeasured(node, key!.expression));
+    const rest = between.filter((node) => !isMissingVectorFilter(node, key!.expression));
     // The vector index replaces the scan's previous index, so the conditions that it guaranteed become
     // filters again.
     const again = scan.covered.map((condition): PlanNode => ({
@@ -137,7 +137,7 @@ function limitsOf(scan: ScanNode, context: RuleContext): SearchLimits | 'better'
  * Whether a node is the filter that `filterMissingVectors` added to drop rows without a vector. A vector
  * index never returns such rows, so the filter can be removed.
  */
-function isMeasured(node: PlanNode, key: Expression): boolean {
+function isMissingVectorFilter(node: PlanNode, key: Expression): boolean {
   if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
   const { operator, left, right } = node.condition;
   return operator === '!=' && right.type === 'Null' && sameExpression(left, key);

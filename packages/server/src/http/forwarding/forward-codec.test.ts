@@ -32,7 +32,7 @@ describe('a handover', () => {
     for await (const _ of handover) break;
     await given;
     await handover.give(piece('b'));
-    expect([left, handover.isLeft]).toEqual([1, true]);
+    expect([left, handover.isReaderClosed]).toEqual([1, true]);
 
     const broken = new Handover(() => {});
     const reading = broken.next();

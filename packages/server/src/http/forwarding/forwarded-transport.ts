@@ -56,7 +56,7 @@ export class ForwardedTransport implements RequestTransport {
   }
 
   get isDisconnected(): boolean {
-    return this.#signal.aborted || this.#pieces?.isLeft === true;
+    return this.#signal.aborted || this.#pieces?.isReaderClosed === true;
   }
 
   get headersSent(): boolean {

@@ -3,7 +3,7 @@ export class Handover implements AsyncIterableIterator<Uint8Array> {
   readonly #onLeave: () => void;
   #piece: Uint8Array | undefined;
   #end: { readonly error: Error | undefined } | undefined;
-  #isLeft = false;
+  #isReaderClosed = false;
   #taken: (() => void) | undefined;
   #wake: (() => void) | undefined;
 
@@ -12,13 +12,13 @@ export class Handover implements AsyncIterableIterator<Uint8Array> {
   }
 
   /** Whether the reader has stopped reading. */
-  get isLeft(): boolean {
-    return this.#isLeft;
+  get isReaderClosed(): boolean {
+    return this.#isReaderClosed;
   }
 
   /** Resolves when the piece was taken, or when the reader has stopped reading. */
   give(piece: Uint8Array): Promise<void> {
-    if (this.#isLeft || this.#end !== undefined) return Promise.resolve();
+    if (this.#isReaderClosed || this.#end !== undefined) return Promise.resolve();
     this.#piece = piece;
     this.#wake?.();
     return new Promise((resolve) => (this.#taken = resolve));
@@ -31,7 +31,7 @@ export class Handover implements AsyncIterableIterator<Uint8Array> {
   }
 
   leave(): void {
-    this.#isLeft = true;
+    this.#isReaderClosed = true;
     this.#taken?.();
     this.#wake?.();
   }
@@ -49,13 +49,13 @@ export class Handover implements AsyncIterableIterator<Uint8Array> {
         this.#taken?.();
         return { done: false, value: piece };
       }
-      if (this.#isLeft || this.#end !== undefined) return { done: true, value: undefined };
+      if (this.#isReaderClosed || this.#end !== undefined) return { done: true, value: undefined };
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
   return(): Promise<IteratorResult<Uint8Array, undefined>> {
-    if (!this.#isLeft && this.#end === undefined) {
+    if (!this.#isReaderClosed && this.#end === undefined) {
       this.leave();
       this.#onLeave();
     }

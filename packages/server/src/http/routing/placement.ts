@@ -78,7 +78,7 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
  * Adjusts a placement so that the request runs on the shard that owns `ringToken`, the position of the
  * request's shard key on the hash ring.
  */
-export function nearToken(placement: Placement, ringToken: bigint | undefined): Placement {
+export function routedByRingToken(placement: Placement, ringToken: bigint | undefined): Placement {
   if (ringToken === undefined) return placement;
   return placement.type === 'read'
     ? { ...placement, ringToken }
@@ -94,10 +94,10 @@ export function isColocated({ services: { data }, namespace }: RequestContext): 
  * If the request's namespace is co-located on one shard, adjusts the placement of a read or write so
  * that it runs on that shard.
  */
-export function nearNamespace(ctx: RequestContext, placement: Placement): Placement {
+export function routedByNamespace(ctx: RequestContext, placement: Placement): Placement {
   const isAboutData = placement.type === 'read' || placement.type === 'write';
   return isAboutData && isColocated(ctx)
-    ? nearToken(placement, tokenOfShardKey(ctx.namespace))
+    ? routedByRingToken(placement, tokenOfShardKey(ctx.namespace))
     : placement;
 }
 

@@ -7,7 +7,7 @@ import type { HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { audited } from './audited.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
-import { isColocated, nearNamespace, type Placement } from './placement.ts';
+import { isColocated, routedByNamespace, type Placement } from './placement.ts';
 import { mustReachRecord } from './record-placement.ts';
 import type { RequestContext } from './request-context.ts';
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
@@ -58,7 +58,7 @@ export async function runRoute(
   const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
     typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;
-  const placement = nearNamespace(ctx, placing instanceof Promise ? await placing : placing);
+  const placement = routedByNamespace(ctx, placing instanceof Promise ? await placing : placing);
   if (placement.type === 'catalog' || placement.type === 'read' || placement.type === 'write') {
     cluster.mustNotBeRemoved();
     const checking = setConsistency(ctx, placement);
@@ -87,7 +87,7 @@ export async function runRoute(
         followsData === true &&
         data.shards.size < data.shardCount &&
         ctx.transport.forwardedBy === undefined;
-      return await (mayForward ? nearFirstRead(ctx, read) : read());
+      return await (mayForward ? readLocallyOrForward(ctx, read) : read());
     }
     case 'write': {
       const { shard, recordToken } = targetOfWrite(ctx, placement, path);
@@ -116,7 +116,7 @@ export async function runRoute(
 }
 
 /** Runs a read on this node, or forwards it once it needs a shard that this node does not hold. */
-async function nearFirstRead(
+async function readLocallyOrForward(
   ctx: RequestContext,
   read: () => Promise<HttpResponse>,
 ): Promise<HttpResponse> {

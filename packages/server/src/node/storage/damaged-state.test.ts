@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog, type Env } from '@themisdb/base';
 import { makeNodeEnv } from '../../env/index.ts';
-import { markDamaged, openWhole } from './damaged-state.ts';
+import { markDamaged, openOrFailIfCorrupt } from './damaged-state.ts';
 
 let folder: string;
 let env: Env;
@@ -20,10 +20,10 @@ test('data marked as damaged is not opened if there is no peer to fetch it from'
     opened++;
     return Promise.resolve({ close: () => Promise.resolve() });
   };
-  await openWhole(env, openEngine, () => Promise.resolve({}));
+  await openOrFailIfCorrupt(env, openEngine, () => Promise.resolve({}));
   expect(opened).toBe(1);
   await markDamaged(env.disk);
-  const again = openWhole(env, openEngine, () => Promise.resolve({}));
+  const again = openOrFailIfCorrupt(env, openEngine, () => Promise.resolve({}));
   await expect(again).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
   expect(opened).toBe(1);
 });

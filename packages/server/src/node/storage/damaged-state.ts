@@ -57,7 +57,7 @@ export async function openOrRebuild<Engine extends { close(): Promise<void> }, P
 /**
  * Opens the data of a node without peers. A damaged engine is left as it is and reported as DATA_CORRUPT.
  */
-export async function openWhole<Engine extends { close(): Promise<void> }, Parts>(
+export async function openOrFailIfCorrupt<Engine extends { close(): Promise<void> }, Parts>(
   { disk }: Pick<Env, 'disk'>,
   openEngine: () => Promise<Engine>,
   openOn: (engine: Engine, rebuild: boolean) => Promise<Parts>,

@@ -37,9 +37,9 @@ import {
 } from '@themisdb/storage';
 import { openWal, type Wal } from '@themisdb/wal';
 import { makeNodeEnv } from '../../env/index.ts';
-import { mustFitProcesses } from './process-folders.ts';
+import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
-import { openNew, openOrRebuild, openWhole } from './damaged-state.ts';
+import { openNew, openOrRebuild, openOrFailIfCorrupt } from './damaged-state.ts';
 import { makeMemoryWal } from './memory-wal.ts';
 import { NodeShards, type ShardMember } from './node-shards.ts';
 import type { NodeData } from '../../contract/node-data.ts';
@@ -141,7 +141,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const clock = given.clock ?? (await ClusterClock.open({ env: machine, disk }));
   const env = { ...machine, clock };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
-  if (!isMemory) await mustFitProcesses(env.disk, 1);
+  if (!isMemory) await mustMatchProcessCount(env.disk, 1);
   const {
     openEngine = async () =>
       isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0),
@@ -152,7 +152,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const hasPeers = (options.member?.peers.length ?? 0) > 0;
   // A damaged engine is discarded only if other nodes have replicas of its shards.
   const hasCopies = hasPeers && options.member?.replicas !== 1;
-  const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openWhole;
+  const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openOrFailIfCorrupt;
   const { engine, parts } = await openAll(env, openEngine, openOn);
   const { wal, held } = parts;
   const shards = held.replicas;

@@ -24,7 +24,7 @@ export async function processesOfData(disk: Disk): Promise<number | undefined> {
 }
 
 /** @throws CONFIG_INVALID if the data was created with a different number of processes. */
-export async function mustFitProcesses(disk: Disk, wanted: number): Promise<void> {
+export async function mustMatchProcessCount(disk: Disk, wanted: number): Promise<void> {
   const kept = await processesOfData(disk);
   if (kept === undefined || kept === wanted) return;
   const way = wanted === 1 ? 'themisdb backup and restore' : 'themisdb export and import';
@@ -44,7 +44,7 @@ export async function prepareProcessFolders(
   { processes, node }: ProcessLayout,
 ): Promise<void> {
   await mustNotBeHalfRestored(disk);
-  await mustFitProcesses(disk, processes);
+  await mustMatchProcessCount(disk, processes);
   const folders = Array.from({ length: processes }, (_, n) => processFolder(n + 1));
   const kept = await readLayout(disk);
   if (kept === undefined) {

@@ -2,7 +2,7 @@ import { roles } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
-import { capabilitiesFor, proofOf } from '../../../signed-requests/read-proof.ts';
+import { capabilitiesFor, serializeSignedRequest } from '../../../signed-requests/read-proof.ts';
 import { ownStatus, topologyOf } from './topology.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { waitOf } from '../../routing/manager.ts';
@@ -78,11 +78,9 @@ const status = {
   shard_requests: z
     .array(z.int())
     .meta({ description: 'Requests that the node has served as leader since startup, per shard.' }),
-  shard_bytes: z
-    .record(z.string(), z.number())
-    .meta({
-      description: 'The approximate size of each large shard that the node leads, by shard number.',
-    }),
+  shard_bytes: z.record(z.string(), z.number()).meta({
+    description: 'The approximate size of each large shard that the node leads, by shard number.',
+  }),
   failure: z.string().optional(),
   audit: z.object({ n: z.int(), hash: z.string(), opened_ms: z.int() }).optional().meta({
     description:
@@ -213,7 +211,11 @@ async function changeMembers(
   const wanted = checkedChange(body);
   const { cluster } = ctx.services;
   if (cluster.manager === undefined) mustHaveOthers(ctx);
-  await cluster.changeMembers(wanted, waitOf(ctx), ctx.signedRequest && proofOf(ctx.signedRequest));
+  await cluster.changeMembers(
+    wanted,
+    waitOf(ctx),
+    ctx.signedRequest && serializeSignedRequest(ctx.signedRequest),
+  );
   return {
     ...json(200, { members: ownStatus(ctx.services).members }),
     isLeadershipConfirmed: true,

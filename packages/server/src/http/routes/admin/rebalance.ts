@@ -1,6 +1,6 @@
 import { storedMove, type Resharding } from '@themisdb/cluster';
 import { z } from 'zod';
-import { proofOf, reshardingOf } from '../../../signed-requests/read-proof.ts';
+import { serializeSignedRequest, reshardingOf } from '../../../signed-requests/read-proof.ts';
 import { signatureOf } from '../../../signed-requests/signed-requests.ts';
 import { balanceOf, balanceSchema, rangeBody } from './balance.ts';
 import { shardId, token } from '../../../signed-requests/shard-fields.ts';
@@ -156,7 +156,7 @@ async function begin(
       order: ctx.signedRequest && signatureOf(ctx.signedRequest),
       ...waitOf(ctx),
     },
-    ctx.signedRequest && proofOf(ctx.signedRequest),
+    ctx.signedRequest && serializeSignedRequest(ctx.signedRequest),
   );
   return changed(ctx, { status: 'rebalancing started' });
 }

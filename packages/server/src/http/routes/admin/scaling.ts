@@ -1,7 +1,7 @@
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import { isAddress, isUrl } from '../../../config/peers.ts';
-import { proofOf } from '../../../signed-requests/read-proof.ts';
+import { serializeSignedRequest } from '../../../signed-requests/read-proof.ts';
 import { shardId, shardOf } from '../../../signed-requests/shard-fields.ts';
 import { managerOf, waitOf } from '../../routing/manager.ts';
 import { manager } from '../../routing/placement.ts';
@@ -86,7 +86,11 @@ export const scalingRoutes: readonly Route[] = [
       const shard = shard_id === undefined ? ctx.services.data.shardCount + 1 : shardOf(shard_id);
       await (
         await ctx.services.growth.startManager()
-      ).addShard(shard, waitOf(ctx), ctx.signedRequest && proofOf(ctx.signedRequest));
+      ).addShard(
+        shard,
+        waitOf(ctx),
+        ctx.signedRequest && serializeSignedRequest(ctx.signedRequest),
+      );
       return { ...json(200, { shard_id: shardName(shard) }), isLeadershipConfirmed: true };
     },
   }),

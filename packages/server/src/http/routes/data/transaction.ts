@@ -14,7 +14,7 @@ import {
   dataWrite,
   type Placement,
   withOwner,
-  nearToken,
+  routedByRingToken,
 } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -66,7 +66,7 @@ export const transactionRoutes: readonly Route[] = [
     method: 'POST',
     path: '/transaction/begin',
     runs: (_, { body: { read_only, shard_key } }) =>
-      nearToken(
+      routedByRingToken(
         read_only === true ? dataRead : dataWrite,
         shard_key === undefined ? undefined : tokenOfShardKey(shard_key),
       ),

@@ -1,7 +1,7 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
 import type { QueryRequest } from '@themisdb/query';
 import { tokenOfShardKey } from '@themisdb/sharding';
-import { dataWrite, type Placement, nearToken } from '../../routing/placement.ts';
+import { dataWrite, type Placement, routedByRingToken } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { locate } from './shards.ts';
 
@@ -34,7 +34,7 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
   };
   const ringToken = ringTokenOf(ctx, body);
   const ofText = (): Placement =>
-    nearToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
+    routedByRingToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
   // An invalid query modifies nothing, so any node can report its errors.
   const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;

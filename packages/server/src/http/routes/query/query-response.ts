@@ -29,12 +29,14 @@ export function textOrTooLong(run: QueryRun, body: object): string {
   try {
     return orTooLong(() => stringifyJson(body));
   } catch (error) {
-    throw run.commitTimestamp === undefined ? error : thoughCommitted(error, run.commitTimestamp);
+    throw run.commitTimestamp === undefined
+      ? error
+      : withCommittedNotice(error, run.commitTimestamp);
   }
 }
 
 /** Adds to an error that the query has already committed, so that the client does not run it again. */
-function thoughCommitted(error: unknown, timestamp: Timestamp): unknown {
+function withCommittedNotice(error: unknown, timestamp: Timestamp): unknown {
   if (!hasCode(error, 'LIMIT_EXCEEDED')) return error;
   const token = formatTimestamp(timestamp);
   return themisError('LIMIT_EXCEEDED', {

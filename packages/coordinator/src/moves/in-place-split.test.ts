@@ -7,7 +7,7 @@ import {
   type Store,
   type Transaction,
 } from '@themisdb/storage';
-import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { rangeOf, space, spaceOf, type ShardStore } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, mustAgree, nearIndex, plain } from '@themisdb/storage/testing';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
@@ -149,6 +149,23 @@ test.each([1, 2, 3, 4])('the copy follows writes and schema changes, seed %i', (
     options,
   ),
 );
+
+test('the range is not scanned again while it is locked', () =>
+  withShards(
+    1,
+    2,
+    async ({ store, stores }) => {
+      await fill(store, 'c', 100);
+      const { engine, prepared } = contextOf(stores, 1);
+      const scan = engine.scan.bind(engine);
+      engine.scan = (range, given) => {
+        expect(spaceOf(range.gte!) === space.record && !prepared.isEmpty).toBe(false);
+        return scan(range, given);
+      };
+      await finish(split(store));
+    },
+    options,
+  ));
 
 test('index entries that were given away stay invisible, and do not return with their range', () =>
   withShards(

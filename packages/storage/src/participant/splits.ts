@@ -89,6 +89,8 @@ export class ShardSplits {
   readonly #context: SplitContext;
   readonly #calls = new Serial();
   #staging: Staging | undefined;
+  /** The counts of the last copy from this replica that was sealed. They outlive the copy, which the target adopts. */
+  #lastSealed: { readonly id: string; readonly counts: EntityCounts } | undefined;
   /** Set while the replica applies a change of ownership or a Raft snapshot, and once it is closed. */
   #isChanging = false;
 
@@ -125,7 +127,7 @@ export class ShardSplits {
 
   /** Returns the number of entities in a range that the prepared transaction `id` has locked. */
   async countsIn(range: TokenRange, id: string): Promise<EntityCounts> {
-    if (this.#staging?.sealedFor === id) return countsOf(this.#staging.copy.counts);
+    if (this.#lastSealed?.id === id) return this.#lastSealed.counts;
     const { engine, keys, views } = this.#context;
     const counts = new Map<number, number>();
     for (const records of keyRangesOf(keys, views.current.catalog, range)) {
@@ -281,6 +283,7 @@ export class ShardSplits {
       const { checksum, range } = copy;
       const seal = { transaction: id, checksum, source: keys.shard, range };
       staging.sealedFor = id;
+      this.#lastSealed = { id, counts: countsOf(copy.counts) };
       await write(staging, engine, [target.#sealOperation(seal)]);
     }
     await engine.flush();

@@ -21,6 +21,7 @@ import {
   type IndexSpec,
   type IndexStatistics,
   type Migration,
+  type OwnedRanges,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
@@ -605,10 +606,12 @@ export class Coordinator implements Store, ChangeFeed {
     return await change(this.#schema);
   }
 
+  /** Every query calls this to validate its cached plan, so it allocates nothing. */
   #countOf(collectionId: number): number {
-    return this.#estimate(
-      this.#held.reduce((sum, { context }) => sum + context.counters.get(collectionId), 0),
-    );
+    let here = 0;
+    for (const store of this.#replicas.values())
+      if (holdsData(store)) here += store.context.counters.get(collectionId);
+    return this.#estimate(here);
   }
 
   get #stores(): readonly ShardStore[] {
@@ -617,15 +620,28 @@ export class Coordinator implements Store, ChangeFeed {
 
   /** This node's replicas that hold data. */
   get #held(): readonly ShardStore[] {
-    return this.#stores.filter(
-      ({ context, participant }) =>
-        context.pipeline.applied.index > 0 && participant.owned.length > 0,
-    );
+    return this.#stores.filter(holdsData);
   }
 
   /** Extrapolates from the local replicas to all shards, because hashing spreads entities evenly. */
   #estimate(here: number): number {
-    const held = this.#held.flatMap(({ participant }) => participant.owned);
-    return here === 0 ? 0 : Math.round(here * (Number(tokensEnd) / Number(sizeOf(held))));
+    let share = 0;
+    for (const store of this.#replicas.values())
+      if (holdsData(store)) share += ringShareOf(store.participant.owned);
+    return here === 0 ? 0 : Math.round(here / share);
   }
+}
+
+function holdsData({ context, participant }: ShardStore): boolean {
+  return context.pipeline.applied.index > 0 && participant.owned.length > 0;
+}
+
+const ringShares = new WeakMap<OwnedRanges, number>();
+
+/** Returns the fraction of the ring that the ranges cover. It is cached, because arithmetic on bigints is slow. */
+function ringShareOf(owned: OwnedRanges): number {
+  let share = ringShares.get(owned);
+  if (share === undefined)
+    ringShares.set(owned, (share = Number(sizeOf(owned)) / Number(tokensEnd)));
+  return share;
 }

@@ -28,6 +28,7 @@ const headerNames: readonly string[] = [
   'etag',
   'location',
   'retry-after',
+  'x-themis-call',
 ];
 const headerNumbers = new Map(headerNames.map((name, index) => [name, index + 1]));
 

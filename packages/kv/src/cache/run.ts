@@ -19,6 +19,8 @@ export class Run {
   readonly #block: Uint8Array;
   /** For each entry, the end offsets of its key and its value. */
   readonly #ends: Uint32Array;
+  /** The length of the prefix that all keys share. A binary search compares it only once. */
+  readonly #sharedBytes: number;
 
   // State of the eviction queue.
   isVisited = false;
@@ -48,6 +50,7 @@ export class Run {
       at += value.length;
       this.#ends[2 * i + 1] = at;
     }
+    this.#sharedBytes = sharedPrefixBytes(entries[0]?.key, entries.at(-1)?.key);
     this.bytes = at + 8 * this.count + from.length + (to?.length ?? 0) + bookkeepingBytes;
   }
 
@@ -59,15 +62,21 @@ export class Run {
 
   get(key: Uint8Array): Uint8Array | undefined {
     const at = this.lowerBound(key);
-    return at < this.count && this.#compareAt(at, key) === 0 ? this.#value(at) : undefined;
+    return at < this.count && this.#compareAt(at, key, 0) === 0 ? this.#value(at) : undefined;
   }
 
   /** Index of the first entry not below `key`. */
   lowerBound(key: Uint8Array): number {
+    const block = this.#block;
+    const shared = this.#sharedBytes;
+    for (let i = 0; i < shared; i++) {
+      if (i === key.length || key[i]! < block[i]!) return 0;
+      if (key[i]! > block[i]!) return this.count;
+    }
     let low = 0;
     for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
-      if (this.#compareAt(middle, key) >= 0) high = middle;
+      if (this.#compareAt(middle, key, shared) >= 0) high = middle;
       else low = middle + 1;
     }
     return low;
@@ -89,17 +98,24 @@ export class Run {
     return index === 0 ? 0 : this.#ends[2 * index - 1]!;
   }
 
-  #compareAt(index: number, key: Uint8Array): number {
+  /** Compares the key of an entry with `key`, given that their first `equalBytes` bytes are equal. */
+  #compareAt(index: number, key: Uint8Array, equalBytes: number): number {
     const block = this.#block;
     const start = this.#start(index);
     const length = this.#ends[2 * index]! - start;
     const common = length < key.length ? length : key.length;
-    for (let i = 0; i < common; i++) {
+    for (let i = equalBytes; i < common; i++) {
       const difference = block[start + i]! - key[i]!;
       if (difference !== 0) return difference;
     }
     return length - key.length;
   }
+}
+
+function sharedPrefixBytes(a: Uint8Array = emptyBytes, b: Uint8Array = emptyBytes): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length++;
+  return length;
 }
 
 export function contentBytes(entries: readonly KvEntry[]): number {

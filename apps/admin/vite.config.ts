@@ -9,7 +9,8 @@ const node = process.env['THEMIS_URL'] ?? 'http://127.0.0.1:8080';
 export default defineConfig({
   root: import.meta.dirname,
   base: '/ui/',
-  // Bundle workspace packages from source. The plugins above import their build output.
+  // Bundle the workspace packages from their sources. The plugins above run in Node.js, and still import the
+  // built packages.
   resolve: { conditions: ['themis-src', 'browser', 'module', 'production'] },
   oxc: { jsx: { runtime: 'automatic' } },
   plugins: [aqlFunctions(), beforePaint(), demoData(), compressed()],

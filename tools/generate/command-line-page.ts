@@ -10,10 +10,13 @@ export function commandLinePage(program: Command): string {
 
 Generated from the command definitions by \`UPDATE_DOCS=1 npx vitest run tools/generate\`.
 
-Run each command as \`npx themisdb COMMAND\`. In this repository, \`npm start\` builds everything and runs \`npx themisdb start\`;
-pass its flags after \`--\`. Data goes to standard output; progress, notes and errors go to standard error. Progress is updated in
-place on a terminal and written as plain lines elsewhere; \`NO_COLOR\` is respected. An unknown command or flag gets a
-suggestion.
+Run each command as \`npx themisdb COMMAND\`; \`themis\` and \`themis-admin\` are aliases of \`themisdb\`. Add \`--help\` for
+details and examples. In this repository, \`npm start\` builds everything and runs \`npx themisdb start\`. Pass flags to it after
+\`--\`.
+
+Data goes to standard output, while progress, notes and errors go to standard error. Progress is updated in place on a
+terminal, and written as plain lines elsewhere. Set \`NO_COLOR\` to turn colours off. If you mistype a command or flag, the
+error suggests a correction.
 
 | Exit code | Meaning |
 | --- | --- |

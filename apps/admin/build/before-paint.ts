@@ -1,6 +1,9 @@
 import type { Plugin } from 'vite';
 
-/** Adds a small blocking script, because module scripts run only after the first paint. */
+/**
+ * Adds a small script to the page that runs before the first paint. It must be a classic blocking script,
+ * because module scripts run too late.
+ */
 export function beforePaint(): Plugin {
   return {
     name: 'themis-before-paint',

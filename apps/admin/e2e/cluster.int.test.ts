@@ -10,7 +10,7 @@ import { hands, mouse, type Hand } from './hands.ts';
 import { inspect } from './inspect.ts';
 import { timeoutMs, securedCluster } from './servers.ts';
 
-/** At 1 KiB/s, moving half of a shard takes longer than any test runs. */
+/** Enough documents that moving half of a shard at 1 KiB/s does not finish during a test. */
 const documents = 2000;
 const documentBytes = 4000;
 
@@ -24,7 +24,7 @@ describe.skipIf(chromium === undefined)('three processes with certificates', () 
       await it.client.query('FOR i IN 1..200 INSERT { text: @text } INTO orders', { text }).all();
   });
 
-  /** Opens a page as `themis-admin console` does. */
+  /** Opens a page as `themisdb console` does. */
   async function open(path: string): Promise<Page> {
     const { code } = await it.client.request<{ code: string }>('POST', '/auth/codes');
     return it.open(`${path}#code=${code}`);

@@ -22,8 +22,8 @@ const sizes = { phone: { width: 390, height: 844 }, wide: { width: 1280, height:
 const colorRules = ['color-contrast', 'link-in-text-block'];
 
 /**
- * Checks the page's accessibility and layout in both languages, themes and widths, then resets it to
- * English, light and wide.
+ * Checks the page's accessibility and layout in each language, theme and window width. Afterwards, restores
+ * English, the light theme and the wide window.
  */
 export async function inspect(page: Page, name: string): Promise<void> {
   const faults: string[] = [];
@@ -59,8 +59,8 @@ export async function takePicture(page: Page, name: string): Promise<void> {
 }
 
 /**
- * Changes the language as another tab would, which keeps dialogs open, and waits for the layout to
- * settle.
+ * Changes the language and waits for the layout to settle. The change is made as if from another browser tab,
+ * so that open dialogs stay open.
  */
 function setLanguage(page: Page, language: string): Promise<void> {
   return page.evaluate(async (chosen) => {

@@ -261,8 +261,8 @@ class Run:
                 self.run(step, scope)
 
     def do_transaction(self, _: Any, args: Step) -> Any:
-        """Runs the steps in a transaction. Steps marked `once` run outside it, on the first
-        attempt only.
+        """Runs the steps in a transaction. A step that is marked `once` runs outside the
+        transaction, and is skipped when the transaction is retried.
         """
         attempts = 0
 

@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::{Error, ErrorCode, Result};
 
-/// Well above the server's default nesting limit, but low enough to avoid a stack overflow.
+/// The maximum nesting depth of a value. It is well above the server's default limit, but low enough to avoid
+/// a stack overflow.
 const DEPTH_MAX: u32 = 500;
 
 /// Converts `value` to a JSON tree. Fails with `NUMBER_OUT_OF_RANGE` for NaN and infinities, which

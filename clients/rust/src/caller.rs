@@ -18,8 +18,9 @@ use crate::{Error, ErrorCode, Result};
 
 const MAP_TIMEOUT: Duration = Duration::from_secs(2);
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 86_400);
-/// The maximum number of signatures for one call. A leader that steps down forwards the request to its
-/// successor, which rejects the used signature as a replay.
+/// The maximum number of times that one call is signed. Each signature is accepted only once. If a leader
+/// accepts a request and then steps down, it forwards the request to the new leader, which rejects it as a
+/// replay. The client must then sign the request again.
 #[cfg(feature = "tls")]
 const SIGNATURES_MAX: u32 = 4;
 
@@ -107,7 +108,8 @@ pub(crate) struct Caller {
     endpoints: Endpoints,
     retry: RetryPolicy,
     options: ClientBuilder,
-    /// The newest commit token seen in any response. Commit tokens sort as strings.
+    /// The newest commit token seen in any response. Comparing two commit tokens as strings shows which is
+    /// newer.
     seen: Mutex<String>,
 }
 
@@ -244,8 +246,8 @@ impl Caller {
         Ok(())
     }
 
-    /// Refreshes the shard map. A stale map only costs a forwarding hop, so a call waits for
-    /// the refresh only if there is no map yet.
+    /// Refreshes the shard map. The call waits for the refresh only if there is no map yet. An outdated map
+    /// is good enough, because a node that receives a call for another node's shard forwards it.
     async fn refresh_routes(self: &Arc<Self>, scope: &Scope, end: Instant) {
         let Some(index) = self.routes.begin_refresh() else { return };
         let scope: Vec<_> = scope.iter().filter(|(name, _)| *name != TRANSACTION).cloned().collect();
@@ -348,8 +350,9 @@ impl Caller {
         Ok(headers)
     }
 
-    /// Returns the commit token to send with a call, if any. Each shard has its own clock, so
-    /// the token is needed to order this client's writes.
+    /// Returns the commit token to send with a call, if any. Each shard takes commit timestamps from its own
+    /// clock, so a write needs the token to get a later timestamp than the client's earlier writes to other
+    /// shards.
     fn commit_token(&self, call: &Call) -> Option<String> {
         let is_needed = call.is_write && self.routes.is_sharded();
         is_needed.then(|| lock(&self.seen).clone()).filter(|seen| !seen.is_empty())

@@ -1,4 +1,4 @@
-//! Loads the client certificates that `themis secure` creates.
+//! Loads the client certificates that `themisdb secure` creates.
 
 use std::path::Path;
 

@@ -106,7 +106,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Sets a function that supplies an API key or access token. It is called for every request.
+    /// Sets a function that supplies an API key or access token. The function is called for every request.
     pub fn token(mut self, source: impl Fn() -> String + Send + Sync + 'static) -> Self {
         self.token = Some(Arc::new(source));
         self
@@ -128,7 +128,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Loads a certificate folder created by `themis secure`. It contains the cluster's CA certificate and
+    /// Loads a certificate folder created by `themisdb secure`. It contains the cluster's CA certificate and
     /// optionally a client certificate for mutual TLS.
     #[cfg(feature = "tls")]
     pub fn certs(mut self, folder: impl Into<std::path::PathBuf>) -> Self {
@@ -287,7 +287,8 @@ impl ThemisClient {
     ///
     /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
+        // This request is safe to retry. If its response is lost, the transaction that it began is never used
+        // and expires.
         let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
         let find_home = || self.caller.routes.placement_of_value(options.get("shard_key"));
         let state: TransactionState = self.open("transaction", call.about(find_home())).await?;
@@ -327,7 +328,8 @@ impl ThemisClient {
     /// ```
     pub async fn transaction<R, F>(&self, body: F) -> Result<R, BoxError>
     where
-        // With `AsyncFn` the compiler cannot prove that a closure which borrows is `Send`.
+        // The bound is `AsyncFnOnce + Clone` rather than `AsyncFn`. With `AsyncFn`, the compiler could not
+        // prove that the future is `Send` if the closure borrows variables.
         F: AsyncFnOnce(&Transaction) -> Result<R, BoxError> + Clone,
     {
         self.transaction_with(&json!({}), body).await
@@ -358,7 +360,8 @@ impl ThemisClient {
                 Err(error) => error,
             };
             options = match error.downcast_ref::<Error>().map(Error::code) {
-                // No backoff is needed after a conflict, because the server schedules the retry.
+                // No backoff is needed after a conflict, because the server makes the retry wait for its
+                // turn.
                 Some(ErrorCode::WriteConflict) if attempt < 10 => {
                     let mut fields = given.as_object().cloned().unwrap_or_default();
                     fields.insert("retry_of".to_owned(), json!(id));
@@ -452,8 +455,8 @@ impl Transaction {
     /// - `TRANSACTION_LOST` if the node that held the transaction has lost it.
     /// - `UNKNOWN_OUTCOME` if no node reports the outcome before the timeout.
     pub async fn commit(mut self) -> Result<()> {
-        // The suffix makes the server store the idempotency record on a shard that already
-        // takes part in the transaction.
+        // The suffix of the idempotency key tells the server on which shard to store the key's record. Choose
+        // a shard that the transaction already uses, so that the commit does not involve an additional one.
         let suffix = self
             .home
             .or(*lock(&self.last_placement))
@@ -487,7 +490,8 @@ impl Transaction {
     }
 
     async fn end(&mut self, call: &Call) -> Result<()> {
-        // A call that is dropped may not have been sent, so the transaction counts as open until it returns.
+        // Mark the transaction as ended only after the call returns. If this future is dropped earlier, the
+        // request may not have been sent, and the transaction still needs a rollback.
         let outcome = self.session.call::<TransactionState>(call).await;
         self.is_open = false;
         outcome.map(|_| ())

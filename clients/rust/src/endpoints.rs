@@ -10,8 +10,9 @@ use crate::{Error, ErrorCode, Result};
 /// How long a failed node is avoided, even if it leads a shard.
 const AVOID: Duration = Duration::from_secs(5);
 
-/// Chooses the node for each call. Writes go directly to the leader if it is a configured endpoint, which
-/// saves a forwarding hop. Reads rotate over all nodes. Other calls use one node until it fails.
+/// Chooses the node for each call. If the leader is one of the configured endpoints, writes go directly to
+/// it, so that they need not be forwarded. Reads rotate over all nodes. Other calls use one node until it
+/// fails.
 pub(crate) struct Endpoints {
     origins: Vec<String>,
     spreads_reads: bool,
@@ -29,7 +30,8 @@ struct State {
 }
 
 impl State {
-    /// Whether a call may use this node. A failed node gets one probe call for each avoidance period.
+    /// Whether a call may use this node. A node that has failed is avoided for a few seconds, and then gets a
+    /// single call to test whether it has recovered.
     fn is_eligible(&mut self, index: usize) -> bool {
         let Some(since) = self.avoided_since.get_mut(&index) else { return true };
         let is_due = since.elapsed() >= AVOID;
@@ -64,9 +66,9 @@ impl Endpoints {
         self.origins.len() > 1
     }
 
-    /// Picks a node. Prefers `shard_leader`, the leader of the target entity's shard, if it is a configured
-    /// endpoint. Credentials are never sent to other addresses. With several shards, other calls rotate over
-    /// all nodes.
+    /// Picks the node for a call. The leader of the entity's shard is preferred, but only if it is one of the
+    /// configured endpoints. Calls carry credentials, so they are never sent to any other address. With
+    /// several shards, other calls rotate over all nodes.
     pub fn pick(&self, is_write: bool, shard_leader: Option<&str>, is_sharded: bool) -> usize {
         let mut state = lock(&self.state);
         let known = self.origins.iter().position(|origin| Some(origin.as_str()) == shard_leader);
@@ -105,7 +107,8 @@ impl Endpoints {
         lock(&self.state).avoided_since.remove(&index);
     }
 
-    /// Records the prefix of a node's transaction ids from a response header.
+    /// Records which node issues transaction IDs with this prefix, as reported in a response header. Later
+    /// calls of such a transaction can then go directly to that node.
     pub fn record_owner(&self, prefix: &str, index: usize) {
         lock(&self.state).owners.insert(prefix.to_owned(), index);
     }

@@ -72,8 +72,8 @@ pub enum ErrorCode {
     InvalidName,
     /// A _key must be a string of 1 to 254 bytes.
     InvalidKey,
-    /// The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix
-    /// of the _key.
+    /// The value of a shard key must be a string or an integer of 1 to 128 bytes, and the _key
+    /// must begin with that value.
     InvalidShardKey,
     /// The model in the URN differs from the model of the collection.
     ModelMismatch,

@@ -16,7 +16,8 @@ use crate::frames::{self, Frame, Peer};
 use crate::transport::{Request, Response, no_response};
 use crate::{Error, Result, lock};
 
-/// The idle time before a ping. If the server stays silent for as long again, the connection is closed.
+/// How long the server may be silent before the client sends a ping. If the server does not respond within
+/// the same time, the connection is closed.
 const SILENCE: Duration = Duration::from_secs(15);
 
 /// A frame protocol connection to one node, multiplexed across all tasks. Closed on drop.
@@ -121,7 +122,8 @@ async fn write(mut output: WriteHalf<Upgraded>, mut queue: mpsc::UnboundedReceiv
     Ok(())
 }
 
-/// Dispatches responses to pending calls. Dropping it, even during runtime shutdown, fails those calls.
+/// Dispatches responses to the calls that are waiting for them. If the reader is dropped, for example when
+/// the runtime shuts down, all of those calls fail.
 struct Reader(Arc<Shared>);
 
 impl Reader {

@@ -83,7 +83,8 @@ pub struct Peer {
 
 pub fn hello() -> Frame {
     let mut body = MAGIC.to_vec();
-    // Minimum and maximum version, node ID, then the frame, message, window and call limits.
+    // The fields of the hello message: the lowest and highest protocol version, the node ID, and the limits
+    // for frame size, message size, flow-control window and concurrent calls.
     body.put_u16(1);
     body.put_u16(1);
     body.put_u64(0);

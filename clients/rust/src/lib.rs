@@ -68,7 +68,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Spawns cleanup work if a runtime is available. Otherwise the server cleans up after a minute.
+/// Runs cleanup work in the background. If there is no async runtime, the work is skipped, and the server
+/// releases the resource by itself after a minute.
 fn in_background(work: impl Future<Output = ()> + Send + 'static) {
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(work);

@@ -134,8 +134,8 @@ impl Query {
         self.session.call(&Call::read(Method::POST, "/query/aql/explain").json(&body)).await
     }
 
-    /// Detects queries that modify data. A false positive is harmless: it sends a read to the
-    /// leader.
+    /// Detects queries that modify data by their keywords. A false positive is harmless, because it only
+    /// causes a read-only query to be sent to the leader.
     fn is_modifying(&self) -> bool {
         let modifying = ["insert", "update", "replace", "remove", "upsert"];
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
@@ -196,8 +196,8 @@ impl<T: DeserializeOwned> Rows<T> {
             None => self.start().await?,
             Some(id) => {
                 let mut call = Call::read(Method::POST, format!("/cursor/{}", encode(id)));
-                // Fetching a page advances the cursor, so a retry after a lost response would
-                // skip a page.
+                // Do not retry this call. Fetching a page advances the cursor, so a retry after a lost
+                // response would skip a page.
                 call.is_repeatable = false;
                 self.query.session.call(&call.timeout(self.query.timeout)).await?
             }

@@ -8,8 +8,9 @@ const BUDGET_MAX: f64 = 10.0;
 const DELAY_MIN: Duration = Duration::from_millis(20);
 const DELAY_MAX: Duration = Duration::from_secs(2);
 
-/// Exponential backoff with full jitter and a budget: over time at most about a tenth of all calls may
-/// be retries, so that clients do not overload a struggling server.
+/// Decides whether and when to retry a call. The delay is random, up to a limit that doubles with each
+/// attempt (exponential backoff with full jitter). A budget limits retries to about a tenth of all calls, so
+/// that clients do not overload a struggling server.
 pub(crate) struct RetryPolicy {
     attempts_max: u32,
     budget: Mutex<f64>,
@@ -42,9 +43,9 @@ impl RetryPolicy {
     }
 }
 
-/// Whether the node itself was lost. That fails all in-flight calls at once, so their first retry is exempt
-/// from the retry budget. An HTTP status means that a proxy responded, possibly because of overload, and is
-/// not exempt.
+/// Whether the error means that the node went down. All calls in flight then fail at once and would exhaust
+/// the retry budget, so their first retry is not counted. An error with an HTTP status does not qualify,
+/// because it came from a proxy that may be overloaded.
 fn is_node_lost(error: &Error) -> bool {
     let is_broken = error.code() == ErrorCode::ConnectionFailed && error.details()["status"].is_null();
     is_broken || error.code() == ErrorCode::ShuttingDown
@@ -72,7 +73,8 @@ fn may_retry(error: &Error, is_repeatable: bool) -> bool {
     match error.code() {
         ErrorCode::UnknownOutcome => is_repeatable,
         _ if !error.is_retryable() => false,
-        // A call that a shutdown interrupted may have partly taken effect.
+        // If the server had already started the call when it began to shut down, the call may have taken
+        // effect in part.
         ErrorCode::ShuttingDown => is_repeatable || is("started", false),
         ErrorCode::ConnectionFailed => is_repeatable || is("sent", false),
         _ => error.kind() != ErrorKind::Timeout || is_repeatable,

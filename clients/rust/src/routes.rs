@@ -15,8 +15,9 @@ use crate::{Urn, lock, token_of_uuid, uuid_of_key};
 const REFRESH: Duration = Duration::from_secs(1);
 const COLLECTIONS_MAX: usize = 1000;
 
-/// The client's cached shard map. A stale map only costs a forwarding hop, because any node can serve any
-/// request. Responses carry the map's version, and a mismatch triggers a refresh.
+/// The client's cached copy of the shard map, which says which node leads each shard. An outdated copy is
+/// harmless, because any node forwards a request to the right one. Every response carries the version of the
+/// current map, and the client fetches the map again if that version differs from its own.
 #[derive(Default)]
 pub(crate) struct ShardRoutes(Mutex<State>);
 
@@ -25,7 +26,7 @@ struct State {
     /// Whether the database has several shards. `None` until the first response arrives.
     is_sharded: Option<bool>,
     map: ShardMap,
-    /// The node that reported a different shard map version.
+    /// The node that reported a different version of the shard map. The new map is fetched from this node.
     source: Option<usize>,
     refreshed: Option<Instant>,
     /// The shard key of each collection that is known to have one, by `namespace/collection`.
@@ -86,7 +87,8 @@ impl ShardRoutes {
         state.source = None;
     }
 
-    /// Records the headers `X-Themis-Placement` and `X-Themis-Shard-Key`.
+    /// Records how a collection or namespace is assigned to shards, as reported by the response headers
+    /// `X-Themis-Placement` and `X-Themis-Shard-Key`.
     pub fn record_rule(&self, header: &str, attribute: &str) {
         let Some((name, rule)) = header.split_once('=') else { return };
         let State { shard_keys: known, colocated, .. } = &mut *lock(&self.0);
@@ -108,13 +110,14 @@ impl ShardRoutes {
         }
     }
 
-    /// Returns the placement that routes every call in a co-located namespace, or `None` in any other.
+    /// If a namespace keeps all its data on one shard, returns the placement that routes calls to that shard.
+    /// Returns `None` for any other namespace.
     pub fn placement_of_namespace(&self, namespace: &str) -> Option<Placement> {
         lock(&self.0).colocated.contains(namespace).then(|| Placement::of_prefix(namespace))
     }
 
-    /// Returns a reference that routes to the same shard as a batch item, or `None` if the
-    /// item can go to any shard.
+    /// Returns an entity reference by which a batch item can be routed to its shard. There is no such
+    /// reference if the item can go to any shard.
     pub fn reference_of(&self, namespace: &str, item: &Value) -> Option<String> {
         if let Some(reference) = item.as_str().or_else(|| item["ref"].as_str()) {
             return Some(reference.to_owned());
@@ -173,11 +176,13 @@ fn prefix_of(value: &str) -> String {
     value.replace('%', "%25").replace(':', "%3A")
 }
 
-/// Determines the shard of a call. It is displayed as the suffix of an idempotency key.
+/// Identifies the data that a call accesses, so that the call can be routed to the right shard. Its `Display`
+/// form is appended to idempotency keys, which tells the server to store the key's record on the same shard.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Placement {
     Entity(Uuid),
-    /// A shard key value, given as the upper 32 bits that all its ring tokens share.
+    /// A shard key value. All entities with that value have ring tokens with the same upper 32 bits, and this
+    /// field holds those bits.
     Value(u32),
 }
 

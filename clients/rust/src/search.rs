@@ -29,8 +29,8 @@ impl Search {
     }
 
     /// Filters hits by attribute, as in `{"lang": "de", "year": {"gte": 2020}}`. The operators are `eq`,
-    /// `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. A condition on an array holds if
-    /// it holds for an element.
+    /// `ne`, `gt`, `gte`, `lt`, `lte`, `in`, `nin`, `all` and `exists`. If the attribute is an array, it is
+    /// enough that one element satisfies the condition.
     pub fn filter(self, value: Value) -> Self {
         self.option("filter", value)
     }

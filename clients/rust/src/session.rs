@@ -37,9 +37,11 @@ pub struct Session {
     pub(crate) caller: Arc<Caller>,
     pub(crate) namespace: String,
     pub(crate) transaction: Option<String>,
-    /// The entity that the transaction accessed last, if the database has several shards.
+    /// Identifies the shard of the entity that the transaction accessed last. It is set only if the database
+    /// has several shards.
     pub(crate) last_placement: Arc<Mutex<Option<Placement>>>,
-    /// The placement of the transaction's shard key, which routes all its calls.
+    /// The placement of the transaction's shard key value. All calls of the transaction are routed to the
+    /// shard that it identifies.
     pub(crate) home: Option<Placement>,
 }
 
@@ -296,7 +298,9 @@ impl Session {
         self.call(&json.iter().fold(call, |call, json| call.json(json))).await
     }
 
-    /// Returns the placement to route a call by, or `None` inside a transaction, which is pinned to one node.
+    /// Returns the placement of an entity, which is the value that routes a call to the entity's shard.
+    /// Inside a transaction there is no placement, because all calls go to the node that holds the
+    /// transaction.
     pub(crate) fn placement_of(&self, reference: &str) -> Option<Placement> {
         let placement = self.caller.routes.placement_of(&self.namespace, reference);
         if self.transaction.is_none() {
@@ -343,8 +347,8 @@ impl Session {
         if self.transaction.is_none() {
             let is_free = call.is_write && idempotency_key.is_none() && call.placement.is_none();
             call.has_movable_key = is_free && self.caller.routes.may_be_sharded();
-            // The `@…` suffix makes the server store the idempotency record on the shard of
-            // the entity being written.
+            // The `@…` suffix of the idempotency key tells the server to store the key's record on the same
+            // shard as the entity. The write then involves only one shard.
             let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
             let key = idempotency_key.unwrap_or_else(|| format!("{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));

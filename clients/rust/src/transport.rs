@@ -18,8 +18,8 @@ use crate::client::ClientBuilder;
 use crate::frame_connection::FrameConnection;
 use crate::{Error, ErrorCode, Result, frames, lock};
 
-/// The number of HTTP requests before upgrading. Short-lived programs would not benefit from a second
-/// connection.
+/// The number of HTTP requests after which the client switches to the frame protocol. Short-lived programs
+/// would not benefit from a second connection.
 const REQUESTS_BEFORE_FRAMES: usize = 8;
 /// The time to wait for a connection before failing over to the next node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -51,7 +51,8 @@ pub(crate) struct Response {
     pub body: Bytes,
 }
 
-/// Resolves to a connection, or to the earliest time for the next attempt.
+/// An attempt to open a frame connection. It resolves to the connection or, if it fails, to the earliest time
+/// for the next attempt.
 type Opening = Shared<BoxFuture<'static, Result<Arc<FrameConnection>, Instant>>>;
 
 /// Sends requests over the frame protocol when possible, and otherwise over HTTP.
@@ -127,7 +128,8 @@ impl Transport {
         if let Some(opening) = current {
             return opening.clone();
         }
-        // These headers are on all of a client's requests, so they can be connection defaults.
+        // These headers are the same in all of a client's requests, so they are sent only once, when the
+        // connection is opened.
         let defaults = request
             .headers
             .iter()
@@ -144,8 +146,8 @@ impl Transport {
     }
 }
 
-/// Opens a frame connection, or returns the backoff delay. If the server is down, the HTTP fallback reports
-/// it.
+/// Opens a frame connection. On failure, returns the time to wait before trying again. No error is needed,
+/// because the request falls back to HTTP, which reports an unreachable server.
 async fn upgrade(request: reqwest::RequestBuilder, defaults: HeaderMap) -> Result<FrameConnection, Duration> {
     let request =
         request.headers(defaults.clone()).header(CONNECTION, "Upgrade").header(UPGRADE, frames::PROTOCOL);
@@ -194,8 +196,8 @@ pub(crate) fn no_response(origin: &str, reason: &str, sent: bool) -> Error {
     Error::new(ErrorCode::ConnectionFailed, message).with_details(details)
 }
 
-/// Returns a hint for a server that accepts connections but does not respond, which often means that only
-/// one side uses TLS.
+/// Returns advice for the error message when a server accepts a connection but does not respond. A common
+/// cause is that only one side uses TLS.
 fn scheme_advice(origin: &str) -> String {
     match origin.strip_prefix("https:") {
         Some(rest) => format!(" If it runs without TLS, use http:{rest}"),

@@ -77,7 +77,7 @@ pub struct SearchPage {
     pub results: Vec<SearchHit>,
     /// The number of all matches.
     pub total: u64,
-    /// For each facet, its most frequent values first.
+    /// The values of each facet with their counts, most frequent first.
     pub facets: std::collections::BTreeMap<String, Vec<FacetCount>>,
 }
 
@@ -185,8 +185,9 @@ impl From<ImportResponse> for ImportResult {
     }
 }
 
-/// The outcome of a time series write. `refused` lists the input positions of points that are older than
-/// the retention period, and `merged` those of points that replaced another point in the same millisecond.
+/// The outcome of a time series write. `refused` lists the points that are older than the retention period.
+/// `merged` lists the points that replaced another point in the same millisecond. Both identify a point by
+/// its position in the input.
 #[derive(Debug)]
 #[allow(missing_docs)]
 pub struct SeriesPutResult {

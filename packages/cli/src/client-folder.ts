@@ -45,8 +45,8 @@ export function clientFolder(folder: string): ClientFolder {
 }
 
 /**
- * Describes why a certificate is unusable. The server would close the connection without giving a
- * reason.
+ * Returns the reason why a certificate is unusable, if any. The client checks this itself, because the server
+ * would close the connection without giving a reason.
  */
 function faultOf(text: string): string | undefined {
   const validTo = readCertificates(text)?.[0]?.validTo;

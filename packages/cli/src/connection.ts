@@ -30,7 +30,7 @@ export function connect(flags: ConnectionFlags, terminal: Terminal): ThemisClien
   const auth = token === undefined ? undefined : { token };
   const tls = tlsOf(terminal);
   const operator = operatorOf(terminal, tls);
-  // A command may ask about the responding node itself, so all its calls must go to the same node.
+  // Keep all calls on one node, because some commands request information about the node that responds.
   return new ThemisClient({
     url: urls,
     namespace,

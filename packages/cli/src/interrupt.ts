@@ -25,8 +25,9 @@ export function onInterrupt(ask: () => void): () => void {
 }
 
 /**
- * Calls `stop` once if the `npx` that started this command is terminated. npx forwards SIGTERM only to
- * the intermediate shell, so the command can detect this only by the change of its parent process.
+ * Calls `stop` once if the `npx` process that started this command is terminated. npx runs the command
+ * through a shell, and forwards SIGTERM only to that shell. The command gets no signal, so it watches for a
+ * change of its parent process instead.
  */
 export function onNpxExit(variables: Terminal['variables'], stop: () => void): void {
   const { npm_lifecycle_event: event, npm_lifecycle_script: command = '' } = variables;

@@ -2,6 +2,8 @@ import { themisError } from '@themisdb/protocol';
 import { isPrivateFile } from '@themisdb/server/env';
 
 /**
+ * Throws CONFIG_INVALID if other users can read the key file. `source` is the flag or environment variable
+ * that named the file.
  * @throws CONFIG_INVALID if other users can read the key file. `source` is the flag or variable that
  * named it.
  */

@@ -46,7 +46,8 @@ export class SavedLogins {
 function keyOf(url: string): string {
   const full = url.includes('://') ? url : `http://${url}`;
   if (!URL.canParse(full)) return url;
-  // The key includes the path, because two databases behind one host must not receive each other's tokens.
+  // Logins are stored by origin and path. A proxy may serve two databases under different paths of one host,
+  // and neither must receive the other's token.
   const { origin, pathname } = new URL(full);
   return origin + pathname.replace(/\/+$/, '');
 }

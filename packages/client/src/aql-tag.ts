@@ -68,7 +68,8 @@ interface Template {
   readonly values: readonly unknown[];
 }
 
-// The text of a nested query is built again from its parts, so that its parameters get unique names.
+// Returns the template from which an `aql` query was built. A nested query is built again from its template,
+// so that its parameters get names that are unique in the outer query.
 function templateOf(value: unknown): Template | undefined {
   return typeof value === 'object' && value !== null
     ? (value as { [nestedBrand]?: Template })[nestedBrand]

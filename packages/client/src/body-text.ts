@@ -38,12 +38,16 @@ function writtenFormOf(value: object): unknown {
   return 'toJSON' in value && typeof value.toJSON === 'function' ? value.toJSON() : value;
 }
 
-/** Well above the server's default nesting limit, but low enough to avoid a stack overflow. */
+/**
+ * The maximum nesting depth of a value. It is well above the server's default limit, but low enough to avoid
+ * a stack overflow.
+ */
 const depthMax = 1000;
 
 /**
- * Substrings that a value may leave in the JSON text when `JSON.stringify` alters it. If the text
- * contains none of them, the slow check is skipped.
+ * `JSON.stringify` silently alters some values: for example, NaN becomes `null` and a Map becomes `{}`. Each
+ * such value leaves one of these substrings in the output. If the output contains none of them, the slow
+ * check of every value can be skipped.
  */
 const lossMarkers = ['null', '{}', '{"0":', '"Buffer"'];
 

@@ -50,7 +50,11 @@ export interface Call extends CallOptions {
   readonly isRepeatable: boolean;
   /** Whether the call must run on the leader. Any other node forwards it. */
   readonly isWrite?: boolean | undefined;
-  /** Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal. */
+  /**
+   * Identifies the data that the call accesses, so that the call can be sent to the leader of the right
+   * shard. The value is either an entity's UUID or a ring token (the hash that selects a shard) in
+   * hexadecimal.
+   */
   readonly placement?: string | undefined;
   /** The resource that the call may open. The server is told to close it if the call is cancelled or times out. */
   readonly opens?: 'cursor' | 'transaction' | undefined;
@@ -87,7 +91,10 @@ export interface CallerOptions {
 export class Caller {
   readonly routes: ShardRoutes = new ShardRoutes();
   readonly #options: CallerOptions;
-  /** The newest commit token seen in any response. Commit tokens sort as strings. */
+  /**
+   * The newest commit token seen in any response. Comparing two commit tokens as strings shows which is
+   * newer.
+   */
   #token = '';
   #closed = false;
   /** The requests in flight that abandon a call, each with the means to abort it. */
@@ -191,8 +198,8 @@ export class Caller {
     const { retry, endpoints, authorization } = this.#options;
     const placement = this.routes.placementOfNamespace(call.namespace) ?? call.placement;
     if (placement !== undefined && endpoints.count > 1 && this.routes.isRefreshDue) {
-      // A stale shard map only costs a forwarding hop, so a call waits for the refresh only if there is
-      // no map yet.
+      // Wait for the refresh only if there is no shard map yet. An outdated map is good enough, because a
+      // node that receives a call for another node's shard forwards it.
       const isFirst = !this.routes.hasMap;
       const refreshing = this.routes.refresh((origin) =>
         this.#fetchMap(origin, call, isFirst ? deadline : undefined),
@@ -317,7 +324,8 @@ export class Caller {
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
     if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;
     if (call.hasMovableKey === true) headers['x-themis-first-attempt'] = 'true';
-    // Each shard has its own clock, so the commit token is needed to order this client's writes.
+    // Each shard takes commit timestamps from its own clock. Sending the newest commit token ensures that
+    // this write gets a later timestamp than the client's earlier writes to other shards.
     if (call.isWrite === true && this.routes.isSharded && this.#token !== '')
       headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);
@@ -337,7 +345,10 @@ interface Attempt {
   readonly read: Read;
 }
 
-/** Reads the part of the response body that is subject to the deadline and is retried if it fails. */
+/**
+ * Reads the response body, or the part of it that must arrive before the deadline. If this read fails, the
+ * call can be retried.
+ */
 type Read = (response: TransportResponse) => Promise<string>;
 
 const readText: Read = (response) => response.text();
@@ -368,8 +379,9 @@ function parseResponse(
 }
 
 /**
- * Whether a call must not be retried: a stream cannot be sent twice, and after a lost cursor or an
- * ended transaction the caller has to start again from the beginning.
+ * Whether a failed call must not be retried. This is the case if its body is a stream, which cannot be sent
+ * twice. It is also the case if its cursor or transaction is gone, because the application must then restart
+ * the whole query or transaction.
  */
 function isFinal(call: Call, error: unknown): boolean {
   if (hasStreamedBody(call) || hasCode(error, 'TRANSACTION_LOST', 'CURSOR_LOST')) return true;

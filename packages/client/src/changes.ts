@@ -19,8 +19,8 @@ export interface ChangesOptions {
   readonly retryTimeoutMs?: number | undefined;
   /**
    * Called with a new resume token after each page of changes has been processed, and occasionally while
-   * there are no changes. Save this token to resume after a restart, rather than the token of the last
-   * change, which may have expired by then.
+   * there are no changes. Save this token to resume after a restart. It is safer than the token of the last
+   * change, which can expire if no further change occurs for a long time.
    */
   readonly onToken?: ((token: string) => void) | undefined;
 }

@@ -30,8 +30,8 @@ export interface ClientOptions {
   readonly consistency?: Consistency | undefined;
   /**
    * Enables session consistency: a read on any node sees everything that this client has written or read
-   * before. Reads use the level `at-least` with the newest commit token received, or `consistency` until
-   * the first token arrives.
+   * before. To achieve this, reads use the level `at-least` with the newest commit token that the client has
+   * received. Until the client has a token, they use the level set by `consistency`.
    */
   readonly session?: boolean | undefined;
   /** The namespace to use. Defaults to `default`. */
@@ -56,15 +56,15 @@ export interface ClientOptions {
   /** Combine point reads made in the same turn of the event loop into one request. Default true. */
   readonly coalesceReads?: boolean | undefined;
   /**
-   * Batches concurrent puts if the database has a single shard. Each put is still durable when it
-   * resolves, and fails independently. Defaults to true, or to false with a `tracer`, so that each
-   * put gets its own span.
+   * Whether concurrent puts are combined into batch requests. Each put is still durable when it resolves, and
+   * fails independently of the others. Defaults to true. If a `tracer` is set, it defaults to false, so that
+   * each put gets its own span.
    */
   readonly coalesceWrites?: boolean | undefined;
   /** The client's credentials, for a server that has users. */
   readonly auth?: Credentials | undefined;
   /**
-   * A certificate folder created by `themis secure`. It contains the cluster's CA certificate and
+   * A certificate folder created by `themisdb secure`. It contains the cluster's CA certificate and
    * optionally a client certificate for mutual TLS. Node.js and Deno only.
    */
   readonly certs?: string | undefined;

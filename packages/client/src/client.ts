@@ -230,14 +230,15 @@ export class ThemisClient extends Scope {
       json: { ...fields, shard_key: shardKey },
       placement: await findHome(),
       isWrite: true,
-      // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
+      // This request is safe to retry. If its response is lost, the transaction that it began is never used
+      // and expires.
       isRepeatable: true,
       opens: 'transaction',
     });
     const { id } = response.body as TransactionResponse;
     const hasPriority = options.retry_of !== undefined;
-    // Compute the placement again, because the client may only just have learned that the database is
-    // sharded.
+    // Look up the shard again. If this was the client's first request, it has only now learned that the
+    // database is sharded.
     const home = await findHome();
     return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
   }
@@ -284,7 +285,7 @@ export class ThemisClient extends Scope {
           'SHUTTING_DOWN',
         );
         if (!hadNoEffect || attempt >= attemptsMax) throw error;
-        // No backoff is needed after a conflict, because the server schedules the retry.
+        // No backoff is needed after a conflict, because the server makes the retry wait for its turn.
         conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id : undefined;
         if (conflicted !== undefined) continue;
         const ceilingMs = Math.min(1_000, 10 * 2 ** attempt);

@@ -8,15 +8,15 @@ export class Commit {
   readonly #session: Session;
   readonly #key: string;
   /**
-   * Whether an earlier commit attempt may have succeeded. If so, a later failure does not prove
-   * that the transaction aborted.
+   * Whether an earlier commit attempt may have succeeded. If so, the failure of a later attempt does not
+   * prove that the transaction aborted.
    */
   #isInDoubt = false;
 
   constructor(session: Session) {
     this.#session = session;
-    // The suffix makes the server store the idempotency record on a shard that already takes part in
-    // the transaction.
+    // The suffix of the idempotency key tells the server on which shard to store the key's record. Choose a
+    // shard that the transaction already uses, so that the commit does not involve an additional one.
     const routingSuffix = session.lastPlacement === undefined ? '' : `@${session.lastPlacement}`;
     this.#key = `commit-${session.transaction}${routingSuffix}`;
   }

@@ -38,8 +38,8 @@ export class Authorization {
   }
 
   /**
-   * Renews the access token, unless that has happened since the caller read `renewals`. Concurrent
-   * calls share one renewal.
+   * Renews the access token. `renewals` is the number of renewals at the time when the rejected request was
+   * sent. If the token has been renewed since then, nothing is done. Concurrent calls share one renewal.
    */
   async renew(renewals: number): Promise<void> {
     if (renewals !== this.#renewals) return;

@@ -11,7 +11,10 @@ import type { Session } from './session.ts';
 
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
 
-/** Detects queries that modify data. A false positive is harmless: it sends a read to the leader. */
+/**
+ * Detects queries that modify data by their keywords. A false positive is harmless, because it only causes a
+ * read-only query to be sent to the leader.
+ */
 const modifyingWords = /\b(insert|update|replace|remove|upsert)\b/i;
 
 /** The first page of a query's rows. */
@@ -26,8 +29,9 @@ export interface QueryResult<T = unknown> {
 export type StartedCursor<T = unknown> = Omit<QueryCursor<T>, 'then'> & QueryResult<T>;
 
 /**
- * The rows of one query, which can be read once. The query is sent when the cursor is awaited or the first row is
- * requested, and pages are fetched as needed. Leaving a `for await` loop early closes the cursor on the server.
+ * The rows of one query. They can be read only once. The query is sent when the cursor is awaited or the
+ * first row is requested, and pages are fetched as needed. Leaving a `for await` loop early closes the cursor
+ * on the server.
  */
 export class QueryCursor<T = unknown> implements AsyncIterable<T> {
   readonly #session: Session;
@@ -76,7 +80,8 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     onError?: ((error: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
     this.#started ??= this.#start();
-    // Hides `then`, because a promise would recursively unwrap a thenable.
+    // Resolve with an object that has no `then` method. Otherwise the promise would await the cursor again,
+    // without end.
     const withoutThen = ({ results, cursor }: QueryResponse): StartedCursor<T> =>
       Object.assign(Object.defineProperty(this, 'then', { value: undefined }), {
         results: results as readonly T[],
@@ -167,7 +172,8 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     const response = await this.#session.call({
       method: 'POST',
       path: `/cursor/${encodeURIComponent(id)}`,
-      // Fetching a page advances the cursor, so a retry after a lost response would skip a page.
+      // Do not retry this call. Fetching a page advances the cursor, so a retry after a lost response would
+      // skip a page.
       isRepeatable: false,
       timeoutMs,
       signal,

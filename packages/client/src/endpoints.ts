@@ -4,9 +4,10 @@ import { themisError } from '@themisdb/protocol';
 const avoidMs = 5000;
 
 /**
- * Chooses the node for each call. Writes go directly to the leader if it is a configured endpoint, which
- * saves a forwarding hop. Reads that have no preferred node rotate over all nodes, and with several shards
- * so do writes. Other calls use one node until it fails.
+ * Chooses the node for each call. If the leader is one of the configured endpoints, writes go directly to it,
+ * so that they need not be forwarded. Reads without a preferred node are distributed round-robin over all
+ * nodes. If the database has several shards, such writes are distributed in the same way. Other calls use one
+ * node until it fails.
  */
 export class Endpoints {
   readonly #origins: readonly string[];
@@ -28,8 +29,8 @@ export class Endpoints {
   }
 
   /**
-   * Picks a node. Prefers `shardLeader`, the leader of the target entity's shard, if it is a
-   * configured endpoint. Credentials are never sent to other addresses.
+   * Picks the node for a call. The leader of the entity's shard is preferred, but only if it is one of the
+   * configured endpoints. Calls carry credentials, so they are never sent to any other address.
    */
   pick({
     isWrite,
@@ -81,7 +82,10 @@ export class Endpoints {
     return true;
   }
 
-  /** Records the prefix of a node's transaction ids from a response header. */
+  /**
+   * Records which node issues transaction IDs with this prefix, as reported in a response header. Later calls
+   * of such a transaction can then go directly to that node.
+   */
   recordOwner(prefix: string | undefined, origin: string): void {
     if (prefix !== undefined) this.#owners.set(prefix, origin);
   }

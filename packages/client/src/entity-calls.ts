@@ -44,7 +44,8 @@ export class EntityCalls {
     const sendSingle = (body: string): Promise<WriteResult> =>
       this.#write('PUT', reference, body, options);
     if (document === undefined) return this.#write('PUT', reference, undefined, options);
-    // A put by URN is never batched, because it creates a missing collection and a batch does not.
+    // A put by URN is never batched. It must create the collection if that is missing, which a batch request
+    // does not do.
     const mayCombine = writes !== undefined && options === undefined && !looksLikeUrn(reference);
 
     return mayCombine

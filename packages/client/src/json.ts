@@ -10,7 +10,7 @@ export type LargeIntegers = 'bigint' | 'number';
 // Whether the text may contain an integer of 16 or more digits. If not, the faster built-in JSON
 // functions are exact. A false positive only costs time.
 function maybeLarge(text: string): boolean {
-  // Sampling every 16th character is enough to hit any run of 16 digits.
+  // It is enough to look at every 16th character, because any sequence of 16 digits includes one of them.
   for (let at = digitsMin - 1; at < text.length; at += digitsMin) {
     if (!isDigit(text, at)) continue;
     let start = at;

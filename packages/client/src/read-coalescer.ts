@@ -10,7 +10,10 @@ interface Waiting {
 }
 
 interface Batch {
-  /** The placement of the batch's first entity, which routes the batch if the database is sharded. */
+  /**
+   * Identifies the shard of the batch's first entity. If the database is sharded, the batch is sent to the
+   * leader of that shard.
+   */
   readonly placement: string | undefined;
   readonly reads: Map<string, Waiting[]>;
 }

@@ -13,8 +13,9 @@ export interface RetryOptions {
 }
 
 /**
- * Exponential backoff with full jitter and a retry budget: over time at most about a tenth of all calls
- * may be retries, so that clients do not overload a struggling server.
+ * Decides whether and when to retry a call. The delay is random, up to a limit that doubles with each attempt
+ * (exponential backoff with full jitter). A budget limits retries to about a tenth of all calls, so that
+ * clients do not overload a struggling server.
  */
 export class RetryPolicy {
   readonly attemptsMax: number;
@@ -51,9 +52,9 @@ export class RetryPolicy {
 const budgetMax = 10;
 
 /**
- * Whether the node itself was lost. That fails all in-flight calls at once, so their first retry
- * is exempt from the retry budget. An HTTP status means that a proxy responded, possibly because
- * of overload, and is not exempt.
+ * Whether the error means that the node went down. All calls in flight then fail at once and would exhaust
+ * the retry budget, so their first retry is not counted. An error with an HTTP status does not qualify,
+ * because it came from a proxy that may be overloaded.
  */
 function isNodeLost({ code, details }: ThemisError): boolean {
   return (
@@ -82,7 +83,8 @@ function mayRetry(error: ThemisError, isRepeatable: boolean): boolean {
   // With an idempotency key the call takes effect once, however often it is sent.
   if (error.code === 'UNKNOWN_OUTCOME') return isRepeatable;
   if (!error.retryable) return false;
-  // A call that a shutdown interrupted may have partly taken effect.
+  // If the server had already started the call when it began to shut down, the call may have taken effect in
+  // part.
   if (error.code === 'SHUTTING_DOWN') return isRepeatable || error.details['started'] === false;
   if (error.code === 'CONNECTION_FAILED') return isRepeatable || error.details['sent'] === false;
   return error.kind !== 'timeout' || isRepeatable;

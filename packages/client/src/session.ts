@@ -15,7 +15,10 @@ export interface SessionOptions {
    * for it.
    */
   readonly hasPriority?: boolean | undefined;
-  /** The ring token of the transaction's shard key, which routes all its calls. */
+  /**
+   * The ring token (hash) of the transaction's shard key value. All calls of the transaction are routed to
+   * the shard that owns this token.
+   */
   readonly home?: string | undefined;
   /** Combine point reads made in the same turn of the event loop into one request. */
   readonly coalesceReads: boolean;
@@ -33,8 +36,8 @@ export class Session {
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
   /**
-   * In a sharded database, the placement of the transaction's shard key or, if it has none, of the
-   * entity that it accessed last.
+   * In a sharded database, identifies a shard that the transaction uses. This is the shard of the
+   * transaction's shard key or, if it has none, the shard of the entity that it accessed last.
    */
   lastPlacement: string | undefined;
   readonly #options: SessionOptions;
@@ -76,8 +79,9 @@ export class Session {
   }
 
   /**
-   * Sends a signed request, signing it again after REQUEST_REPLAYED. A leader that steps down
-   * forwards the request to its successor, which rejects the used signature as a replay.
+   * Sends a signed request, and signs it again if it fails with REQUEST_REPLAYED. That happens when a leader
+   * accepts the request, steps down, and forwards the request to the new leader, because each signature is
+   * accepted only once.
    */
   async #signed(call: Omit<Call, 'namespace' | 'transaction'>): Promise<CallResponse> {
     for (let signatures = 1; ; signatures++) {
@@ -95,11 +99,12 @@ export class Session {
    */
   write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
     const isWrite = call.isWrite ?? true;
-    // A stream is never sent twice, so a generated key would only add a dependency on the shard of its record.
+    // Do not generate an idempotency key for a streamed body. A stream is never sent twice, so the key would
+    // be useless, and storing its record could make the write depend on an additional shard.
     if (this.transaction !== undefined || (idempotencyKey === undefined && hasStreamedBody(call)))
       return this.call({ ...call, isWrite, isRepeatable: false });
-    // The `@…` suffix makes the server store the idempotency record on the shard of the entity being
-    // written.
+    // The `@…` suffix of the idempotency key tells the server to store the key's record on the same shard as
+    // the entity. The write then involves only one shard.
     const key =
       idempotencyKey ??
       this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
@@ -116,8 +121,8 @@ export class Session {
   }
 
   /**
-   * Returns the placement to route a call by, or undefined inside a transaction, which is pinned to one
-   * node.
+   * Returns the placement of an entity, which is the value that routes a call to the entity's shard. Inside a
+   * transaction there is no placement, because all calls go to the node that holds the transaction.
    */
   placementOf(reference: string | undefined): string | undefined {
     if (reference === undefined) return undefined;

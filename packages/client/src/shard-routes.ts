@@ -29,20 +29,24 @@ const collectionsMax = 1000;
 const tokenLength = 16;
 
 /**
- * The client's cached shard map. A stale map only costs a forwarding hop, because any node can
- * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
+ * The client's cached copy of the shard map, which says which node leads each shard. An outdated copy is
+ * harmless, because any node forwards a request to the right one. Every response carries the version of the
+ * current map, and the client fetches the map again if that version differs from its own.
  */
 export class ShardRoutes {
   /** Whether the database has several shards. Undefined until the first response arrives. */
   #isSharded: boolean | undefined;
   #map: { version: string; routes: readonly ShardRoute[]; hash: TokenHash } | undefined;
-  /** The node that reported a different shard map version. */
+  /** The node that reported a different version of the shard map. The new map is fetched from this node. */
   #source: string | undefined;
   #nextRefreshMs = 0;
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
   /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
   readonly #withShardKey = new Map<string, string>();
-  /** The ring token of each namespace that is known to be co-located. */
+  /**
+   * For each namespace that is known to keep all its data on one shard, the ring token (hash) that selects
+   * this shard.
+   */
   readonly #colocated = new Map<string, string>();
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
@@ -86,8 +90,9 @@ export class ShardRoutes {
   }
 
   /**
-   * Returns the UUID of the referenced entity, or the ring token of its shard key value. Undefined if
-   * there is only one shard or the reference is malformed.
+   * Returns the value that determines the shard of an entity. This is normally the entity's UUID. If the
+   * collection has a shard key, it is the ring token (hash) of the shard key value instead. There is no
+   * result if the reference is malformed, or if the database is known to have only one shard.
    */
   placementOf(namespace: string, reference: string): string | undefined {
     if (this.#isSharded === false) return undefined;
@@ -106,8 +111,8 @@ export class ShardRoutes {
   }
 
   /**
-   * Returns a reference that routes to the same shard as the entity of a batch item, or undefined if the
-   * item can go to any shard.
+   * Returns an entity reference by which a batch item can be routed to its shard. There is no such reference
+   * if the item can go to any shard.
    */
   referenceOf(namespace: string, item: BatchPutItem | undefined): string | undefined {
     if (this.#isSharded === false || item === undefined || item === null) return undefined;
@@ -126,7 +131,10 @@ export class ShardRoutes {
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
   }
 
-  /** Returns the ring token that routes every call in a co-located namespace, or undefined in any other. */
+  /**
+   * If a namespace keeps all its data on one shard, returns the ring token that routes calls to that shard.
+   * Returns undefined for any other namespace.
+   */
   placementOfNamespace(namespace: string | undefined): string | undefined {
     return namespace === undefined ? undefined : this.#colocated.get(namespace);
   }
@@ -168,8 +176,9 @@ export class ShardRoutes {
 }
 
 /**
- * Loads the WebAssembly hash function and returns whether it is available. A web page's content security
- * policy may forbid WebAssembly, in which case calls take an extra forwarding hop.
+ * Loads the WebAssembly hash function that routing needs, and returns whether it is available. A web page's
+ * content security policy may forbid WebAssembly. Calls then go to any node, which forwards them to the right
+ * shard.
  */
 function canHash(): Promise<boolean> {
   return loadTokenHash().then(

@@ -16,8 +16,8 @@ interface Waiting {
 }
 
 /**
- * Batching starts above this number of in-flight puts, so low-concurrency callers are never
- * delayed.
+ * Puts are batched only while more than this many are in flight, so an application with little concurrency is
+ * never delayed.
  */
 const unbatchedMax = 4;
 /** Batches are small, so that one can fill while the previous one is being synced to disk. */
@@ -119,8 +119,9 @@ export class WriteCoalescer {
 }
 
 /**
- * Whether the batch was rejected deterministically, so that no attempt took effect. After other
- * errors, resending with a new idempotency key could write twice.
+ * Whether the server rejected the batch because of its content. Every attempt must then have been rejected in
+ * the same way, so it is safe to send the puts again individually. After any other error, an earlier attempt
+ * may have succeeded, and sending the puts with new idempotency keys could write them twice.
  */
 function isRejectedForContent(error: unknown): boolean {
   if (isThemisError(error) && error.kind === 'invalid') return true;

@@ -192,7 +192,7 @@ export const errorCatalog = {
     kind: 'invalid',
     status: 400,
     meaning:
-      'The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix of the _key.',
+      'The value of a shard key must be a string or an integer of 1 to 128 bytes, and the _key must begin with that value.',
   },
   MODEL_MISMATCH: {
     kind: 'invalid',

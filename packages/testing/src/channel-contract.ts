@@ -76,7 +76,7 @@ function aborted(signal: AbortSignal): Promise<unknown> {
   });
 }
 
-/** Returns a slot through which a handler passes a value to the waiting test. */
+/** Returns a holder for one value. A handler calls `put`, and the test awaits the value. */
 function makeSlot<T>(): { put(value: T): void; readonly value: Promise<T> } {
   let put!: (value: T) => void;
   const value = new Promise<T>((resolve) => (put = resolve));

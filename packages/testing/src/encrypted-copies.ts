@@ -28,8 +28,8 @@ export const scriptFiles: readonly string[] =
   'basics collect indexes manual modify paths patterns subqueries traversal'.split(' ');
 
 /**
- * Runs a script of the query engine on plain and on encrypted copies of its collections: encryption must not change
- * the result of any query.
+ * Runs a test script of the query engine twice, on plain and on encrypted copies of its collections, and
+ * checks that every query returns the same result.
  */
 export async function expectSameResults(
   file: string,

@@ -52,10 +52,10 @@ class Model {
 }
 
 /**
- * Runs random operations on `engine` and on a reference model, and compares every result. Keys are short
- * and use few byte values, including 00 and ff, so that they collide and prefix each other. Some writes
- * are not awaited until the next read, to test their ordering. Throws at the first difference and names
- * the step.
+ * Runs random operations on `engine` and on a reference model, and compares every result. Keys are short and
+ * use few byte values, including 00 and ff, so that keys are often equal or prefixes of each other. Some
+ * writes are not awaited until the next read, to test their ordering. Throws at the first difference, with an
+ * error that names the step.
  */
 export async function runKvModelCheck(engine: KvEngine, prng: Prng, steps: number): Promise<void> {
   const run = new Run(engine, prng);
@@ -156,7 +156,7 @@ class Run {
     );
   }
 
-  /** Several reads at once, on different views. */
+  /** Runs several reads concurrently, on the engine and on its snapshots. */
   async #sideBySide(): Promise<void> {
     await this.#compare(async () => {
       const scans = Array.from({ length: 4 }, () => {

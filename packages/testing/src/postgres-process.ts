@@ -104,8 +104,8 @@ export class PostgresProcess {
     mkdirSync(this.#folder, { recursive: true });
     if (uid !== undefined) {
       chownSync(this.#folder, uid, gid!);
-      // The PostgreSQL user must be able to traverse the parent folder, which only its owner can access
-      // so far.
+      // The server runs as the PostgreSQL user, who must be able to traverse the parent folder. That folder
+      // was created with access for its owner only.
       chmodSync(dirname(this.#folder), 0o711);
     }
     chmodSync(this.#folder, 0o700);

@@ -28,9 +28,9 @@ interface Member {
 }
 
 /**
- * The server processes of a local cluster, initially stopped. Index n holds node id n + 1 until that
- * node is replaced. This is the only class outside the server that knows the cluster's configuration
- * format.
+ * The server processes of a local cluster, which are initially stopped. The process at index n has the node
+ * ID n + 1, unless that node has been replaced. Outside the server, only this class knows the format of a
+ * cluster's configuration.
  */
 export class ServerCluster {
   readonly nodes: ServerProcess[] = [];
@@ -64,9 +64,9 @@ export class ServerCluster {
   }
 
   /**
-   * Replaces a permanently failed node with a new, empty one that is configured to join, and updates the
-   * other nodes' configuration files, which they reload on SIGHUP. The new node is neither started nor
-   * added as a member.
+   * Replaces a permanently failed node with a new, empty node that is configured to join the cluster. Also
+   * updates the configuration files of the other nodes, which take effect when those nodes receive SIGHUP.
+   * The caller must still start the new node and add it as a member.
    */
   async replace(n: number): Promise<void> {
     if (this.nodes.length === 1) throw new Error('a single server has no cluster to join');
@@ -80,7 +80,7 @@ export class ServerCluster {
     });
   }
 
-  /** Marks a node as a member: its configuration no longer tells it to join. */
+  /** Removes `cluster.join` from a node's configuration. Call this once the node has become a member. */
   settle(n: number): void {
     this.nodes[n]!.configure(this.#configOf(n));
   }

@@ -188,12 +188,13 @@ export async function freePorts(count: number): Promise<number[]> {
   return Array.from({ length: count }, (_, n) => first + n);
 }
 
-// Browsers and `fetch` refuse port 10080.
+// The lowest port to allocate. It is above 10080, because browsers and `fetch` refuse to connect to that
+// port.
 const portMin = 10_100;
 const portCount = 18_000;
 /**
- * The counter from which ports are allocated. It starts at a random offset and only increases, so that
- * the port of a restarting server is not reassigned.
+ * The counter from which ports are allocated. It starts at a random offset and only increases. A port is
+ * therefore not handed out again while it is briefly free because its server is restarting.
  */
 let portsGiven = Math.floor(Math.random() * portCount);
 

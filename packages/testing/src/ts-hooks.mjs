@@ -8,7 +8,10 @@ import { transform } from 'rolldown/utils';
 /** Matches the source files that have a built counterpart, which are all except those in `src/testing`. */
 const inBuild = /\/packages\/([^/]+)\/src\/(?!testing\/)(.+)\.ts$/;
 
-/** Resolves to the built file where one exists, unless the `themis-src` condition requests sources. */
+/**
+ * Resolves an import to the built JavaScript file if there is one. If Node.js runs with the export condition
+ * `themis-src`, the TypeScript source is used instead.
+ */
 export async function resolve(specifier, context, nextResolve) {
   const found = await nextResolve(specifier, context);
   if (context.conditions.includes('themis-src') || !inBuild.test(found.url)) return found;

@@ -12,8 +12,8 @@ export interface PaletteEntry {
 }
 
 /**
- * Returns the entries that contain every word of `text`, with title prefix matches first. Entries stay
- * grouped in the order do, go, find.
+ * Returns the entries that contain every word of `text`. The entries stay in their groups: actions (`do`),
+ * then pages (`go`), then data (`find`). Within a group, titles that start with the text come first.
  */
 export function search(
   entries: readonly PaletteEntry[],

@@ -35,7 +35,10 @@ const words = {
   },
 };
 
-/** Covers the page without closing it, so that nothing typed is lost when a session ends. */
+/**
+ * The sign-in form. It covers the current page instead of replacing it, so the user's input survives when a
+ * session expires.
+ */
 export function SignIn(): ReactElement {
   const text = useWords(words);
   const known = caller.get()?.user;

@@ -3,7 +3,7 @@ import { Icon } from '../theme/icon.tsx';
 import { useWords } from '../i18n/language.ts';
 import { copy } from './copy.ts';
 
-/** A command or a secret, with a button that copies it. */
+/** Shows a command or a secret, with a button that copies it. */
 export function Copyable({ text }: { readonly text: string }): ReactElement {
   const label = useWords({ en: 'Copy', de: 'Kopieren' });
   return (

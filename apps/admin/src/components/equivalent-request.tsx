@@ -16,7 +16,7 @@ interface EquivalentRequestProps {
   readonly typed: object;
 }
 
-/** Shows the query behind a page's content, with a link that opens it in the query editor. */
+/** Shows the query that produced a page's content, with a link that opens the query in the editor. */
 export function EquivalentRequest({
   text,
   namespace,

@@ -19,7 +19,10 @@ interface GuardedButtonProps extends ButtonHTMLAttributes<HTMLButtonElement> {
   readonly needs: string;
 }
 
-/** A button that stays visible but disabled without the required permission, and names that permission. */
+/**
+ * A button that requires a permission. If the user lacks the permission, the button is disabled and says
+ * which permission is missing.
+ */
 export function GuardedButton({ needs, ...button }: GuardedButtonProps): ReactElement {
   const why = useWords(missingPermission(needs));
   if (useHasPermission(needs) !== false) return <button {...button} />;

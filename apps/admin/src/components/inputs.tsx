@@ -95,7 +95,7 @@ export function Checkbox({ label, value, onChange }: InputProps<boolean>): React
 }
 
 interface InputRowsProps<Row> extends InputProps<readonly Row[]> {
-  /** The text of the button that adds `blank`. */
+  /** The text of the button that appends a new row, whose initial value is `blank`. */
   readonly add: string;
   readonly blank: Row;
   readonly children: (row: Row, change: (part: Partial<Row>) => void, at: number) => ReactNode;

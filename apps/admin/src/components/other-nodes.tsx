@@ -7,7 +7,10 @@ const words = {
   de: { others: 'Jeder Knoten führt eigene Aufzeichnungen:', node: 'Knoten' },
 };
 
-/** Links to this page on the other nodes, for data that each node records separately. */
+/**
+ * Shows links to the same page on the other nodes. It is used on pages whose data each node records
+ * separately.
+ */
 export function OtherNodes(): ReactElement | null {
   const text = useWords(words);
   const { data } = useTopology();

@@ -60,8 +60,8 @@ interface LoadedProps<T> {
 }
 
 /**
- * Renders a server response or its error. If a refresh fails, the stale response stays visible with its
- * time.
+ * Renders a server response or its error. If a refresh fails, the previous response stays visible, together
+ * with the time at which it was received.
  */
 export function Loaded<T>({ query, children }: LoadedProps<T>): ReactElement {
   const asOf = useWords({ en: 'as of', de: 'Stand' });

@@ -15,8 +15,8 @@ export interface Format {
   date(date: Date): string;
   dateTime(date: Date): string;
   /**
-   * Formats a tick for an axis spanning `spanMs`. `isWhole` includes the day and year. Days are in UTC,
-   * like time buckets.
+   * Formats a label for a time axis that spans `spanMs`. If `isWhole` is true, the label includes the day and
+   * the year. Days are shown in UTC, because time buckets are computed in UTC.
    */
   axisTime(date: Date, spanMs: number, isWhole?: boolean): string;
   /** Formats a relative time, such as `12 min ago` or `in 9 days`. */

@@ -3,7 +3,10 @@ import { typeOf, type ValueType } from './value-type.ts';
 
 /** A result column, inferred from the rows. */
 export interface ResultColumn {
-  /** Undefined denotes the row itself, for rows that are not objects. */
+  /**
+   * The attribute that the column shows. If the rows are not objects, the name is undefined and the column
+   * shows the whole row.
+   */
   readonly name: string | undefined;
   /** The type of the non-null values, or `mixed` if their types differ. */
   readonly type: ValueType | 'mixed';
@@ -13,8 +16,8 @@ export interface ResultColumn {
 
 const sampleMax = 200;
 /**
- * The maximum number of rows for which bars are drawn. In longer results they do not help to compare
- * values.
+ * Bars are drawn only for results with at most this many rows. In a longer result, they would not help to
+ * compare values.
  */
 const barRowsMax = 200;
 const characterPx = 7.4;
@@ -27,7 +30,10 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Infers the columns from the first rows of a result, in order of appearance. Bookkeeping attributes come last. */
+/**
+ * Infers the columns from the first rows of a result, in order of appearance. System attributes such as
+ * `_rev` come last.
+ */
 export function columnsOf(
   rows: readonly unknown[],
   hidden: readonly string[] = [],
@@ -52,7 +58,8 @@ export function columnsOf(
     else see(undefined, row);
   }
   for (const name of hidden) found.delete(name);
-  // The `_key` of an edge also comes last, because it is usually generated and `_from` and `_to` say more.
+  // The `_key` of an edge also comes last. It is usually generated, so it is less informative than `_from`
+  // and `_to`.
   const isLast = (name: string | undefined): number =>
     Number(bookkeeping.has(name) || (name === '_key' && found.has('_from')));
   return [...found]

@@ -14,8 +14,8 @@ let openedWith: string | undefined;
 let writing: Promise<unknown> = Promise.resolve();
 
 /**
- * Creates a store that the browser persists encrypted, with a key that the server gives only to the
- * signed-in user.
+ * Creates a store whose value is kept encrypted in the browser's storage. The server gives the encryption key
+ * only to the signed-in user.
  */
 export function makePrivateStore<T>(name: Name, first: T): Store<T> {
   const store = makeStore((found.get(name) as T | undefined) ?? first);
@@ -25,8 +25,8 @@ export function makePrivateStore<T>(name: Name, first: T): Store<T> {
 }
 
 /**
- * Opens the stores unencrypted, for a server without users, whose data any local program can read
- * anyway.
+ * Opens the stores without encryption. This is for a server without users, where encryption would protect
+ * nothing, because any local program can read the database.
  */
 export function openInPlain(): void {
   keep = write;

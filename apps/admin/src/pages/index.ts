@@ -17,7 +17,10 @@ import { shards } from './shards/entry.ts';
 import { vectors } from './vectors/entry.ts';
 import type { PageEntry } from '../routing/page-entry.ts';
 
-/** All pages, in the order of the navigation. A page is a folder in `pages/` and a line here. */
+/**
+ * All pages, in the order of the navigation. To add a page, create a folder in `pages/` and list the page
+ * here.
+ */
 export const pages: readonly PageEntry[] = [
   overview,
   query,

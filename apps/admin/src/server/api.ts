@@ -36,7 +36,8 @@ export function useResponse<T>(path: string, options: ResponseOptions = {}): Use
 }
 
 /**
- * Returns a polling interval that stops after a denial, because each denial is written to the audit log.
+ * Returns the polling interval for a request. Polling stops once the server has denied access, because every
+ * further denial would add an entry to the audit log.
  */
 export function unlessDenied(
   everyMs: number,

@@ -8,7 +8,8 @@ const client = new ThemisClient({
   // Show this node's data even if the other nodes are down. Reads still see the user's own writes.
   consistency: 'eventual',
   session: true,
-  // Send every request, so that the status bar shows the request behind the visible data.
+  // Do not combine reads into batches, so that the status bar shows the request that fetched the visible
+  // data.
   coalesceReads: false,
   // Retry only once: the page shows failures immediately and polls again later.
   retry: { attemptsMax: 2 },

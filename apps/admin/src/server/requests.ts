@@ -21,7 +21,10 @@ export const isOnline = makeStore(true);
 /** Whether the server requires the user to sign in. */
 export const needsSignIn = makeStore(false);
 
-/** When the session last changed. A 401 for an earlier request says nothing about the current session. */
+/**
+ * The time at which the session last changed. A 401 response to a request that was sent before this time is
+ * ignored, because it concerns the previous session.
+ */
 let sessionChangedMs = 0;
 needsSignIn.subscribe(() => (sessionChangedMs = performance.now()));
 

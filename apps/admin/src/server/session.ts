@@ -47,7 +47,8 @@ export async function signIn(user: string, password: string): Promise<void> {
   if (before !== undefined && before !== user) return startOver();
   await queryClient.cancelQueries();
   await identify();
-  // Do not refetch an open document: its edit must be saved against the revision it started from.
+  // Do not refetch a document that is open for editing. The edit must be saved with the revision on which it
+  // is based, so that a concurrent change is detected.
   void queryClient.invalidateQueries({
     predicate: ({ queryKey, state }) => queryKey[0] !== 'document' || state.data === undefined,
   });
@@ -64,8 +65,8 @@ async function startOver(): Promise<void> {
 }
 
 /**
- * Returns a namespace in which the user has a role. Server-wide requests are also authorized in a
- * namespace.
+ * Returns a namespace in which the user has a role. The server checks every request in some namespace, so
+ * even requests that concern the whole server need one.
  */
 export function homeNamespace(): string {
   const named = caller.get()?.grants.flatMap(({ namespaces }) => namespaces) ?? [];
@@ -95,8 +96,9 @@ async function protectSession(): Promise<void> {
   if (key !== undefined) await openWithKey(key);
   stopWatching?.();
   if (idleMs === undefined) return;
-  // The server counts polling as activity. Showing the sign-in form stops the polling, so the session
-  // expires even if the logout request is lost.
+  // Sign out after a period without user input. The server cannot detect that by itself, because it counts
+  // the console's polling as activity. Showing the sign-in form stops the polling, so the session expires
+  // even if the logout request is lost.
   stopWatching = whenIdle(idleMs, () => {
     needsSignIn.set(true);
     client.request('POST', '/auth/logout', { headers }).catch(() => undefined);

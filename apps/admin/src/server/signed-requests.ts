@@ -8,7 +8,7 @@ export interface AdminRequest {
   readonly title: string;
   readonly path: string;
   readonly json?: object;
-  /** The equivalent `themis-admin` arguments. */
+  /** The equivalent `themisdb` arguments. */
   readonly command?: string;
 }
 

@@ -50,8 +50,8 @@ const operable = 'a, button, [role="tab"], [role="menuitem"], [role="option"]';
 let isAfterG = false;
 
 /**
- * Installs the global key handlers. The console gets Ctrl shortcuts before the editor, and other keys
- * only if they are unhandled.
+ * Installs the global key handlers. Shortcuts with Ctrl are handled in the capture phase, before the editor
+ * can see them. All other keys are handled only if the focused element has not handled them.
  */
 export function listenForKeys(pages: readonly PageEntry[]): () => void {
   const first = (event: KeyboardEvent): void => onKey(event, true, pages);

@@ -22,15 +22,18 @@ class Call:
     write: bool = False
     namespace: str | None = None
     transaction: str | None = None
-    #: Whether the transaction has retry priority after a conflict, so that others wait for it.
+    #: Whether the transaction is being retried after a conflict. It then has priority, and
+    #: conflicting transactions wait for it.
     has_priority: bool = False
     #: The timeout in seconds, including retries.
     timeout: float | None = None
     consistency: str | None = None
-    #: Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal.
+    #: Identifies the data that the call accesses, so that the call can be sent to the leader of the
+    #: right shard. The value is either an entity's UUID or a ring token (the hash that selects a
+    #: shard) in hexadecimal.
     placement: str | None = None
-    #: The cluster to sign the request for. Set after the server demands an operator's
-    #: signature.
+    #: The name of the cluster, which the signature must include. It is set once the server has
+    #: responded that the call needs an operator's signature.
     sign_for: str | None = None
     #: The resource that the call may open. The server is told to close it if the call is
     #: cancelled or times out.

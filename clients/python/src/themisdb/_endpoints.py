@@ -11,9 +11,10 @@ _AVOID = 5
 
 
 class Endpoints:
-    """Chooses the node for each call. Writes go directly to the leader if it is a configured
-    endpoint, which saves a forwarding hop. Reads without a preferred node rotate over all
-    nodes, and with several shards so do writes. Other calls use one node until it fails.
+    """Chooses the node for each call. If the leader is one of the configured endpoints, writes go
+    directly to it, so that they need not be forwarded. Reads without a preferred node are
+    distributed round-robin over all nodes. If the database has several shards, such writes are
+    distributed in the same way. Other calls use one node until it fails.
     """
 
     def __init__(self, addresses: str | Sequence[str], *, spread_reads: bool = True) -> None:
@@ -54,8 +55,9 @@ class Endpoints:
         self._avoided_until.pop(origin, None)
 
     def _is_eligible(self, origin: str) -> bool:
-        """Whether a call may use this node. Only configured endpoints qualify, because calls
-        carry credentials. A failed node gets one probe call for each avoidance period.
+        """Whether a call may use this node. Only configured endpoints qualify, because calls carry
+        credentials. A node that has failed is avoided for a few seconds, and then gets a single
+        call to test whether it has recovered.
         """
         until = self._avoided_until.get(origin)
         if until is None:
@@ -66,7 +68,9 @@ class Endpoints:
         return True
 
     def record_owner(self, prefix: str | None, origin: str) -> None:
-        """Records the prefix of a node's transaction ids from a response header."""
+        """Records which node issues transaction IDs with this prefix, as reported in a response
+        header. Later calls of such a transaction can then go directly to that node.
+        """
         if prefix is not None:
             self._owners[prefix] = origin
 

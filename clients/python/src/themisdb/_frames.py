@@ -14,9 +14,11 @@ REQUEST, RESPONSE, ERROR = 0x11, 0x20, 0x22
 END, MORE = 0x01, 0x02
 BODY_BYTES_MAX = 1 << 20
 
-#: Length, type, flags, call id. The length counts the six bytes that follow it.
+#: The frame header: length, type, flags and call ID. The length covers the body and the last three
+#: header fields, which take six bytes.
 HEAD = struct.Struct(">IBBI")
-#: Magic, minimum and maximum version, node ID, then the frame, message, window and call limits.
+#: The fields of the hello message: the magic bytes, the lowest and highest protocol version, the
+#: node ID, and the limits for frame size, message size, flow-control window and concurrent calls.
 _HELLO = struct.Struct(">8sHHQIIII")
 
 _METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")

@@ -49,9 +49,9 @@ class RetryPolicy:
 
 
 def _is_node_lost(error: ThemisError) -> bool:
-    """Whether the node itself was lost. That fails all in-flight calls at once, so their
-    first retry is exempt from the retry budget. An HTTP status means that a proxy
-    responded, possibly because of overload, and is not exempt.
+    """Whether the error means that the node went down. All calls in flight then fail at once and
+    would exhaust the retry budget, so their first retry is not counted. An error with an HTTP
+    status does not qualify, because it came from a proxy that may be overloaded.
     """
     is_broken = error.code == "CONNECTION_FAILED" and "status" not in error.details
     return is_broken or error.code == "SHUTTING_DOWN"
@@ -81,7 +81,8 @@ def may_retry(error: ThemisError, *, repeatable: bool) -> bool:
     if not error.retryable:
         return False
     if error.code == "SHUTTING_DOWN":
-        # A call that a shutdown interrupted may have partly taken effect.
+        # If the server had already started the call when it began to shut down, the call may have
+        # taken effect in part.
         return repeatable or error.details.get("started") is False
     if error.code == "CONNECTION_FAILED":
         return repeatable or error.details.get("sent") is False

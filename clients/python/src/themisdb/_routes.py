@@ -21,9 +21,9 @@ _id = re.compile(r"([^/:]+)[/:](.+)", re.DOTALL)
 class ShardRoutes:
     """Routes calls to shard leaders.
 
-    The client's cached shard map. A stale map only costs a forwarding hop, because any
-    node can serve any request. Responses carry the map's version, and a mismatch triggers
-    a refresh.
+    Holds a cached copy of the shard map. An outdated copy is harmless, because any node forwards a
+    request to the right one. Every response carries the version of the current map, and the client
+    fetches the map again if that version differs from its own.
     """
 
     def __init__(self) -> None:
@@ -35,7 +35,8 @@ class ShardRoutes:
         self._next_refresh = 0.0
         #: The shard key of each collection that is known to have one, by `namespace/collection`.
         self._shard_keys: dict[str, str] = {}
-        #: The ring token of each namespace that is known to be co-located.
+        #: For each namespace that is known to keep all its data on one shard, the ring token (hash)
+        #: that selects this shard.
         self.colocated: dict[str | None, str | None] = {}
 
     @property
@@ -69,7 +70,9 @@ class ShardRoutes:
         self._version, self._source = response["version"], None
 
     def record_rule(self, header: str | None, attribute: str) -> None:
-        """Records the headers `X-Themis-Placement` and `X-Themis-Shard-Key`."""
+        """Records how a collection or namespace is assigned to shards, as reported by the response
+        headers `X-Themis-Placement` and `X-Themis-Shard-Key`.
+        """
         name, _, rule = (header or "").partition("=")
         if rule == "colocated":
             if len(self.colocated) >= _COLLECTIONS_MAX:
@@ -85,8 +88,8 @@ class ShardRoutes:
         self._shard_keys[name] = unquote(attribute)
 
     def reference_of(self, namespace: str, item: object) -> str | None:
-        """Returns a reference that routes to the same shard as a batch item, or None if the item
-        can go to any shard.
+        """Returns an entity reference by which a batch item can be routed to its shard. There is no
+        such reference if the item can go to any shard.
         """
         if isinstance(item, str):
             return item
@@ -103,8 +106,10 @@ class ShardRoutes:
         return f"{collection}/{value}" if type(value) is int else None
 
     def placement_of(self, namespace: str, reference: str) -> str | None:
-        """Returns the UUID of the referenced entity, or the ring token of its shard key value.
-        None if a response has shown that there is only one shard, or the reference is malformed.
+        """Returns the value that determines the shard of an entity. This is normally the entity's
+        UUID. If the collection has a shard key, it is the ring token (hash) of the shard key value
+        instead. There is no result if the reference is malformed, or if the database is known to
+        have only one shard.
         """
         if not self.may_be_sharded:
             return None

@@ -30,6 +30,7 @@ def times_in_json(times: Times) -> object:
         raise InvalidField("a time is missing (NaT); drop such points first")
     fine = numpy.asarray(times, dtype="datetime64[us]")
     if (fine > millis).any():
-        # The server rounds these to milliseconds, and reports the points that then coincide.
+        # The server rounds these times to milliseconds, and reports any points that end up with the
+        # same time.
         return numpy.datetime_as_string(fine, timezone="UTC").tolist()
     return millis.astype("int64").tolist()

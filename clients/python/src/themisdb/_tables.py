@@ -49,11 +49,14 @@ def _rows(frame: Any) -> Iterator[dict[str, object]]:
 
 
 def _index_columns(frame: Any) -> Iterator[tuple[str, Any]]:
-    """Yields the levels of the index that hold data. Unnamed integers are row numbers."""
+    """Yields the levels of the DataFrame's index that should be stored as attributes. A level of
+    unnamed integers is skipped, because it only numbers the rows.
+    """
     for level, name in enumerate(frame.index.names):
         values = frame.index.get_level_values(level)
         if name is not None:
-            # `set_index(drop=False)` keeps a copy of the column.
+            # After `set_index(drop=False)`, the same data is both in the index and in a column, so
+            # it must not be stored twice.
             if (
                 name not in frame.columns
                 or frame[name].to_numpy().tolist() != values.to_numpy().tolist()

@@ -142,7 +142,7 @@ class SearchPage(TypedDict):
 
     results: list[SearchHit]
     total: int
-    #: For each facet, its most frequent values first.
+    #: The values of each facet with their counts, most frequent first.
     facets: dict[str, list[FacetCount]]
 
 
@@ -223,7 +223,8 @@ class QueryOptions:
     consistency: str | None = None
     #: Overrides the client's timeout for each request of this query, in seconds.
     timeout: float | None = None
-    #: Runs the query on the leader of this shard key value. It never filters rows.
+    #: Runs the query on the leader of the shard that owns this shard key value. This only affects
+    #: routing and never filters rows.
     shard_key: str | None = None
 
     def body(self) -> Mapping[str, object]:

@@ -210,8 +210,8 @@ class InvalidKey(InvalidError):
 
 
 class InvalidShardKey(InvalidError):
-    """The value of a shard key must be a string or an integer of 1 to 128 bytes, and the prefix
-    of the _key."""
+    """The value of a shard key must be a string or an integer of 1 to 128 bytes, and the _key
+    must begin with that value."""
 
     code = "INVALID_SHARD_KEY"
 

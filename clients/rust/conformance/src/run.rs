@@ -11,7 +11,7 @@ use themisdb::{
 
 use crate::step::{Special, Step};
 
-/// One case: its client, its open transactions, and the results that later steps refer to.
+/// The state of one test case: its client, its open transactions, and the results that later steps refer to.
 pub struct Run {
     client: ThemisClient,
     saved: HashMap<String, Value>,
@@ -120,7 +120,8 @@ impl Run {
         Ok(Value::Null)
     }
 
-    /// Runs the steps in a transaction. Steps marked `once` run outside it, on the first attempt only.
+    /// Runs the steps in a transaction. A step that is marked `once` runs outside the transaction, and is
+    /// skipped when the transaction is retried.
     async fn transaction(&self, step: &Step) -> Result<Value> {
         let attempts = std::cell::Cell::new(0);
         let outcome = self

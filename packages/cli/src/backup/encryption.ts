@@ -1,6 +1,6 @@
 // Backup files are encrypted with AES-256-CTR and then authenticated with HMAC-SHA-256. Both keys are derived
-// from a passphrase with scrypt and a salt that is new for each file, so the counter can start at zero. GCM
-// is not used, because it limits one message to 64 GiB.
+// from a passphrase with scrypt. Each file has its own salt and therefore its own keys, so it is safe to
+// start the CTR counter at zero. GCM is not used, because it limits one message to 64 GiB.
 
 import {
   createCipheriv,
@@ -21,7 +21,7 @@ export interface FileProtection {
   readonly salt: string | undefined;
   /** Returns a stream that encrypts or decrypts. In counter mode, both are the same operation. */
   cipher(): Transform;
-  /** Returns a hash for the bytes of the file. It is keyed if the file is encrypted. */
+  /** Returns a hash for the bytes of the file. For an encrypted file, the hash is an HMAC. */
   checksum(): Pick<Hash, 'digest'> & { update(bytes: Uint8Array): unknown };
 }
 

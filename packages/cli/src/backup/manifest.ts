@@ -2,13 +2,16 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { themisError } from '@themisdb/protocol';
 
-/** One file of a backup. A `changes` file is incremental and continues the previous file without a gap. */
+/**
+ * One file of a backup. A file of the kind `changes` is an incremental backup, which holds all changes since
+ * the end of the previous file.
+ */
 export interface BackupPart {
   readonly file: string;
   readonly kind: 'full' | 'changes';
   /** The change log's resume token at the end of this file. */
   readonly to: string;
-  /** The last version that the file contains; `time` is its wall-clock time. */
+  /** The commit timestamp up to which the file contains data. `time` is the same moment as a date. */
   readonly version: string;
   readonly time: string;
   /** The number of documents (full backup) or changes (incremental backup). */

@@ -44,7 +44,7 @@ export async function writePart(
     syncFile(partial);
     renameSync(partial, join(folder, file));
     const { kind, to, version } = head;
-    // An empty database has no version yet.
+    // The upper 48 bits of a version are its time in milliseconds. An empty database has no version yet.
     const ms = Number(BigInt(`0x${version}`) >> 16n) || Date.now();
     const time = new Date(ms).toISOString();
     const sha256 = hash.digest('hex');

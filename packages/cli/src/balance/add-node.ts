@@ -55,7 +55,8 @@ export async function findNode(
   newAddress?: string,
 ): Promise<NodePlace> {
   const url = urlOfEndpoint(endpoint!, terminal);
-  // Look among the members first: they may require credentials, which a new node does not have yet.
+  // Look for the node among the members first. A node that is not a member is asked directly and without
+  // credentials, which works only for a new node, because it has no users yet.
   const members = known.nodes.filter((node) => node.url === url);
   const { id, address = newAddress } =
     members.find((node) => node.is_reachable) ??
@@ -131,7 +132,8 @@ export function topologyOf(client: ThemisClient): Promise<Topology> {
 async function askNode(url: string, terminal: Terminal): Promise<Topology['nodes'][number]> {
   const client = new ThemisClient({ url, tls: tlsOf(terminal) });
   try {
-    // A router would forward the next request and be mistaken for the node that responds.
+    // Reject a router first. It would forward the next request to a member, and that member's response would
+    // be mistaken for the router's own.
     if ((await client.request<{ is_router?: boolean }>('GET', '/livez')).is_router === true)
       throw themisError('MEMBER_CHANGE_REFUSED', {
         message: `${url} is a router: it stores no data and does not need to be added`,

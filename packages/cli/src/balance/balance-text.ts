@@ -75,7 +75,8 @@ export function balanceText(
 
 function describe(progress: NonNullable<Balance['progress']>): string {
   const { done, bytes, entities, remaining_ms, bytes_per_second: rate, is_throttled } = progress;
-  // Entities are spread evenly over the tokens, so the moved fraction gives the total.
+  // Estimate the total size from the bytes moved so far and the fraction of the job that is done. This works
+  // because entities are spread evenly over the token ring.
   const total = done > 0 ? size(bytes / done) : 'unknown';
   const parts = [
     `${Math.floor(done * 100)}% complete (${size(bytes)} / ${total})`,

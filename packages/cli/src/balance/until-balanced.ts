@@ -77,8 +77,8 @@ function mustBeAbleToFinish(
 }
 
 /**
- * Reports an error during an election as a temporary state, because the next manager will continue the
- * moves. Rethrows other errors.
+ * Converts an error that was caused by a leader election into a temporary status, because the moves continue
+ * once a new manager is elected. Any other error is rethrown.
  */
 function whileElecting(error: unknown): Balance {
   if (!hasCode(error, 'NO_LEADER', 'NOT_LEADER', 'UNKNOWN_OUTCOME', 'REQUEST_TIMEOUT')) throw error;

@@ -59,7 +59,8 @@ export async function makeProgram(
     })
     .addHelpText(
       'after',
-      '\nRun themisdb COMMAND --help to see its flags. Add --verbose to print stack traces for errors.',
+      '\nRun themisdb COMMAND --help to see its flags. Add --verbose to print stack traces for errors.\n' +
+        'The commands themis and themis-admin are aliases of themisdb.',
     );
   for (const [name, { usage, description, load, signs }] of Object.entries(commands)) {
     const command = program.command(usage).description(description);

@@ -11,7 +11,7 @@ export const setupAlter: Setup = (command, terminal) => {
       'after',
       `
 The change is a JSON object with any of: name, addColumns, dropColumns, renameColumns, alterColumns,
-addForeignKeys, foreignKeys, schema, retention. Either all of it takes effect, or nothing does.
+addForeignKeys, foreignKeys, schema, retention. The change is applied completely or not at all.
 
 Examples:
   $ npx themisdb alter people '{"renameColumns": {"mail": "email"}, "dropColumns": ["fax"]}'

@@ -26,7 +26,10 @@ interface Topology {
 
 type Heads = readonly (AuditHead & { readonly node: number })[];
 
-/** The audit log of one node, and its most recent head as recorded by the other nodes. */
+/**
+ * The audit log of one node. `known` holds the checkpoints of this log that are stored in the database,
+ * against which the log is verified.
+ */
 interface Log {
   readonly name: string;
   readonly lines: AsyncIterable<string>;
@@ -42,9 +45,9 @@ export const setupAudit: Setup = (command, terminal, fail) => {
 or of a local copy, and reports the first entry that was modified, removed or reordered.
 
 Examples:
-  $ themisdb audit verify
-  $ themisdb audit verify data/audit
-  $ themisdb audit show | grep LOGIN_FAILED`,
+  $ npx themisdb audit verify
+  $ npx themisdb audit verify data/audit
+  $ npx themisdb audit show | grep LOGIN_FAILED`,
     )
     .action(async (action: string, folder: string | undefined, flags: Flags) => {
       if (action !== 'show' && action !== 'verify') {

@@ -9,7 +9,8 @@ import { ThemisClient } from '@themisdb/client';
 import { makeConfig, open, startServer, type Database, type RunningServer } from '@themisdb/server';
 import { main } from '../bin/main.ts';
 
-// Backs up a shop during purchases, changes it, backs it up again, and restores it.
+// These tests back up a shop's database while purchases are being made. They then change the data, take
+// another backup, and restore the backups.
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-backup-'));
 const target = join(folder, 'backup');
@@ -131,7 +132,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   ];
   const all = { users: 3000 + bought, changed: -2, found: ['u7'], friends: 10, stock: 4, load };
   expect(await now.query(shop).first()).toEqual(all);
-  // Each buyer was inserted with an edge in one transaction.
+  // Each buyer and the buyer's edge were inserted in one transaction, so no edge may lack its buyer.
   const alone = 'FOR k IN knows FILTER DOCUMENT(k._from) == null RETURN k';
   expect(await now.query(alone).all()).toEqual([]);
   const urn = (await client.collection('users').get('u7'))!['_urn'];
@@ -203,7 +204,7 @@ test('point-in-time recovery restores a dropped collection with its indexes', as
   const pointInTime = new Date().toISOString();
   await new Promise((resolve) => setTimeout(resolve, 5));
   await client.collection('users').drop();
-  // The documents at the target time would violate this index.
+  // Create a unique index that the documents would have violated at the time to which we restore.
   await client.collection('later').put('y', { n: 1 });
   await client.collection('later').createIndex({ fields: ['n'], unique: true });
   await run('backup', target);

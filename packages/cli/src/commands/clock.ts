@@ -20,10 +20,14 @@ export const setupClock: Setup = (command, terminal, fail) => {
     .addHelpText(
       'after',
       `
-After downtime or a forward jump of the clock, the deletion of expired data is put on hold for 1/24 of the
-length of the jump. "confirm" ends the hold: all data that has expired by the cluster time shown by "status"
-is then deleted permanently. The exit code is 1 if a node does not respond, or if its hold has not ended
-after "confirm".`,
+A node cannot tell downtime from a clock that was set forward by mistake. To avoid deleting data too early, it
+puts retention on hold after either event: data expires as if the time had not jumped. The hold ends by itself
+after 1/24 of the jump, for example one hour after a jump of one day.
+
+To end the hold sooner, check the cluster time with "status". If that time is correct, run "confirm". All data
+that has expired by that time is then deleted permanently.
+
+The exit code is 1 if a node does not respond, or if a node is still on hold after "confirm".`,
     )
     .action(async (action: string | undefined, flags: { readonly url?: string }) => {
       if (action !== undefined && action !== 'status' && action !== 'confirm')

@@ -90,7 +90,8 @@ class Interrupts {
     };
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
     onNpxExit(variables, () => {
-      // Ctrl-C also terminates npx, which must not count as a second interrupt.
+      // Ctrl-C also terminates npx. Count the end of npx as an interrupt only if no signal has arrived, so
+      // that one Ctrl-C does not count twice.
       if (this.count === 0) interrupt();
     });
   }

@@ -27,9 +27,9 @@ rotation continues in the background.
 "destroy" asks you to confirm the namespace's name, or reads the name from standard input.
 
 Examples:
-  $ themis-admin encryption status
-  $ themis-admin encryption rotate shop
-  $ themis-admin encryption destroy shop`,
+  $ npx themisdb encryption status
+  $ npx themisdb encryption rotate shop
+  $ npx themisdb encryption destroy shop`,
     )
     .action(async (action: string, namespace: string | undefined, flags: { url?: string }) => {
       if (!actions.includes(action)) {

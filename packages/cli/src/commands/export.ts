@@ -138,7 +138,8 @@ const derived = new Set(['_id', '_rev', '_urn']);
 function select(row: unknown, fields: readonly string[] | undefined, system: boolean): unknown {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return row;
   const entries = Object.entries(row);
-  // Objects that the query constructed are exported unchanged.
+  // Remove system attributes only from stored entities. An object that the query constructed is exported
+  // unchanged.
   const isEntity = Object.hasOwn(row, '_key') && Object.hasOwn(row, '_urn');
   const kept =
     fields === undefined

@@ -11,7 +11,8 @@ export interface CommandSpec {
   /** Whether the command changes the cluster, so that an operator must sign its requests. */
   readonly signs?: boolean;
   /**
-   * Commands are loaded lazily, because the server takes as long to load as all other commands together.
+   * Loads the command's implementation. Commands are loaded on demand to keep startup fast: the server alone
+   * takes as long to load as all other commands together.
    */
   readonly load: () => Promise<Setup>;
 }
@@ -81,14 +82,15 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   topology: {
     usage: 'topology',
-    description: 'Show the nodes, the leaders, and when the node certificates expire.',
+    description:
+      'Show the nodes of the cluster, the leaders, and the expiry dates of the node certificates.',
     load: async () => (await import('./topology.ts')).setupTopology,
   },
   clock: {
     signs: true,
     usage: 'clock [action]',
     description:
-      'Show the clocks of all nodes (status), or confirm the time after a clock jump (confirm).',
+      'Show the clocks of all nodes (status), or confirm that the time is correct after a clock jump (confirm).',
     load: async () => (await import('./clock.ts')).setupClock,
   },
   audit: {
@@ -99,13 +101,13 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   encryption: {
     signs: true,
     usage: 'encryption <action> [namespace]',
-    description: 'Manage the keys of encrypted attributes: status, rotate, destroy.',
+    description: 'Show the status of the keys for encrypted attributes, or rotate or destroy them.',
     load: async () => (await import('./encryption.ts')).setupEncryption,
   },
   revoke: {
     signs: true,
     usage: 'revoke <certificate>',
-    description: 'Revoke a certificate, for example that of a stolen machine.',
+    description: 'Revoke a certificate, for example after a machine was stolen.',
     load: async () => (await import('./revoke.ts')).setupRevoke,
   },
   node: {
@@ -129,7 +131,8 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   'restore-metadata': {
     signs: true,
     usage: 'restore-metadata',
-    description: "Restore lost cluster metadata to etcd or PostgreSQL from the nodes' copy.",
+    description:
+      'Restore lost cluster metadata to etcd or PostgreSQL from the copy that the nodes keep.',
     load: async () => (await import('./restore-metadata.ts')).setupRestoreMetadata,
   },
   rebalance: {
@@ -165,18 +168,17 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   user: {
     usage: 'user <action> [name]',
-    description:
-      'Manage users: list, add, grant, password, remove. The first user must be an administrator; adding it enables authentication.',
+    description: 'List, add and remove users, and change their roles and passwords.',
     load: async () => (await import('./user.ts')).setupUser,
   },
   role: {
     usage: 'role <action> [name]',
-    description: 'Manage custom roles: list, set, remove.',
+    description: 'List roles, or set or remove a custom role.',
     load: async () => (await import('./role.ts')).setupRole,
   },
   key: {
     usage: 'key <action> [id]',
-    description: 'Manage API keys for applications: list, add, remove.',
+    description: 'List, add and remove API keys for applications.',
     load: async () => (await import('./key.ts')).setupKey,
   },
   sim: {

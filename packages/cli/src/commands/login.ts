@@ -33,7 +33,8 @@ after 12 hours, or after one hour of inactivity. Applications should use an API 
         string,
         string?,
       ];
-      // The server prefers a client certificate to a password, so do not present one.
+      // Do not present a client certificate. The server would authenticate the certificate and ignore the
+      // password.
       const { cert, key: _key, ...trust } = tlsOf(terminal) ?? {};
       const tls = trust.ca === undefined ? undefined : trust;
       const client = new ThemisClient({ url: url.split(','), tls });

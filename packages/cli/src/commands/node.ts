@@ -26,7 +26,7 @@ export const setupNode: Setup = (command, terminal) => {
 A new node must already be running with --cluster-join true. An added node receives its share of the
 replicas; a removed node first hands its replicas to the others. Reads and writes continue meanwhile.
 The command waits until all replicas have moved. If you press Ctrl-C, the change continues in the background.
-You can omit --endpoint if all other nodes list the node in cluster.peers.
+You can omit --endpoint if all other nodes list the new node in cluster.peers.
 
 Examples:
   $ npx themisdb node add 4 --endpoint node4:8080 --datacenter dc2

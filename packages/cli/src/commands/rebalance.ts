@@ -25,12 +25,15 @@ export const setupRebalance: Setup = (command, terminal) => {
     .option('--to <shard>', 'target shard')
     .option(
       '--token-range <first:last>',
-      'move only this range of ring tokens (hexadecimal)',
+      'move only this range of ring tokens (key hashes), such as 0x0000:0x1FFF',
       tokenRange,
     )
     .option('--max-transfer-rate <rate>', 'transfer rate limit (default: 100MB/s)', bytesPerSecond)
     .addOption(
-      new Option('--mode <mode>', 'how to move the data; always in small steps, without downtime')
+      new Option(
+        '--mode <mode>',
+        'optional; the only mode is gradual, which moves data in small steps without downtime',
+      )
         .choices(['gradual'])
         .default('gradual'),
     )
@@ -39,10 +42,17 @@ export const setupRebalance: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
-Without an action, token ranges are moved until all shards own about the same share. "split" moves half of the
---from shard to the --to shard or to a new shard; "merge" moves all of it. "pause", "resume", "throttle" and
-"cancel" apply to the running job, and "undo" reverses the last job. If you press Ctrl-C while the command
-is waiting, the job continues in the background.
+Without an action, token ranges are moved until all shards own about the same share of the ring.
+
+Actions:
+  split          Move half of the --from shard to the --to shard. Without --to, an empty or new shard is used.
+  merge          Move all of the --from shard to the --to shard.
+  pause, resume  Suspend or continue the running job.
+  throttle       Change the rate limit of the running job to --max-transfer-rate.
+  cancel         Stop the running job. Ranges that have already moved stay where they are.
+  undo           Reverse the last job.
+
+If you press Ctrl-C while the command is waiting, the job continues in the background.
 
 Examples:
   $ npx themisdb rebalance --dry-run

@@ -21,8 +21,8 @@ export const setupRevoke: Setup = (command, terminal) => {
 Identify the certificate by its file, its folder, or its serial number.
 
 Examples:
-  $ themisdb revoke shop/node3 --reason "the disk was stolen"
-  $ themisdb revoke 5F02C1D9A34BE1107B2D6C0E8A95F331`,
+  $ npx themisdb revoke shop/node3 --reason "the disk was stolen"
+  $ npx themisdb revoke 5F02C1D9A34BE1107B2D6C0E8A95F331`,
     )
     .action(async (given: string, flags: Flags) => {
       const json = { serial_number: serialOf(given), reason: flags.reason };
@@ -40,8 +40,8 @@ Examples:
 };
 
 /**
- * Tries each node in turn, because the first node may be the revoked one and be disconnected before it
- * can respond. Revocation is idempotent.
+ * Sends the revocation to each node in turn until one responds. The first node may be the one being revoked,
+ * in which case it is disconnected before it can respond. Repeating a revocation is harmless.
  */
 async function onAnyNode(
   urls: readonly string[],

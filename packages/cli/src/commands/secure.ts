@@ -26,12 +26,15 @@ export const setupSecure: Setup = (command, terminal) => {
     .option('--cluster <name>', 'name of the cluster and of the folder to create', 'themis')
     .option(
       '--signer <command>',
-      'keep the root key in an HSM: this command reads a SHA-256 digest and writes its ECDSA signature',
+      'command that signs with a root key in a hardware security module; it reads a SHA-256 digest and writes an ECDSA signature',
     )
-    .option('--signer-key <file>', 'with --signer: the public key (P-256), as PEM or DER')
-    .option('--in <folder>', 'add to this existing cluster folder')
+    .option(
+      '--signer-key <file>',
+      'with --signer: the public half of the root key (P-256), as PEM or DER',
+    )
+    .option('--in <folder>', 'use this existing cluster folder instead of creating one')
     .option('--add <address>', 'with --in: issue a certificate for a new node')
-    .option('--role <role>', 'with --add: node, router or manager')
+    .option('--role <role>', 'with --add: role of the new node, which is node, router or manager')
     .option(
       '--shards <names>',
       'with --add: restrict the node to these shards, such as shard-002,shard-003',
@@ -45,7 +48,7 @@ export const setupSecure: Setup = (command, terminal) => {
     .option('--operator <name>', 'with --in: issue a certificate for an operator')
     .option(
       '--capabilities <names>',
-      `with --operator, separated by commas: ${Object.keys(capabilities).join(', ')} (default: admin); with --role router: read, write, admin (default: read,write)`,
+      'with --operator or --role router: comma-separated list of what the certificate permits',
       (list) => list.split(',').map((name) => name.trim()),
     )
     .option('--renew', 'with --in: renew all certificates for one year', false)
@@ -54,6 +57,11 @@ export const setupSecure: Setup = (command, terminal) => {
       `
 An address may include a port, so several nodes can share a machine. Without addresses, certificates are
 created for a single server on this machine.
+
+Capabilities of an operator (default: admin, which permits everything):
+  ${Object.keys(capabilities).join(', ')}
+Capabilities of a router, which limit the rights of its clients (default: read,write):
+  read, write, admin
 
 Examples:
   $ npx themisdb secure --cluster shop 10.0.0.1 10.0.0.2 10.0.0.3

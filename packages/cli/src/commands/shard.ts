@@ -23,28 +23,28 @@ export const setupInitShard: Setup = (command, terminal) => {
   withPlace(command)
     .option(
       '--shard-id <shard>',
-      "shard that holds the node's data; must be shard_001",
+      'optional; the existing data is always in the first shard, so only shard-001 is accepted',
       shardNumber,
     )
     .option(
       '--peer-port <port>',
-      'port on which a standalone server starts to listen for other nodes (default: its client port minus 1000)',
+      'port to open for connections from other nodes (default: the port of --endpoint minus 1000)',
       portNumber,
     )
     .addHelpText(
       'after',
       `
-A standalone server becomes node 1 of a cluster. It keeps its data and needs no restart. Use a host name or address
-at which the other nodes can reach it.
+A standalone server becomes node 1 of a cluster. It keeps its data and needs no restart. In --endpoint, use a
+host name or address at which the other nodes can reach the server.
 
 Example:
-  $ npx themis-admin init-shard --shard-id=shard_001 --endpoint=node1:8080 --datacenter=dc1`,
+  $ npx themisdb init-shard --endpoint=node1:8080 --datacenter=dc1`,
     )
     .action(async (flags: Flags) => {
       const { shardId = 1, endpoint } = flags;
       if (endpoint === undefined) return command.error('error: name the node with --endpoint');
       if (shardId !== 1)
-        command.error('error: the first shard is shard_001; add-shard adds the others');
+        command.error('error: the first shard is shard-001; add-shard adds the others');
       const url = urlOfEndpoint(endpoint, terminal);
       const { hostname, port } = new URL(url);
       const peerPort = flags.peerPort ?? Number(port) - peerPortBelow;
@@ -67,18 +67,19 @@ export const setupAddShard: Setup = (command, terminal) => {
   withPlace(withUrl(command))
     .option(
       '--shard-id <shard>',
-      'id of the new shard, such as shard_002 (default: the next id)',
+      'id of the new shard, such as shard-002 (default: the next id)',
       shardNumber,
     )
     .addHelpText(
       'after',
       `
-With --endpoint, that node is added first; it must be running with --cluster-join true. The new shard stays empty
-until you run "rebalance". With --shard-id, it is safe to repeat an interrupted command.
+If you pass --endpoint, the node at that address is added to the cluster first. That node must already be running
+with --cluster-join true. The new shard stays empty until you run "rebalance". If you pass --shard-id, you can
+safely repeat an interrupted command; without it, each run adds another shard.
 
 Examples:
-  $ npx themis-admin add-shard --shard-id=shard_002 --endpoint=node2:8080 --datacenter=dc1
-  $ npx themis-admin add-shard`,
+  $ npx themisdb add-shard --shard-id=shard-002 --endpoint=node2:8080 --datacenter=dc1
+  $ npx themisdb add-shard`,
     )
     .action((flags: Flags) =>
       withClient(flags, terminal, async (client) => {
@@ -108,7 +109,7 @@ Examples:
 function shardNumber(text: string): number {
   const number = Number(/^shard[-_](\d{1,9})$/.exec(text)?.[1]);
   if (number >= 1) return number;
-  throw new InvalidArgumentError('Give a name such as shard_002.');
+  throw new InvalidArgumentError('Give a name such as shard-002.');
 }
 
 function portNumber(text: string): number {

@@ -55,7 +55,8 @@ test.skipIf(!isCommandBuilt())(
 test.skipIf(!isCommandBuilt() || process.platform === 'win32')(
   'a server started by npx shuts down when the shell of npx is terminated',
   async () => {
-    // The trailing command keeps the shell from replacing itself with the server.
+    // A shell may replace itself with the last command of a script. The extra command at the end prevents
+    // that, so the shell remains the server's parent.
     const script = '"$0" "$1" start --engine memory --port 0; exit';
     const shell = spawn('sh', ['-c', script, process.execPath, commandPath], {
       env: { ...process.env, npm_lifecycle_event: 'npx', npm_lifecycle_script: 'themisdb' },

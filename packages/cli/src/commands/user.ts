@@ -43,11 +43,11 @@ export function withGrant(command: Command): Command {
   return withUrl(command)
     .option(
       '-r, --role <role>',
-      'viewer, editor, owner, monitor, operator, admin, or a custom role',
+      'role to grant: viewer, editor, owner, monitor, operator, admin, or a custom role',
     )
     .option(
       '-n, --namespace <names>',
-      'comma-separated namespaces the role applies to, or * for all',
+      'comma-separated namespaces in which the role applies, or * for all',
       '*',
     )
     .option('--collections <names>', 'restrict the role to these comma-separated collections');
@@ -113,6 +113,16 @@ export const setupUser: Setup = (command, terminal) => {
     .addHelpText(
       'after',
       `
+Actions:
+  list      Show all users and their roles.
+  add       Create a user and print a generated password. The default role is viewer.
+  grant     Replace the roles of a user with the role given by --role.
+  password  Prompt for a new password for a user.
+  remove    Delete a user, together with the user's API keys and logins.
+
+A server without users requires no login. Adding the first user turns authentication on, so that user must have
+the role admin.
+
 Examples:
   $ npx themisdb user add root --role admin
   $ npx themisdb user add anna --role editor --namespace shop

@@ -24,12 +24,16 @@ const timeoutMs = 3_600_000;
 
 export const setupVerifyShards: Setup = (command, terminal, fail) => {
   withUrl(command)
-    .option('--checksums', 'compare the checksums of the replicas (always enabled)', true)
+    .option(
+      '--checksums',
+      'optional; the checksums of the replicas are compared even without this flag',
+    )
     .addHelpText(
       'after',
       `
-Each node reads all of its data while it continues to serve requests. Checksums are compared only between replicas
-that were read at the same log position, so concurrent writes can prevent a comparison. Exits with 1 if a check fails.`,
+Each node reads all of its data while it continues to serve requests. The checksums of two replicas can be
+compared only if both were read at the same log position, so concurrent writes may prevent that comparison.
+The exit code is 1 if a check fails.`,
     )
     .action(async (flags: { readonly url?: string }) => {
       const first = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);

@@ -6,7 +6,7 @@ import type { DevNode } from './config-files.ts';
 
 export interface NodeProcessOptions {
   readonly node: DevNode;
-  /** Program and arguments that run `themis`. */
+  /** The program and arguments that run `themisdb`. */
   readonly command: readonly string[];
   readonly onLine: (line: string) => void;
   /** Called when the process exits unexpectedly. */
@@ -15,8 +15,8 @@ export interface NodeProcessOptions {
 }
 
 /**
- * A node's child process. It has its own process group, so that Ctrl-C reaches only the parent, which
- * stops nodes in order.
+ * The child process of one node. It runs in its own process group, so Ctrl-C reaches only the parent. The
+ * parent can then stop the nodes one at a time.
  */
 export class NodeProcess {
   readonly node: DevNode;
@@ -39,7 +39,8 @@ export class NodeProcess {
     const child = spawn(program!, [...rest, 'start', '--config', this.node.configFile], {
       stdio: ['ignore', 'ignore', 'pipe'],
       detached: true,
-      // The configuration file names the node's own certificates.
+      // Do not pass on THEMIS_CERTS, which would override the node's own certificates in its configuration
+      // file.
       env: { ...process.env, THEMIS_CERTS: undefined },
     });
     this.#child = child;

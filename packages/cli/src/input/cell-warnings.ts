@@ -19,8 +19,9 @@ const longest = 4;
 const numeric = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 
 /**
- * Detects numeric columns in which some cells were imported as text: either a placeholder for a missing
- * value, such as R's `NA`, or a number whose formatting would be lost, such as `007` or `3.10`.
+ * Detects columns that are mostly numeric, but in which some cells were imported as text. Such a cell is
+ * either a placeholder for a missing value, such as `NA`, or a number whose formatting would have been lost,
+ * such as `007` or `3.10`.
  */
 export class CellWarnings {
   readonly #columns: readonly string[];

@@ -15,7 +15,10 @@ export interface Place {
 /** A batch of complete records, converted to NDJSON. */
 export interface Chunk {
   readonly ndjson: Uint8Array;
-  /** Maps NDJSON line `index` to the file line on which its record starts. Both are 1-based. */
+  /**
+   * Given a line number in `ndjson`, returns the line of the input file on which that record starts. Both
+   * numbers count from 1.
+   */
   lineOf(index: number): number;
   /** Records that could not be read, and so are not in `ndjson`. */
   readonly refused: readonly LineError[];
@@ -33,7 +36,7 @@ export async function* prefetch<T>(items: AsyncIterable<T>): AsyncIterableIterat
   const iterator = items[Symbol.asyncIterator]();
   const next = (): Promise<IteratorResult<T>> => {
     const made = iterator.next();
-    // A rejection is reported when the item is awaited.
+    // Avoid an unhandled rejection. The error is still thrown when the item is awaited.
     made.catch(() => undefined);
     return made;
   };

@@ -8,14 +8,18 @@ export interface CellRules {
   readonly type: CellType;
   /** Unquoted texts that mean null. Usually includes the empty string. */
   readonly nulls: ReadonlySet<string>;
-  /** False for files that quote every cell, where quotes say nothing about the type. */
+  /**
+   * Whether a quoted cell is always text. This is false for a file that quotes every cell, because its quotes
+   * say nothing about the type.
+   */
   readonly quotedIsText: boolean;
 }
 
 /**
- * Converts a cell to JSON. In an undeclared column, `true`, `false` and numbers that round-trip exactly
- * are converted; everything else is text, so `007`, `3.10` and `1E5` keep their formatting. A cell that
- * does not match its declared type stays text, and the server rejects it with the name of the column.
+ * Converts a cell to JSON. If the column has no declared type, `true` and `false` become booleans, and a cell
+ * becomes a number if that number prints as the same text. Everything else is text, so `007`, `3.10` and
+ * `1E5` keep their formatting. If a cell does not match the declared type of its column, it stays text, and
+ * the server then reports an error that names the column.
  */
 export function cellJson(text: string, isQuoted: boolean, rules: CellRules): string {
   const { type, nulls, quotedIsText } = rules;

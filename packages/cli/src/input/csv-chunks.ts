@@ -127,7 +127,8 @@ class RowWriter {
     this.#names = columns.map((name) => `${JSON.stringify(name)}:`);
     this.#keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
     this.#rules = columns.map((name) => {
-      // A system attribute such as `_id` cannot be stored, but its value survives as the key.
+      // If the key column is a system attribute such as `_id`, it cannot be stored under its own name. Its
+      // value is used only as the `_key`.
       if (name === keyColumn && name.startsWith('_')) return undefined;
       const type = types.get(name) ?? (strings ? 'text' : 'any');
       return { type, nulls, quotedIsText: quotedIsText || strings };

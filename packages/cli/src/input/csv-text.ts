@@ -34,8 +34,10 @@ export class CsvText {
   }
 
   /**
-   * Reads the next record. `open` means that the text ends inside quotes, and `odd` that text follows a
-   * closing quote. After either, call `skipLine`, or retry from `line` with a longer text.
+   * Reads the next record. Two results indicate a problem: `open` means that the text ends inside a quoted
+   * cell, and `odd` means that a closing quote is followed by more text in the same cell. After either
+   * result, call `skipLine` to skip the record's first line, or read again from `line` once more text is
+   * available.
    */
   read(): 'record' | 'blank' | 'open' | 'odd' {
     const text = this.#text;

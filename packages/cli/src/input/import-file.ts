@@ -34,8 +34,9 @@ export interface ImportResult {
 export const idempotencyRetentionMs: number = 23 * 60 * 60 * 1000;
 
 /**
- * Imports a file into a collection, one chunk per request. Each request has an idempotency key that a
- * resumed run reuses, so every record is stored exactly once, wherever the previous run was interrupted.
+ * Imports a file into a collection, one chunk per request. Each request has an idempotency key, and a resumed
+ * import sends the same keys again. Every record is therefore stored exactly once, no matter where the
+ * previous run was interrupted.
  */
 export async function importFile(
   file: string,

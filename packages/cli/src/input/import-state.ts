@@ -7,7 +7,10 @@ import type { Place } from './chunk.ts';
  * completes.
  */
 export interface ImportState<Choices> {
-  /** Identifies the import in idempotency keys, by which the server recognizes committed records. */
+  /**
+   * A unique ID of this import. It is part of each request's idempotency key, so the server can recognize a
+   * request that it has already committed.
+   */
   readonly id: string;
   readonly choices: Choices;
   /** The collection's id, which detects a collection that was dropped and recreated under the same name. */

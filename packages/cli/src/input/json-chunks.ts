@@ -41,7 +41,7 @@ const valueBytesMax = 64 * 1024 * 1024;
 const lineEnd = Buffer.from('\n');
 
 class ValueScanner {
-  /** How many brackets enclose the values. */
+  /** The nesting depth of the values to import: 1 if they are elements of an array, and otherwise 0. */
   readonly #floor: number;
   #depth: number;
   #isInString = false;
@@ -81,8 +81,9 @@ class ValueScanner {
       const byte = piece[i]!;
       if (this.#isInString) {
         this.#stepInString(byte);
-        // A raw newline in a string is invalid JSON and would split the NDJSON line. Replace it with a
-        // carriage return, which the server rejects just the same.
+        // A raw newline in a string is invalid JSON, but it would also split the value over two NDJSON lines.
+        // Replace it with a carriage return. The value then stays on one line, and the server still rejects
+        // it as invalid.
         if (byte === code.newline) piece[i] = code.carriageReturn;
       } else if (byte <= code.space) {
         if (from >= 0 && this.#depth === this.#floor) endValue(i);

@@ -158,9 +158,10 @@ function utf16Of(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
 }
 
 /**
- * Returns the first invalid line if the whole file appears to use another encoding: invalid lines are
- * frequent and no line has valid non-ASCII UTF-8. An isolated damaged line is instead rejected
- * individually later.
+ * Decides whether the file is in an encoding other than UTF-8, and if so, returns the number of its first
+ * invalid line. This is assumed if invalid lines are frequent and no line contains a valid non-ASCII
+ * character. A UTF-8 file with a few damaged lines is accepted, and those lines are rejected individually
+ * later.
  */
 function firstForeignLine(head: Buffer): number | undefined {
   if (isUtf8(head.subarray(0, head.lastIndexOf(10) + 1 || head.length))) return undefined;

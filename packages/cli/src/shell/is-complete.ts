@@ -2,8 +2,9 @@ import { parse } from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';
 
 /**
- * Whether the text is ready to run: a dot command, a line ending in `;`, a query that parses, or a query
- * with a syntax error before its end. A query that is merely unfinished continues on the next line.
+ * Whether the shell should run the text now, instead of waiting for another line. It runs a dot command, a
+ * line that ends in `;`, and a query that parses. It also runs a query with a syntax error that more input
+ * cannot fix, so that the error is reported.
  */
 export function isComplete(text: string): boolean {
   const trimmed = text.trim();

@@ -69,8 +69,8 @@ export async function* readStatements(
 }
 
 /**
- * Returns a function to call after each statement. It replaces readline's line history with whole
- * statements.
+ * Makes the up arrow recall whole statements instead of single lines. Call the returned function after each
+ * statement, to replace readline's history with the list of statements.
  */
 function keepStatements(lines: Interface, history: History): () => void {
   let remembered: string[] = [];

@@ -106,8 +106,8 @@ export function memberName(name: string): string {
 }
 
 /**
- * Whether a schema's minimum or maximum is a safe integer, so that clients read the values as `number`
- * rather than `bigint`.
+ * Whether a schema's minimum or maximum is a safe integer. If both are, the client always reads the values as
+ * `number`, never as `bigint`.
  */
 function isSafe(bound: Value | undefined): boolean {
   return typeof bound === 'number' && Math.abs(bound) <= Number.MAX_SAFE_INTEGER;

@@ -21,8 +21,9 @@ export interface ClientEncryption {
   /** Base64-encoded 32-byte keys, oldest first. They are never sent to the server. */
   readonly keys: readonly string[];
   /**
-   * The encrypted attributes, as in the collection definition. They are not fetched from the
-   * server, because a compromised server could omit some.
+   * The attributes to encrypt, in the same form as in the collection definition. The client does not fetch
+   * this list from the server, because a compromised server could omit attributes in order to receive them as
+   * plaintext.
    */
   readonly fields: Readonly<Record<string, readonly EncryptedSearch[]>>;
 }
@@ -87,7 +88,8 @@ export class EncryptedCollection<T extends object = Attributes> {
    */
   async find(field: keyof T & string, value: unknown): Promise<Entity<T>[]> {
     this.#requireSearchMode(field, 'equality');
-    // Filters on every search token, because the index may cover any one of them.
+    // An encrypted attribute stores one search token (a keyed hash of its value) for each kind of lookup that
+    // it supports. Filter on all of them, because the attribute's index may contain only one.
     const tokens = await this.#tokens(field, value);
     const filters = Object.keys(tokens).map(
       (part, n) => `FILTER d.@field.\`${part}\` == @tokens[${n}]`,
@@ -164,8 +166,10 @@ export class EncryptedCollection<T extends object = Attributes> {
   }
 
   /**
-   * Fetches the documents whose search token starts with a prefix from `cover`, then decrypts them
-   * and removes false positives.
+   * Runs a prefix or range search on an encrypted attribute. `cover` returns prefixes of search tokens (keyed
+   * hashes) that together cover all matching values. The server returns the documents whose tokens start with
+   * one of these prefixes. That can include documents that do not match, so each is decrypted and tested with
+   * `fits`.
    */
   async #search(
     field: keyof T & string,

@@ -12,9 +12,11 @@ type Bytes = Uint8Array<ArrayBuffer>;
 const bytesOf = (text: string): Bytes => new TextEncoder().encode(text);
 
 /**
- * Encrypts strings with AES-256-GCM on WebCrypto, using a key that HKDF derives from a root key
- * and a random salt. The newest root key encrypts, all root keys decrypt, and the oldest derives
- * search tokens. `context` is authenticated data that binds a ciphertext to its location.
+ * Encrypts strings with AES-256-GCM, using WebCrypto. Each value has its own key, which HKDF derives from a
+ * root key and a random salt. New values use the newest root key, and older values can still be decrypted
+ * with theirs. Search tokens (keyed hashes for lookups) always use the oldest root key, so that they do not
+ * change when a key is added. The `context` argument names the location of a value; it is authenticated, so a
+ * ciphertext cannot be moved elsewhere.
  */
 export class ValueCipher {
   readonly #roots: readonly Promise<CryptoKey>[];
@@ -65,8 +67,9 @@ export class ValueCipher {
   }
 
   /**
-   * Calls `make` with a synchronous MAC. WebCrypto is asynchronous, so a first pass collects the
-   * inputs and a second pass uses their precomputed search tokens.
+   * Runs `make`, which needs to compute search tokens synchronously. WebCrypto is asynchronous, so `make` is
+   * called twice. The first call only records the texts for which it requests tokens. These tokens are then
+   * computed, and the second call receives them.
    */
   async withTokens<Result>(context: string, make: (mac: Mac) => Result): Promise<Result> {
     const tokens = new Map<string, string>();

@@ -13,7 +13,8 @@ export interface FrameConnectionOptions {
 }
 
 /**
- * The liveness timeout. It is generous because the client's event loop may be blocked for a while.
+ * How long the server may be silent before the connection is considered dead. The timeout is generous,
+ * because the client's own event loop may be blocked for a while.
  */
 const deadAfterMs = 30_000;
 /** The delay before retrying an upgrade that the server or a proxy declined. */
@@ -55,7 +56,10 @@ export class FrameConnection {
     return this.#opening;
   }
 
-  /** Stops sending new calls, because the server is draining the connection. */
+  /**
+   * Stops using this connection for new calls. The server is shutting down, and will only finish the calls
+   * that are in flight.
+   */
   leave(): void {
     const channel = this.#channel;
     this.#channel = undefined;
@@ -66,7 +70,8 @@ export class FrameConnection {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#upgradeRequest?.destroy();
-    // Without a referenced handle, the process could exit while the caller awaits this close.
+    // Make the socket keep the process alive again. Otherwise Node.js could exit while the caller is still
+    // awaiting the close.
     this.#socket?.ref();
     await this.#channel?.close();
   }

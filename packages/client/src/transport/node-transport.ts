@@ -30,8 +30,8 @@ export const makeTransport: MakeTransport = ({ connectionsMax, certs, tls, proto
 };
 
 /**
- * The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
- * second connection.
+ * The number of HTTP requests after which the client switches to the frame protocol. Short-lived programs
+ * would not benefit from a second connection.
  */
 const requestsBeforeFrames = 8;
 const bodyBytesMax = 1024 * 1024;

@@ -1,6 +1,6 @@
 /**
- * Returns a hint for a server that accepts connections but does not respond, which often means
- * that only one side uses TLS.
+ * Returns advice for the error message when a server accepts a connection but does not respond. A common
+ * cause is that only one side uses TLS.
  */
 export function schemeAdvice(origin: string): string {
   return origin.startsWith('https:')

@@ -4,8 +4,8 @@ import { themisError } from '@themisdb/protocol';
 import type { ClientTls } from './transport.ts';
 
 /**
- * Reads a certificate folder created by `themis secure`: `root.crt`, and optionally `client.crt`
- * and `client.key`. Throws CONFIG_INVALID if a required file is missing.
+ * Reads a certificate folder created by `themisdb secure`: `root.crt`, and optionally `client.crt` and
+ * `client.key`. Throws CONFIG_INVALID if a required file is missing.
  */
 export function tlsInFolder(folder: string): ClientTls {
   const read = (name: string): string => {

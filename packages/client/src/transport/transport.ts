@@ -26,8 +26,9 @@ export interface TransportRequest {
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array> | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
-   * Whether the request's transaction has retry priority. It needs a separate connection pool,
-   * because the requests that wait for it could occupy every regular connection.
+   * Whether the request belongs to a transaction that is being retried after a conflict. Conflicting requests
+   * wait for such a transaction, and could occupy every regular connection while they do. The request
+   * therefore needs a separate connection pool.
    */
   readonly hasPriority?: boolean | undefined;
   /** Whether the response body is streamed. */

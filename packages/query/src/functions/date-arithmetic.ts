@@ -261,7 +261,7 @@ export const dateArithmeticFunctions: readonly AqlFunction[] = [
   ),
   define(
     'DATE_COMPARE(first, second, unit, toUnit?, timezone?, secondTimezone?) → bool',
-    'Whether two dates are equal in a range of units, such as from years to days.',
+    'Whether two dates agree in all components from unit to toUnit, for example in year, month and day.',
     compare,
   ),
   define(

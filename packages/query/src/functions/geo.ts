@@ -169,7 +169,7 @@ export const geoFunctions: readonly AqlFunction[] = [
   ),
   define(
     'IS_IN_POLYGON(polygon, latitude, longitude?) → bool',
-    'Whether a point is inside a polygon. Positions are [latitude, longitude], or [longitude, latitude] if the second argument is a pair and the third is true.',
+    'Whether a point is inside a polygon. Positions are [latitude, longitude] by default. To use [longitude, latitude], pass the point as a pair and true as the third argument.',
     ([polygon, second, third = false], context) =>
       withShapes('IS_IN_POLYGON', context, () => {
         const isPair = isArray(second);

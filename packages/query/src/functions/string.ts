@@ -203,14 +203,22 @@ export const stringFunctions: readonly AqlFunction[] = [
     'Like CONCAT(), with a separator between the values.',
     concatSeparator,
   ),
-  define2('LEFT(text, count) → string', 'The first characters.', (text, count) => {
-    const source = toText(text);
-    return source.slice(0, unitIndex(source, Math.max(0, toInteger(count))));
-  }),
-  define2('RIGHT(text, count) → string', 'The last characters.', (text, count) => {
-    const source = toText(text);
-    return source.slice(unitIndexFromEnd(source, Math.max(0, toInteger(count))));
-  }),
+  define2(
+    'LEFT(text, count) → string',
+    'The first count characters of the text.',
+    (text, count) => {
+      const source = toText(text);
+      return source.slice(0, unitIndex(source, Math.max(0, toInteger(count))));
+    },
+  ),
+  define2(
+    'RIGHT(text, count) → string',
+    'The last count characters of the text.',
+    (text, count) => {
+      const source = toText(text);
+      return source.slice(unitIndexFromEnd(source, Math.max(0, toInteger(count))));
+    },
+  ),
   define(
     'SUBSTRING(text, offset, length?) → string',
     'A substring by character position. A negative offset counts from the end.',
@@ -225,7 +233,7 @@ export const stringFunctions: readonly AqlFunction[] = [
   converting('UPPER', 'Converts to upper case.', (text) => text.toUpperCase()),
   define(
     'TRIM(text, characters?) → string',
-    'Removes white space or the given characters from both ends. A number selects the ends: 0 both, 1 start, 2 end.',
+    'Removes white space or the given characters from both ends. If the second argument is a number, it selects the ends to trim: 0 for both, 1 for the start, 2 for the end.',
     trimBySecond,
   ),
   define(

@@ -89,7 +89,7 @@ export const textFunctions: readonly AqlFunction[] = [
   ),
   defineSteps(
     'PHRASE(text, phrase, more*) → bool',
-    'Whether a text contains a phrase. Phrase parts alternate with the number of words to skip, and the analyzer is the last argument.',
+    'Whether a text contains a phrase. To allow a gap, split the phrase and put the number of words to skip between its parts. The analyzer is the last argument.',
     function* ([value, ...given], context) {
       const { parts, analyzer = defaultTextAnalyzer } = phraseArguments(given);
       return yield* matchesAcross([value!, objectFrom({ PHRASE: parts }), analyzer], context);

@@ -55,7 +55,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: processesMax,
     word: 'auto',
     summary:
-      'Number of server processes, to use more CPU cores. They share the port, memory and data. It is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
+      'Number of server processes, to use more CPU cores. The processes share one port, the memory budgets and the data. The number is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
   },
   cacheBytes: {
     type: 'bytes',
@@ -77,7 +77,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: roles,
     choices: roles,
     summary:
-      'Roles of this node in a sharded cluster. `shard` stores data. `manager` may place replicas and run jobs. `router`, as the only role, stores nothing and proxies each request to the best node. Every node can serve every request.',
+      'Roles of this node in a sharded cluster. A node with the role `shard` stores data. A node with the role `manager` may place replicas and run jobs. A node whose only role is `router` stores nothing and forwards each request to the best node. Every node can serve every request.',
   },
   hosts: {
     type: 'texts',
@@ -260,7 +260,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 20,
     summary:
-      'Cost of password checking (scrypt); each increment doubles it. 15 takes 32 MiB and a few tenths of a second. A new cost applies only to passwords set afterwards.',
+      'Cost of password checking (scrypt); each increment doubles the cost. With 15, one check takes 32 MiB and a few tenths of a second. A new cost applies only to passwords set afterwards.',
   },
   'limits.firstPasswordMs': {
     type: 'duration',
@@ -339,7 +339,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 10 * 365 * 24 * hourMs,
     summary:
-      'Retention period of old document versions, for time-travel reads (`asOf`) and incremental backups. With 0, deletes free disk space at the next checkpoint.',
+      'Retention period of old document versions, for time-travel reads (`asOf`) and incremental backups. With 0, the disk space of deleted documents is freed at the next checkpoint.',
   },
   'store.changesMs': {
     type: 'duration',
@@ -354,7 +354,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 1_000_000_000,
     summary:
-      'ID of this node in its cluster, 1 or higher; 0 runs the node standalone. Never change it, and never reuse it on another machine while this one might return.',
+      'ID of this node in its cluster, 1 or higher; 0 runs the node standalone. Never change the ID, and never give it to another machine while the original machine might return.',
   },
   'cluster.id': {
     type: 'text',
@@ -392,13 +392,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 1,
     max: 7,
     summary:
-      'Replication factor: the number of nodes that hold each shard, the same on every node. A single shard is replicated to all nodes.',
+      'Replication factor: the number of nodes that hold each shard. Use the same value on every node. If the database has only one shard, all nodes hold it.',
   },
   'cluster.metadata': {
     type: 'text',
     default: 'embedded',
     summary:
-      'Metadata store for nodes, jobs and the shard map, the same on every node: `embedded`, `etcd://host:2379,host:2379` or `postgres://user:password@host/database`.',
+      'Metadata store for nodes, jobs and the shard map. Use the same value on every node: `embedded`, `etcd://host:2379,host:2379` or `postgres://user:password@host/database`.',
   },
   'cluster.manageMs': {
     type: 'duration',
@@ -437,7 +437,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 1,
     max: 1_000_000_000,
     summary:
-      'Request rate above which a split is suggested for a shard, if it also has twice the load of the others.',
+      'A split is suggested for a shard that exceeds this request rate and also has twice the load of the other shards.',
   },
   'cluster.autoReshard': {
     type: 'switch',
@@ -487,7 +487,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 0,
     max: 600_000,
     summary:
-      'Leader lease: how long the leader may serve reads after contact with a majority, without another leadership check. 0 checks on every read. Leases assume that all node clocks run at about the same rate.',
+      'Leader lease: how long the leader may serve reads after contact with a majority, without another leadership check. With 0, leadership is checked on every read. Leases assume that all node clocks run at about the same rate.',
   },
   'cluster.maxClockOffsetMs': {
     type: 'duration',
@@ -495,7 +495,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 60_000,
     summary:
-      'Maximum difference between the clock of a machine and cluster time. Beyond it, the node reports the offset but keeps serving requests, using cluster time. Timestamps from clients may be ahead of cluster time by this value plus 3 s.',
+      'Maximum difference between the clock of a machine and cluster time. A node whose clock differs by more reports the offset, but keeps serving requests using cluster time, which is the median of the clocks. Timestamps from clients may be ahead of cluster time by this value plus 3 s.',
   },
   'cluster.leaderWaitMs': {
     type: 'duration',
@@ -510,7 +510,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 64 * 1024,
     max: 64 * GiB,
     summary:
-      'Rate limit for sending a snapshot to a node that is too far behind for the log, so that clients are not slowed down.',
+      'Rate limit for sending a snapshot to a node that is too far behind to catch up from the log. The limit keeps the transfer from slowing down clients.',
   },
 };
 

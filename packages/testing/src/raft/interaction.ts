@@ -86,7 +86,10 @@ export class Interaction {
     return count;
   }
 
-  /** Handles Readys, deliveries and storage work of these nodes until none of them has any left. */
+  /**
+   * Runs the given nodes until they are idle: processes their `Ready` output, delivers their messages and
+   * performs their storage work.
+   */
   stabilize(ids: readonly number[]): void {
     for (let busy = true; busy;) {
       const ready = this.#round(ids, 'handling Ready', (id) => this.#handleReady(id));
@@ -117,7 +120,10 @@ export class Interaction {
     return OUTCOME_TEXT[outcome];
   }
 
-  /** `start` returns a node's pending work, or undefined if it has none. */
+  /**
+   * Runs one kind of pending work on each node, and returns whether any node had such work. `start` returns a
+   * function that performs a node's work, or undefined if the node has none.
+   */
   #round(
     ids: readonly number[],
     title: string,
@@ -169,7 +175,10 @@ function isToSelf({ from, to }: Message, id: number): boolean {
   return to === id && (from === id || isLocalTarget(from));
 }
 
-/** A node's messages to itself and its storage travel over no network and cannot be lost. */
+/**
+ * Whether a message is to be delivered to, or dropped for, this recipient. Messages from a node to itself or
+ * to its storage do not cross the network, so they are never dropped.
+ */
 function isFor(
   message: Message,
   id: number,

@@ -34,8 +34,9 @@ class HistoryStorage extends MemoryStorage {
 export type NodeOptions = Omit<RaftConfig, 'storage'>;
 
 /**
- * A scripted node: the Raft core, an in-memory log, and a state machine that concatenates the applied
- * bytes. Each of the host's duties is a separate method, so that a script controls their order.
+ * A node that a test script controls. It consists of the Raft core, an in-memory log, and a state machine
+ * that concatenates the applied bytes. Sending, writing and applying are separate methods, so that the script
+ * decides their order.
  */
 export class ScriptNode {
   raw: RawNode;

@@ -8,7 +8,8 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { SimScheduler } from './scheduler.ts';
 
-// The combined kernel buffers of both ends, which fill before the writer's own buffer does.
+// The combined size of the simulated kernel buffers at both ends. Written data fills these first, and only
+// then the writer's own buffer.
 const kernelBytes = 65_536;
 const highWaterMark = 65_536;
 const cutChance = 0.1;
@@ -133,9 +134,9 @@ export class SimConnection implements NetworkConnection {
   }
 
   /**
-   * Simulates the death of this side's process, so no local handler is called. With `reset` the
-   * operating system survives, sends the written data and resets the peer. With `silent` the unsent data
-   * is lost.
+   * Simulates the death of the process at this end, without calling any of its handlers. With `reset`, only
+   * the process dies: its operating system still sends the data that was written, and then resets the
+   * connection. With `silent`, the whole machine dies, and unsent data is lost.
    */
   die(how: 'silent' | 'reset'): void {
     this.#state = 'dead';
@@ -176,7 +177,8 @@ export class SimConnection implements NetworkConnection {
   }
 
   #arrive(epoch: number): void {
-    // The packet was delayed and has been retransmitted since. The later copy delivers it.
+    // Ignore an arrival that was scheduled before the path was blocked. The segment has been sent again since
+    // then, and that later arrival delivers it.
     if (epoch !== this.#holdEpoch) return;
     if (this.#held > 0 || this.#wire.isBlocked(this.host, this.remoteHost)) return this.#hold();
     const segment = this.#inTransit.shift()!;
@@ -249,7 +251,10 @@ export class SimConnection implements NetworkConnection {
     this.#notifyClosed();
   }
 
-  /** Calls the handler on a later turn, or when `start` installs one. */
+  /**
+   * Calls the close handler in a later event. If no handler is installed yet, it is called once `start`
+   * installs one.
+   */
   #notifyClosed(): void {
     this.#wire.scheduler.at(0, () => {
       if (this.#state === 'dead') return;

@@ -179,7 +179,8 @@ export class SimDisk implements Disk, Performer {
     return this.#life;
   }
 
-  // An error is determined when the operation starts and reported when it ends.
+  // Performs one disk operation. Whether it fails is decided when it starts, but the error is thrown only
+  // after the operation's latency has passed.
   async perform<T>(
     operation: DiskOperation,
     path: string,

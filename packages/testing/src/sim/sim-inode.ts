@@ -55,7 +55,8 @@ export class SimInode {
     const covered = (change: PendingChange): boolean => change.order < mark && !change.doomed;
     const done = this.#pending.filter(covered);
     for (const change of done) apply(this.#durable, change);
-    // Data from a failed sync can no longer reappear once a later write has replaced it.
+    // A write whose sync failed stays pending, because a crash may still leave its data on the medium. Drop
+    // it once a later write to the same bytes has become durable.
     this.#pending = this.#pending.filter(
       (change) => !covered(change) && !(change.doomed && done.some((by) => replaces(by, change))),
     );
@@ -113,7 +114,7 @@ function keepSome(target: SparseBytes, change: PendingChange, prng: Prng, odds: 
   for (let at = 0; at < bytes.length;) {
     const end = Math.min(at + sectorBytes - ((position + at) % sectorBytes), bytes.length);
     if (prng.chance(odds)) target.write(position + at, bytes.subarray(at, end));
-    // The new size may reach the medium although the data did not.
+    // A crash can leave the file with its new size but without the data that was written.
     else if (prng.chance(odds / 4)) target.grow(position + end);
     at = end;
   }

@@ -25,11 +25,14 @@ type OnConnection = (connection: NetworkConnection) => void;
 
 interface Host {
   /**
-   * The generation of the host's current process. Listeners and connections of earlier generations are
-   * dead.
+   * A counter that is incremented when the host's process dies. A listener or connection that was created
+   * under an earlier value belongs to a dead process.
    */
   life: number;
-  /** False between a silent crash and the restart, while the host does not even refuse connections. */
+  /**
+   * Whether the machine is running. After a silent crash it is false until the restart, and connection
+   * attempts get no response at all.
+   */
   isUp: boolean;
   readonly listeners: Map<number, OnConnection>;
   nextPort: number;
@@ -47,7 +50,9 @@ export class SimNetwork {
   readonly #paths: SimPaths;
   readonly #hosts = new Map<string, Host>();
   #connections: SimConnection[] = [];
-  /** The number of connections that triggers the next removal of fully closed connections. */
+  /**
+   * When the number of connections reaches this value, those that are fully closed are removed from the list.
+   */
   #sweepAt = 0;
   #waiting: (() => void)[] = [];
 
@@ -126,9 +131,9 @@ export class SimNetwork {
   }
 
   /**
-   * Kills the host's process with its listeners and connections. With `reset` the host survives and
-   * resets its peers. With `silent` the host dies too, and peers notice only by timeout or when it
-   * returns. The next process must call `host(name)` again.
+   * Kills the host's process, with its listeners and connections. With `reset`, the machine keeps running and
+   * resets the connections. With `silent`, the machine dies too, so its peers notice only after a timeout or
+   * when the machine returns. The next process must call `host(name)` again.
    */
   crash(name: string, how: 'silent' | 'reset'): void {
     this.#note(`crash ${name} ${how}`);

@@ -41,7 +41,10 @@ export class SimPaths {
     return this.#extraMs(from, to) === Infinity;
   }
 
-  /** Draws a new latency on each call. For a blocked path, callers must ask again after it heals. */
+  /**
+   * Returns a random latency for the path, which differs on each call. If the path is blocked, the caller
+   * must call again after it has healed.
+   */
   delayMs(from: string, to: string): number {
     const [min, max] = this.#latencyMs;
     const latencyMs = min + (max - min) * this.#prng.float();

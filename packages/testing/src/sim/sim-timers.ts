@@ -19,7 +19,8 @@ export class SimTimers implements Timers {
 
   after(delayMs: number, run: () => void): TimerHandle {
     const life = this.#life;
-    // A tiny delay could be lost to rounding, so that a loop waiting for a deadline would never end.
+    // Enforce a minimum delay. A tiny delay could be lost to rounding, so virtual time would stand still and
+    // a loop that waits for a deadline would never end.
     return this.#scheduler.at(delayMs > 0 ? Math.max(delayMs, turnMs) : 0, () => {
       if (life !== this.#life) return;
       this.#trace.add(`${this.#scheduler.nowMs} timer ${delayMs}`);

@@ -13,9 +13,9 @@ interface PendingName {
 }
 
 /**
- * The directory tree: the entries that the process sees, the durable entries, and the pending changes
- * between them. A crash keeps or drops each pending change independently, and files left without a
- * folder are lost.
+ * The directory tree. It tracks the entries that the process sees, the entries that are durable, and the
+ * pending changes between the two. A crash keeps or drops each pending change independently. If it drops the
+ * creation of a folder, the files in that folder are lost too.
  */
 export class SimTree {
   #current: Names = new Map([['', 'folder']]);

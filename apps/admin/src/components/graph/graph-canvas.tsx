@@ -23,7 +23,10 @@ interface GraphCanvasProps {
   readonly onChoose: (id: string | undefined) => void;
   /** Fixed vertex positions. Without them, a force-directed layout is used. */
   readonly places?: ReadonlyMap<string, Point> | undefined;
-  /** Whether the initial view includes the outliers among the fixed positions. */
+  /**
+   * Whether the initial view shows all vertices. If false, it zooms in on the area in which most of the fixed
+   * positions lie.
+   */
   readonly fitsAll?: boolean;
   /** Unlabelled points drawn behind the graph. */
   readonly dots?: readonly Point[] | undefined;
@@ -36,18 +39,20 @@ const words = {
   de: { nearer: 'Vergrößern', farther: 'Verkleinern', all: 'Alles zeigen' },
 };
 
-// This CommonJS module's types declare one more level of `default` than exists at run time.
+// The types of this CommonJS module declare one more level of `default` than exists at run time, so the cast
+// removes that level.
 const { default: forceAtlas2 } = layout as unknown as typeof layout.default;
 
 /**
- * The layout budget in iterations times vertices. Larger graphs get fewer iterations, so the page stays
- * responsive.
+ * The amount of work allowed for the layout, measured as iterations multiplied by vertices. Larger graphs get
+ * fewer iterations, so that the page stays responsive.
  */
 const stepsForAll = 100_000;
 
 /**
- * A hint that makes Sigma index the edges again. Without it, Sigma repaints them in place, which throws if a
- * refresh has cleared the index and the next frame has not been drawn yet.
+ * Passing this hint to Sigma makes it rebuild its edge index. Without the hint, Sigma repaints the edges
+ * using the existing index. That throws an error if a refresh has just cleared the index and no frame has
+ * been drawn since.
  */
 const reindexEdges = { attributes: ['zIndex'] };
 
@@ -152,8 +157,8 @@ export function GraphCanvas({
     });
     const extent = places === undefined || fitsAll ? undefined : mainExtent([...places.values()]);
     if (extent !== undefined) home.current = frameOf(renderer as unknown as Sigma, extent);
-    // Sigma spaces labels for the whole graph, so they would overlap if the first view shows only a part of
-    // it.
+    // Sigma chooses the density of labels for a view of the whole graph. If the initial view is zoomed in,
+    // the density must be scaled, or the labels would overlap.
     const scale = Math.max(0.1, home.current.ratio);
     renderer.setSetting('labelGridCellSize', 100 * scale);
     renderer.setSetting('labelDensity', 0.6 * scale ** 2);
@@ -214,8 +219,8 @@ function frameOf(renderer: Sigma, { x, y }: Extent): typeof whole {
 }
 
 /**
- * Positions vertices at their fixed locations if given. Otherwise starts from a circle ordered by degree
- * and runs ForceAtlas2. The layout is deterministic.
+ * Positions the vertices. If they have fixed locations, those are used. Otherwise they are placed on a circle
+ * in order of degree, and then moved by the force-directed layout ForceAtlas2. The result is deterministic.
  */
 function arrange(
   graph: ResultGraph,

@@ -21,8 +21,8 @@ export interface ResultGraph {
 }
 
 /**
- * The maximum nesting depth to search. It reaches edges that are rows, are inside `{ v, e }`, or are
- * part of a path.
+ * The maximum depth at which to look for edges in a result. It is enough to find an edge that is a row
+ * itself, an attribute of a row such as `{ v, e }`, or part of a path.
  */
 const depthMax = 4;
 export const labelNames = ['iata', 'name', 'title', 'label', '_key'];

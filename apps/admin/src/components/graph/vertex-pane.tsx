@@ -34,8 +34,8 @@ interface VertexPaneProps {
 }
 
 /**
- * The keyboard and screen reader view of a graph. Shows the selected vertex, or the vertices of highest
- * degree.
+ * Presents a graph as text, for keyboard and screen reader users. It shows the selected vertex or, if none is
+ * selected, the vertices with the most edges.
  */
 export function VertexPane(props: VertexPaneProps): ReactElement {
   return props.chosen === undefined ? (

@@ -13,14 +13,17 @@ const words = {
 
 interface RingProps {
   readonly shards: readonly ShardBody[];
-  /** Higher weights are shaded more strongly. Defaults to the shard's share of the ring. */
+  /**
+   * Returns a weight for each shard; a shard with a higher weight is drawn in a stronger colour. By default,
+   * the weight is the shard's share of the ring.
+   */
   readonly weightOf?: ((shard: ShardBody) => number) | undefined;
   readonly moves: readonly RangeMove[];
   readonly chosen?: string | undefined;
   readonly onChoose: (shard: string) => void;
 }
 
-/** The minimum share of the ring at which a range has room for its shard number. */
+/** A range is labelled with its shard number only if it covers at least this fraction of the ring. */
 const numberedShareMin = 0.03;
 
 /**

@@ -2,7 +2,10 @@ import { parseJson as parseExactly, stringifyJson } from '@themisdb/client';
 import { isRecord } from '../../lib/columns.ts';
 import { valueOf } from '../../lib/typed-value.ts';
 
-/** The attributes that the server sets. `_from` and `_to` of edges are editable. */
+/**
+ * The attributes that the server sets and the user cannot edit. `_from` and `_to` are not included, because
+ * the user may change them.
+ */
 const system = new Set(['_key', '_id', '_rev', '_urn']);
 
 export function contentOf(document: Readonly<Record<string, unknown>>): Record<string, unknown> {
@@ -17,9 +20,9 @@ export function textOf(value: unknown): string {
 export type Parsed = { readonly value: unknown } | { readonly fault: string };
 
 /**
- * Parses a field's input according to its previous value. A string stays a string. An empty field
- * accepts JSON or unquoted text. Other fields require JSON, so that a typo cannot turn a number into a
- * string.
+ * Parses the text of an input field. The type of the attribute's previous value decides how. If it was a
+ * string, the text is taken as it is. If there was no value, the text can be JSON or unquoted text. Otherwise
+ * it must be JSON, so that a typo cannot turn a number into a string.
  */
 export function parsedAs(typed: string, before: unknown): Parsed {
   if (typeof before === 'string') return { value: typed };
@@ -35,7 +38,7 @@ export function parseJson(typed: string): Parsed {
   }
 }
 
-/** A whole document typed as JSON. */
+/** Parses a whole document that the user has typed as JSON. */
 export function parseDocument(typed: string): Parsed {
   const parsed = parseJson(typed);
   if ('fault' in parsed || isRecord(parsed.value)) return parsed;

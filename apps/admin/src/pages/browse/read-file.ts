@@ -52,8 +52,9 @@ function readCsv(text: string): readonly unknown[] {
 }
 
 /**
- * Converts a cell as `themisdb import` does: numbers that round-trip exactly, true and false are
- * converted, and an empty cell has no value. `007` and `3.10` stay text.
+ * Converts a CSV cell as `themisdb import` does. An empty cell has no value, and `true` and `false` become
+ * booleans. A cell becomes a number only if that number prints as the same text, so `007` and `3.10` stay
+ * text.
  */
 function cellValue(cell: string): unknown {
   if (cell === '') return null;

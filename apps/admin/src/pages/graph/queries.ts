@@ -10,7 +10,10 @@ const sortedMax = 200_000;
 const neighboursMax = 100;
 const dotsMax = 5_000;
 
-/** Returns the edge weight attribute, provided that the heaviest edges can be found quickly. */
+/**
+ * Returns the attribute to use as the edge weight. Returns undefined if finding the edges with the highest
+ * weights would be too slow.
+ */
 export function weightOf(
   { count, indexes }: CollectionBody,
   fields: readonly Field[],

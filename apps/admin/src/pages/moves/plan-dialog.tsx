@@ -25,8 +25,8 @@ interface Plan {
 }
 
 /**
- * Plans a move, which starts only after a dry run of the same plan. The URL can preset `plan`, `from`
- * and `to`.
+ * A dialog for planning a move of data between shards. The user must preview the plan in a dry run before
+ * starting it. The URL parameters `plan`, `from` and `to` can preset the form.
  */
 export function PlanDialog(): ReactElement {
   const text = useWords(words);

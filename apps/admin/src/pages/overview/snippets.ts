@@ -1,14 +1,14 @@
 export type SnippetLanguage = 'TypeScript' | 'Python' | 'Java' | 'Rust' | 'curl' | 'Shell';
 
 /**
- * The quoted package name. It is interpolated so that import scanners do not mistake the snippets below
- * for real imports.
+ * The quoted package name. The snippets below interpolate it, so that tools that scan this file for imports
+ * do not mistake them for real imports.
  */
 const published = `'themisdb'`;
 
 /**
- * Returns a connection example per language. Each runs unchanged after the installation step in its
- * first line.
+ * Returns an example of connecting to the server for each language. The first line of each example says how
+ * to install the client, and the rest runs unchanged.
  */
 export function snippets(origin: string): Readonly<Record<SnippetLanguage, string>> {
   return {

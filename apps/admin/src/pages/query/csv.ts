@@ -1,7 +1,9 @@
 import { stringifyJson } from '@themisdb/client';
 import { isRecord } from '../../lib/columns.ts';
 
-/** Column names. Undefined denotes the row itself, for rows that are not objects. */
+/**
+ * The column names. If the rows are not objects, the name is undefined and the column holds the whole row.
+ */
 export type CsvColumns = readonly (string | undefined)[];
 
 /** Returns the union of the rows' attribute names. */

@@ -33,9 +33,12 @@ export interface PlanStep {
   /** The actual row count. Set only for a profiled query. */
   readonly rows?: number;
   readonly calls?: number;
-  /** The step's exclusive time. */
+  /** The time spent in this step alone, without its input and its subqueries. */
   readonly ms?: number;
-  /** The factor by which the row estimate was wrong. Set only if it is at least 4 and significant. */
+  /**
+   * The factor by which the row estimate was wrong. It is set only if the factor is at least 4 and enough
+   * rows are involved for the error to matter.
+   */
   readonly missedBy?: number | undefined;
 }
 
@@ -61,8 +64,9 @@ function timeBefore({ nodes }: Profile, at: number): number {
 }
 
 /**
- * A subquery follows the step that runs it, one level deeper. Its last step's time covers the whole
- * subquery.
+ * Returns the time spent in the subquery of the step at index `at`. The subquery's steps follow that step in
+ * the list, one level deeper. Each step's time includes its input, so the time of the last one is the time of
+ * the whole subquery.
  */
 function timeInside(nodes: Profile['nodes'], at: number): number {
   const { depth } = nodes[at]!;

@@ -27,8 +27,8 @@ export interface TextHit {
 }
 
 /**
- * Returns readable queries for one page of hits and for the total number of matches. A hybrid search has
- * no such total. The bind parameters are `words` and, in a hybrid search, `near`.
+ * Returns two queries, formatted for display: one fetches a page of hits, and the other counts all matches. A
+ * hybrid search has no counting query. The bind parameters are `words` and, in a hybrid search, `near`.
  */
 export function searchQueries(
   collection: CollectionBody,

@@ -1,5 +1,6 @@
 /**
- * Turns the word that is being typed into a prefix search, unless the word is excluded or inside quotes.
+ * Appends `*` to the last word of a search, so that a word that is still being typed matches as a prefix. A
+ * word that is excluded with `-` or is inside quotes is left unchanged.
  */
 export function whileTyping(typed: string): string {
   const isQuoted = typed.split('"').length % 2 === 0;

@@ -20,7 +20,10 @@ export interface ChartBody {
 /** The maximum number of lines in a chart, which is the number of available colours. */
 const linesMax = 6;
 
-/** Tags that usually name the measured quantity. Different quantities do not share a scale. */
+/**
+ * Tags that usually name the measured quantity, such as temperature or rainfall. Each quantity gets its own
+ * chart, because different quantities cannot share an axis.
+ */
 const measures = ['measure', 'metric', 'measurement', 'field', 'quantity', 'sensor', 'name'];
 
 export function measureOf(tags: readonly string[]): string | undefined {

@@ -3,7 +3,7 @@ import type { MemberBody, NodeBody, TopologyBody } from '../../server/topology.t
 /** One replica of a shard. */
 export interface Replica {
   readonly id: number;
-  /** `none`: the node is not meant to hold this shard. */
+  /** The state `none` means that the node is not meant to hold this shard. */
   readonly state: 'leads' | 'follows' | 'joining' | 'gone' | 'none';
   /** The replica's lag behind the leader, in log entries. */
   readonly behind: number;
@@ -26,7 +26,10 @@ export function replicasByShard(
   });
 }
 
-/** Returns a shard's members according to its leader, or else any replica. Falls back to all nodes. */
+/**
+ * Returns the members of a shard, as reported by its leader. If there is no leader, any other replica is
+ * asked. If no replica reports members, all nodes are returned.
+ */
 function membersOf({ nodes }: TopologyBody, shard: string): readonly { readonly id: number }[] {
   const replicas = nodes
     .flatMap(({ shards = [] }) => shards)

@@ -1,6 +1,6 @@
 import type { Point } from '../../components/graph/graph-canvas.tsx';
 
-/** The number of power iterations, which is accurate enough for a plot. */
+/** The number of power iterations. This many give a result that is accurate enough for a plot. */
 const stepsMax = 30;
 
 /**

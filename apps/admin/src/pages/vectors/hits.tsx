@@ -9,7 +9,10 @@ interface HitsProps {
   readonly onChoose: (id: string) => void;
 }
 
-/** Lists the neighbours, nearest first, with longer bars for nearer ones. Clicking one searches from it. */
+/**
+ * Lists the neighbours, nearest first. The nearer a neighbour is, the longer its bar. Clicking a neighbour
+ * searches for that document's own neighbours.
+ */
 export function Hits({ hits, metric, labelOf, onChoose }: HitsProps): ReactElement {
   const format = useFormat();
   const scores = hits.map(({ score }) => score);

@@ -48,8 +48,8 @@ export function nearOf(typed: string, collection: string): string | readonly num
 }
 
 /**
- * Returns the AQL fragments that define the vector `near`, score the document `d` against it, and sort
- * the best matches first.
+ * Returns three fragments of AQL. The first defines the search vector `near`, the second scores the document
+ * `d` against that vector, and the third sorts the best matches first.
  */
 export function nearness(
   index: VectorIndex,

@@ -24,10 +24,12 @@ if TYPE_CHECKING:
 
 #: The timeout for fetching the shard map, in seconds.
 _MAP_TIMEOUT = 2
-#: In seconds: the timeout for abandoning a call, and how long closing the client waits for that.
+#: Both values are in seconds. The first is the timeout for telling the server that a call was
+#: cancelled. The second is how long closing the client waits for such notifications.
 _ABANDON_TIMEOUT, _CLOSE_WAIT = 10, 1
-#: The maximum number of signatures for one call. A leader that steps down forwards the request
-#: to its successor, which rejects the used signature as a replay.
+#: The maximum number of times that one call is signed. Each signature is accepted only once. If a
+#: leader accepts a request and then steps down, it forwards the request to the new leader, which
+#: rejects it as a replay. The client must then sign the request again.
 _SIGNATURES_MAX = 4
 
 
@@ -61,7 +63,8 @@ class AsyncCaller:
         self._renewing = Lock()
         self._tracer = tracer
         self._signer = signer
-        #: The newest commit token seen in any response. Commit tokens sort as strings.
+        #: The newest commit token seen in any response. Comparing two commit tokens as strings
+        #: shows which is newer.
         self._seen = ""
         self._closed = False
         #: The ids of the cancelled calls that the server is being told about.
@@ -184,8 +187,8 @@ class AsyncCaller:
             with suppress(ThemisError):
                 self.routes.keep(await self._once(origin, call, None, Deadline(timeout)))
 
-        # A stale shard map only costs a forwarding hop, so a call waits for the refresh only if
-        # there is no map yet.
+        # Wait for the refresh only if there is no shard map yet. An outdated map is good enough,
+        # because a node that receives a call for another node's shard forwards it.
         if self.routes.has_map:
             detach(fetch)
         else:
@@ -243,7 +246,9 @@ class AsyncCaller:
             headers["x-themis-transaction"] = call.transaction
         if call.has_movable_key:
             headers["x-themis-first-attempt"] = "true"
-        # Each shard has its own clock, so the commit token is needed to order this client's writes.
+        # Each shard takes commit timestamps from its own clock. Sending the newest commit token
+        # ensures that this write gets a later timestamp than the client's earlier writes to other
+        # shards.
         if call.write and self.routes.is_sharded and self._seen:
             headers["x-themis-commit-token"] = self._seen
         consistency = None if call.write else self._consistency_of(call)

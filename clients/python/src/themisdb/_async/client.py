@@ -57,8 +57,8 @@ class AsyncTransaction(AsyncScope):
         self._is_open = True
         self._process = os.getpid()
         self._commit_key: str | None = None
-        #: Whether an earlier commit attempt may have succeeded. If so, a later failure does not
-        #: prove that the transaction aborted.
+        #: Whether an earlier commit attempt may have succeeded. If so, the failure of a later
+        #: attempt does not prove that the transaction aborted.
         self._is_in_doubt = False
 
     async def commit(self) -> dict[str, Any]:
@@ -74,8 +74,9 @@ class AsyncTransaction(AsyncScope):
                 again to find out.
         """
         self._is_open = False
-        # The suffix makes the server store the idempotency record on a shard that already takes
-        # part in the transaction.
+        # The suffix of the idempotency key tells the server on which shard to store the key's
+        # record. Choose a shard that the transaction already uses, so that the commit does not
+        # involve an additional one.
         placement = self._session.home or self._session.last_placement
         suffix = f"@{placement}" if placement else ""
         self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
@@ -89,7 +90,8 @@ class AsyncTransaction(AsyncScope):
                 write=True,
                 timeout=deadline.remaining,
             )
-            # Set before sending, so that a cancelled task leaves the commit in doubt.
+            # Set the flag before sending. If the task is cancelled while it waits for the response,
+            # the commit may still have succeeded.
             self._is_in_doubt = True
             try:
                 return cast("dict[str, Any]", await self._session.call(call))
@@ -186,7 +188,7 @@ class AsyncThemisClient(AsyncScope):
             renew_token: Returns a new access token when the server rejects the current one. The
                 call is retried with the new token, which is also used for later calls.
             auth: A username and password, instead of `token`.
-            certs: A folder created by `themis secure`, with the cluster's CA certificate and
+            certs: A folder created by `themisdb secure`, with the cluster's CA certificate and
                 optionally a client certificate for mutual TLS.
             operator: A folder with an operator's certificate and key, which sign administrative
                 requests to a secured cluster.
@@ -280,7 +282,7 @@ class AsyncThemisClient(AsyncScope):
         return self.collection(name)
 
     async def colocate(self) -> None:
-        """Keeps all data of the namespace on one shard. Call it before the first collection exists.
+        """Keeps all data of the namespace on one shard. Call it before you create a collection.
 
         Raises:
             CollectionExists: If the namespace has collections and is not co-located yet.
@@ -319,8 +321,8 @@ class AsyncThemisClient(AsyncScope):
         body |= {} if retry_of is None else {"retry_of": retry_of}
         body |= {} if shard_key is None else {"shard_key": shard_key}
         routes = self._session.caller.routes
-        # Safe to retry: if the response is lost, the orphaned transaction is empty and
-        # expires.
+        # This request is safe to retry. If its response is lost, the transaction that it began is
+        # never used and expires.
         call = Call(
             method="POST",
             path="/transaction/begin",
@@ -381,8 +383,8 @@ class AsyncThemisClient(AsyncScope):
             except WriteConflict:
                 if attempt >= attempts_max:
                     raise
-                # No backoff is needed after a conflict, because the server schedules the
-                # retry.
+                # No backoff is needed after a conflict, because the server makes the retry wait for
+                # its turn.
                 conflicted = transaction.id
             except (TransactionLost, ConnectionFailed, ShuttingDown):
                 if attempt >= attempts_max:

@@ -14,7 +14,8 @@ from .._responses import error_from_body
 #: The exceptions that indicate a broken connection or a protocol violation.
 BROKEN = (httpcore.NetworkError, OSError, ValueError)
 
-#: These headers are on all of a client's requests, so they can be connection defaults.
+#: These headers are the same in all of a client's requests, so they are sent only once, when the
+#: connection is opened.
 _CONNECTION_HEADERS = ("authorization", "host", "user-agent", "x-themis-namespace")
 
 
@@ -50,8 +51,8 @@ class AsyncFrameConnection:
 
     @property
     def is_stale(self) -> bool:
-        """Whether the idle connection has pending input, which can only be a disconnect or a
-        ping.
+        """Whether data has arrived on this idle connection. Such data can only be a ping or a sign
+        that the server has disconnected.
         """
         return bool(self._buffer) or self._stream.get_extra_info("is_readable")
 

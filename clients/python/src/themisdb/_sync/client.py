@@ -58,8 +58,8 @@ class Transaction(Scope):
         self._is_open = True
         self._process = os.getpid()
         self._commit_key: str | None = None
-        #: Whether an earlier commit attempt may have succeeded. If so, a later failure does not
-        #: prove that the transaction aborted.
+        #: Whether an earlier commit attempt may have succeeded. If so, the failure of a later
+        #: attempt does not prove that the transaction aborted.
         self._is_in_doubt = False
 
     def commit(self) -> dict[str, Any]:
@@ -75,8 +75,9 @@ class Transaction(Scope):
                 again to find out.
         """
         self._is_open = False
-        # The suffix makes the server store the idempotency record on a shard that already takes
-        # part in the transaction.
+        # The suffix of the idempotency key tells the server on which shard to store the key's
+        # record. Choose a shard that the transaction already uses, so that the commit does not
+        # involve an additional one.
         placement = self._session.home or self._session.last_placement
         suffix = f"@{placement}" if placement else ""
         self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
@@ -90,7 +91,8 @@ class Transaction(Scope):
                 write=True,
                 timeout=deadline.remaining,
             )
-            # Set before sending, so that a cancelled task leaves the commit in doubt.
+            # Set the flag before sending. If the task is cancelled while it waits for the response,
+            # the commit may still have succeeded.
             self._is_in_doubt = True
             try:
                 return cast("dict[str, Any]", self._session.call(call))
@@ -187,7 +189,7 @@ class ThemisClient(Scope):
             renew_token: Returns a new access token when the server rejects the current one. The
                 call is retried with the new token, which is also used for later calls.
             auth: A username and password, instead of `token`.
-            certs: A folder created by `themis secure`, with the cluster's CA certificate and
+            certs: A folder created by `themisdb secure`, with the cluster's CA certificate and
                 optionally a client certificate for mutual TLS.
             operator: A folder with an operator's certificate and key, which sign administrative
                 requests to a secured cluster.
@@ -281,7 +283,7 @@ class ThemisClient(Scope):
         return self.collection(name)
 
     def colocate(self) -> None:
-        """Keeps all data of the namespace on one shard. Call it before the first collection exists.
+        """Keeps all data of the namespace on one shard. Call it before you create a collection.
 
         Raises:
             CollectionExists: If the namespace has collections and is not co-located yet.
@@ -320,8 +322,8 @@ class ThemisClient(Scope):
         body |= {} if retry_of is None else {"retry_of": retry_of}
         body |= {} if shard_key is None else {"shard_key": shard_key}
         routes = self._session.caller.routes
-        # Safe to retry: if the response is lost, the orphaned transaction is empty and
-        # expires.
+        # This request is safe to retry. If its response is lost, the transaction that it began is
+        # never used and expires.
         call = Call(
             method="POST",
             path="/transaction/begin",
@@ -380,8 +382,8 @@ class ThemisClient(Scope):
             except WriteConflict:
                 if attempt >= attempts_max:
                     raise
-                # No backoff is needed after a conflict, because the server schedules the
-                # retry.
+                # No backoff is needed after a conflict, because the server makes the retry wait for
+                # its turn.
                 conflicted = transaction.id
             except (TransactionLost, ConnectionFailed, ShuttingDown):
                 if attempt >= attempts_max:

@@ -18,12 +18,13 @@ from ..errors import BadRequest
 from .runtime import ListLike, Startable, finish
 from .session import Session
 
-# Detects queries that modify data. A false positive is harmless: it sends a read to the leader.
+# Detects queries that modify data by their keywords. A false positive is harmless, because it only
+# causes a read-only query to be sent to the leader.
 _modifying = re.compile(r"\b(insert|update|replace|remove|upsert)\b", re.IGNORECASE)
 
 
 class Cursor(Startable, ListLike):
-    """The rows of one query, which can be read once.
+    """The rows of one query. They can be read only once.
 
     A read-only query is sent when the first row is requested, and pages are fetched on
     demand. Leaving the loop early or exiting a `with` block closes the server-side
@@ -169,7 +170,8 @@ class Cursor(Startable, ListLike):
         return self._session.write(call)
 
     def _fetch(self, cursor: str) -> dict[str, Any]:
-        # Fetching a page advances the cursor, so a retry after a lost response would skip a page.
+        # Do not retry this call. Fetching a page advances the cursor, so a retry after a lost
+        # response would skip a page.
         call = Call(
             method="POST",
             path=f"/cursor/{quote(cursor, safe='')}",

@@ -17,9 +17,11 @@ class Session:
     namespace: str
     transaction: str | None = None
     has_priority: bool = False
-    #: The entity that the transaction accessed last, if the database has several shards.
+    #: Identifies the shard of the entity that the transaction accessed last. It is set only if the
+    #: database has several shards.
     last_placement: str | None = None
-    #: The ring token of the transaction's shard key, which routes all its calls.
+    #: The ring token (hash) of the transaction's shard key value. All calls of the transaction are
+    #: routed to the shard that owns this token.
     home: str | None = None
 
     def call(self, call: Call) -> Any:
@@ -34,8 +36,9 @@ class Session:
         )
 
     def placement_of(self, reference: str) -> str | None:
-        """Returns the placement to route a call by, or None inside a transaction, which is pinned
-        to one node.
+        """Returns the placement of an entity, which is the value that routes a call to the entity's
+        shard. Inside a transaction there is no placement, because all calls go to the node that
+        holds the transaction.
         """
         found = self.caller.routes.placement_of(self.namespace, reference)
         if self.transaction is None:
@@ -55,8 +58,8 @@ class Session:
         """
         if self.transaction is not None:
             return self.call(replace(call, repeatable=False))
-        # The `@…` suffix makes the server store the idempotency record on the shard of the entity
-        # being written.
+        # The `@…` suffix of the idempotency key tells the server to store the key's record on the
+        # same shard as the entity. The write then involves only one shard.
         key = idempotency_key or str(uuid.uuid4()) + (
             f"@{call.placement}" if call.placement else ""
         )

@@ -17,11 +17,11 @@ from .frame_connection import BROKEN, FrameConnection
 from .http_pool import HttpPool
 from .runtime import connection_owner, finish
 
-#: The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
-#: second connection.
+#: The number of HTTP requests after which the client switches to the frame protocol. Short-lived
+#: programs would not benefit from a second connection.
 _REQUESTS_BEFORE_FRAMES = 8
-#: In seconds: the backoff after a declined upgrade, the backoff after a failure, and the
-#: upgrade timeout.
+#: All three values are in seconds. They are the delay before retrying an upgrade that the server
+#: declined, the delay before retrying one that failed, and the timeout of an upgrade.
 _AFTER_REFUSAL, _AFTER_FAILURE, _OPENING_MAX = 60, 1, 5
 
 
@@ -122,8 +122,9 @@ class Transport:
         finish(connection.close)
 
     def _pool(self, has_priority: bool) -> HttpPool:
-        """A transaction with retry priority gets a separate pool, because the requests that wait
-        for it could occupy every regular connection.
+        """Returns the connection pool for a request. A transaction that is retried after a conflict
+        has priority, and conflicting requests wait for it. Those requests could occupy every
+        regular connection, so the transaction gets a separate pool.
         """
         return self._pools.get(has_priority) or self._pools.setdefault(
             has_priority, HttpPool(self._connect, self._connections_max)
@@ -163,8 +164,8 @@ def _error_of(origin: str, error: Exception, deadline: Deadline) -> ThemisError:
 
 
 def _scheme_advice(origin: str) -> str:
-    """Returns a hint for a server that accepts connections but does not respond, which often
-    means that only one side uses TLS.
+    """Returns advice for the error message when a server accepts a connection but does not respond.
+    A common cause is that only one side uses TLS.
     """
     scheme, _, rest = origin.partition(":")
     if scheme == "https":

@@ -30,7 +30,8 @@ interface BuilderProps {
 /** A form that stays in sync with the query text in both directions. */
 export function Builder({ namespace, query, onChange }: BuilderProps): ReactElement {
   const text = useWords(words);
-  // The draft keeps incomplete rows, which the text omits, until the user edits the text.
+  // The query text omits rows of the form that are still incomplete. The draft keeps those rows, so that they
+  // stay in the form until the user edits the text directly.
   const [draft, setDraft] = useState(emptyForm);
   const reading = useMemo(
     (): Reading => (writeQuery(draft) === query ? { type: 'form', form: draft } : readQuery(query)),

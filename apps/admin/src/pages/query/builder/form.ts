@@ -20,7 +20,7 @@ export interface Total extends Output {
 }
 
 export interface Order {
-  /** A field, or a result column if the query has totals. */
+  /** The field to sort by. If the query computes totals, this is the name of a result column instead. */
   readonly field: string;
   readonly direction: 'ASC' | 'DESC';
 }

@@ -56,7 +56,10 @@ function tryParse(text: string): Query | undefined {
   }
 }
 
-/** Returns the prefix and clauses in a normalized form, because AQL has alternative spellings. */
+/**
+ * Returns the parts of a query in a normalized form, so that two queries can be compared even if they use
+ * different spellings of the same AQL construct.
+ */
 function canonical(query: Query): string[] {
   const clauses = query.clauses.flatMap((clause) => {
     if (clause.type === 'Filter')

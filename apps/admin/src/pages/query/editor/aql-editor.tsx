@@ -107,7 +107,8 @@ export function AqlEditor({
       open.state = made.saveViewState();
       listener.dispose();
     };
-    // The model owns the text. External changes are applied by the effect below.
+    // The text is deliberately not a dependency, because Monaco's model holds the current text. The effect
+    // below applies changes that come from outside the editor.
   }, [tabId, label]);
 
   useEffect(() => {

@@ -150,7 +150,7 @@ function wordAt(model: monaco.editor.ITextModel, offset: number): monaco.IRange 
   };
 }
 
-/** Monaco needs literal colours rather than CSS variables. */
+/** Define a Monaco theme for each colour scheme, because Monaco cannot use CSS variables. */
 for (const scheme of ['light', 'dark'] as const) {
   const { syntax, background, text, primary, border, error } = palettes[scheme];
   const rule = (token: string, color: string, fontStyle = ''): monaco.editor.ITokenThemeRule => ({

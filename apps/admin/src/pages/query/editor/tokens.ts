@@ -11,8 +11,8 @@ export interface LineTokens {
 const openers: readonly Opener[] = ['/*', '"', "'", '`', '´'];
 
 /**
- * Monaco tokenizes line by line but our lexer reads whole texts, so any open delimiter is prepended to
- * the line.
+ * Tokenizes one line for Monaco. Our lexer expects a whole text, so it cannot start in the middle of a
+ * comment or string. If the line begins inside one, the opening delimiter is put in front of the line first.
  */
 export function tokensOfLine(line: string, begin: Opener): LineTokens {
   const found = highlight(begin + line);

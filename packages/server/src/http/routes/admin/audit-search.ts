@@ -39,7 +39,7 @@ export const auditSearchRoutes: readonly Route[] = [
     runs: currentCatalog,
     summary: 'Search the audit log of the responding node and verify its hash chain.',
     description:
-      'Reads the whole log. This is a self-check by the node; use `themis-admin audit verify` for a check that does not trust the node.',
+      'Reads the whole log. This is a self-check by the node; use `themisdb audit verify` for a check that does not trust the node.',
     query: search,
     responses: { 200: { description: 'Matching entries, newest first.', schema: found } },
     errors: [],

@@ -46,7 +46,7 @@ const headerTexts: Readonly<Record<string, string>> = {
   'If-Match':
     'ETags (`"_rev"`), one of which must match the current version. `*` requires only that the entity exists.',
   'If-None-Match':
-    'ETags, none of which may match the current version. `*` requires that the entity does not exist.',
+    'A list of ETags. The condition holds if none of them matches the current version. `*` requires that the entity does not exist.',
   'Last-Event-ID': 'Resume token of the last change received. Overrides `after`.',
   Accept: 'Preferred format of the response.',
   ETag: 'The `_rev` in double quotes.',

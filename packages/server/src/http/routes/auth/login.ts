@@ -192,7 +192,8 @@ export const loginRoutes: readonly Route[] = [
     method: 'GET',
     path: '/auth/session',
     runs: here,
-    summary: 'Return the settings with which a browser protects the session of the logged-in user.',
+    summary:
+      'Return the idle timeout of the console session, and the key with which the console encrypts the data that it stores in the browser.',
     responses: {
       200: {
         description: 'Empty for anonymous callers and API keys.',

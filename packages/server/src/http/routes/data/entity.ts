@@ -50,7 +50,7 @@ const place = {
   tag: 'entities',
   takesRest: true,
   params: {
-    urn: 'A URN, `collection/key` or `collection:key`. The first slash or colon ends the collection name. The rest is the key, which may contain further slashes (plain or as `%2F`) and colons. Percent-encode any character that is not allowed in a path. Also encode the slashes of a key that has `.` or `..` as a segment, because clients normalize such paths.',
+    urn: 'A URN, `collection/key` or `collection:key`. The first slash or colon ends the collection name. The rest is the key, which may contain further slashes (plain or as `%2F`) and colons. Percent-encode any character that is not allowed in a path. Also encode the slashes in a key that has `.` or `..` as a segment, because clients normalize such paths.',
   },
 };
 
@@ -138,7 +138,7 @@ function putRoute(path: string): Route {
     permission: 'entity:write',
     summary: 'Create or replace an entity.',
     description:
-      'With `If-None-Match: *`, the request fails if the entity exists. With `If-Match`, it fails unless the entity has the given version. With a URN, a missing collection is created with the model of the URN, if the caller may manage collections, the request is not part of a transaction, and the name does not resemble that of another collection.',
+      'With `If-None-Match: *`, the request fails if the entity exists. With `If-Match`, it fails unless the entity has the given version. If the path is a URN and its collection does not exist, the collection is created with the model in the URN. This requires that the caller may manage collections, the request is not part of a transaction, and the name does not resemble that of another collection.',
     query: z.strictObject(returns),
     headers: conditional,
     body: { schema: jsonObject, kind: 'value' },
@@ -188,7 +188,7 @@ function patchRoute(path: string): Route {
     permission: 'entity:write',
     summary: 'Update an entity by merging attributes into it.',
     description:
-      'Objects are merged, other values replaced. Nulls are kept, unless `keep_null=false` or the content type is `application/merge-patch+json` (RFC 7396): then they remove the attribute.',
+      'Nested objects are merged, and other values are replaced. Nulls are stored, unless `keep_null=false` or the content type is `application/merge-patch+json` (RFC 7396), in which case a null removes the attribute.',
     query: z.strictObject({
       ...returns,
       keep_null: z.boolean().optional(),

@@ -133,7 +133,7 @@ export const queryRoutes: readonly Route[] = [
   nextPage('POST', 'Read the next page of a cursor.'),
   nextPage(
     'GET',
-    'The same as POST. Some HTTP libraries repeat a GET when its connection breaks, which can skip a page.',
+    'Read the next page of a cursor. Prefer POST, because some HTTP libraries repeat a GET when its connection breaks, which can skip a page.',
   ),
   defineRoute({
     ...place,

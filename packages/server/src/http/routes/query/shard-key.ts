@@ -69,7 +69,7 @@ export const shardKeyRoutes: readonly Route[] = [
     runs: placementOfQuery,
     summary: 'Run AQL on the shard that owns a key.',
     description:
-      'Returns all rows in one response. It runs on the leader of the shard that owns the key, which the response names, but the query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
+      'Returns all rows in one response. The query runs on the leader of the shard that owns the key, and the response names that shard. The query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
     body: { schema: request, heapBytes: planBytes },
     responses: {

@@ -18,10 +18,17 @@ final class Call {
   /** Whether the call must run on the leader. Any other node forwards it. */
   boolean isWrite;
 
-  /** Routes the call to a shard's leader: an entity's UUID, or a ring token in hexadecimal. */
+  /**
+   * Identifies the data that the call accesses, so that the call can be sent to the leader of the
+   * right shard. The value is either an entity's UUID or a ring token (the hash that selects a
+   * shard) in hexadecimal.
+   */
   String placement;
 
-  /** The cluster to sign the request for. Set after the server demands an operator's signature. */
+  /**
+   * The name of the cluster, which the signature must include. It is set once the server has
+   * responded that the call needs an operator's signature.
+   */
   String signFor;
 
   /**

@@ -27,8 +27,9 @@ final class Caller {
   private static final String CURSORS = "/cursor/";
 
   /**
-   * The maximum number of signatures for one call. A leader that steps down forwards the request to
-   * its successor, which rejects the used signature as a replay.
+   * The maximum number of times that one call is signed. Each signature is accepted only once. If a
+   * leader accepts a request and then steps down, it forwards the request to the new leader, which
+   * rejects it as a replay. The client must then sign the request again.
    */
   private static final int SIGNATURES_MAX = 4;
 
@@ -42,7 +43,10 @@ final class Caller {
   private volatile Supplier<String> token;
   private volatile boolean isClosed;
 
-  /** The newest commit token seen in any response. Commit tokens sort as strings. */
+  /**
+   * The newest commit token seen in any response. Comparing two commit tokens as strings shows
+   * which is newer.
+   */
   private String seen = "";
 
   Caller(ThemisClient.Builder options) {
@@ -160,8 +164,8 @@ final class Caller {
     String origin = routes.beginRefresh();
     if (origin == null) return;
     String namespace = session.namespace();
-    // A stale shard map only costs a forwarding hop, so a call waits for the refresh only if
-    // there is no map yet.
+    // Wait for the refresh only if there is no shard map yet. An outdated map is good enough,
+    // because a node that receives a call for another node's shard forwards it.
     if (routes.hasMap()) {
       Threads.start(() -> fetchMap(origin, namespace, Deadline.after(MAP_TIMEOUT)));
     } else {
@@ -223,7 +227,9 @@ final class Caller {
     headers.put("x-themis-namespace", session.namespace());
     if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
     if (call.hasMovableKey) headers.put("x-themis-first-attempt", "true");
-    // Each shard has its own clock, so the commit token is needed to order this client's writes.
+    // Each shard takes commit timestamps from its own clock. Sending the newest commit token
+    // ensures that this write gets a later timestamp than the client's earlier writes to other
+    // shards.
     String newest = call.isWrite && routes.isSharded() ? seen() : "";
     if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);
     String consistency = call.isWrite ? null : consistency(call);

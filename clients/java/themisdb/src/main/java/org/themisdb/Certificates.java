@@ -18,7 +18,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Loads the client certificates that {@code themis secure} creates. */
+/** Loads the client certificates that {@code themisdb secure} creates. */
 final class Certificates {
   /** The key store exists only in memory, so it needs no password. */
   private static final char[] password = new char[0];

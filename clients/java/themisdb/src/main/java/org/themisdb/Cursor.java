@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /**
- * The rows of a query, which can be iterated once. A modifying query is sent immediately, and a
+ * The rows of a query. They can be iterated only once. A modifying query is sent immediately, and a
  * read-only query when the first row is requested. Pages are fetched on demand. Use
  * try-with-resources to close the server-side cursor if you may stop early. Not thread-safe.
  */

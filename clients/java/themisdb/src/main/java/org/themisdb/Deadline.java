@@ -19,7 +19,10 @@ record Deadline(Duration timeout, long endNanos) {
     return Math.max(0, endNanos - System.nanoTime());
   }
 
-  /** Returns a deadline for a preparatory step: at most a quarter of the remaining time. */
+  /**
+   * Returns a shorter deadline for a step that precedes the call, such as fetching the shard map.
+   * The step gets at most a quarter of the remaining time.
+   */
   Deadline share(Duration most) {
     return after(Duration.ofNanos(Math.min(most.toNanos(), remainingNanos() / 4)));
   }

@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Chooses the node for each call. Uses one node until it fails, then fails over to the next. Writes
- * go directly to the leader if it is a configured endpoint, which saves a forwarding hop.
+ * Chooses the node for each call. Uses one node until it fails, then fails over to the next. If the
+ * leader is one of the configured endpoints, writes go directly to it, so that they need not be
+ * forwarded.
  */
 final class Endpoints {
   /** How long a failed node is avoided, even if it leads a shard. */
@@ -36,8 +37,9 @@ final class Endpoints {
   }
 
   /**
-   * Picks a node. Prefers {@code shardLeader}, the leader of the target entity's shard, if it is a
-   * configured endpoint. Credentials are never sent to other addresses.
+   * Picks the node for a call. The leader of the entity's shard is preferred, but only if it is one
+   * of the configured endpoints. Calls carry credentials, so they are never sent to any other
+   * address.
    */
   synchronized String pick(boolean isWrite, String shardLeader, boolean isSharded) {
     if (shardLeader != null && isEligible(shardLeader)) return shardLeader;
@@ -51,7 +53,10 @@ final class Endpoints {
     return origins.get(current);
   }
 
-  /** Records the prefix of a node's transaction ids from a response header. */
+  /**
+   * Records which node issues transaction IDs with this prefix, as reported in a response header.
+   * Later calls of such a transaction can then go directly to that node.
+   */
   synchronized void recordOwner(String prefix, String origin) {
     if (prefix != null) owners.put(prefix, origin);
   }
@@ -74,7 +79,8 @@ final class Endpoints {
 
   /**
    * Whether a call may use this node. Only configured endpoints qualify, because calls carry
-   * credentials. A failed node gets one probe call for each avoidance period.
+   * credentials. A node that has failed is avoided for a few seconds, and then gets a single call
+   * to test whether it has recovered.
    */
   private boolean isEligible(String origin) {
     Deadline until = avoided.get(origin);
@@ -101,7 +107,8 @@ final class Endpoints {
               ErrorCode.INVALID_FIELD,
               "the address of "
                   + uri.getHost()
-                  + " must not have a query, a fragment or a password; pass credentials as options");
+                  + " must not have a query, a fragment or a password; pass credentials as"
+                  + " options");
         }
         String path = URI.create(uri.toASCIIString()).getRawPath().replaceFirst("/+$", "");
         int usual = uri.getScheme().equals("http") ? 80 : 443;

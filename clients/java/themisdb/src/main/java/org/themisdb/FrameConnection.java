@@ -33,8 +33,8 @@ final class FrameConnection {
   private static final int OPENING_MS = 5_000;
 
   /**
-   * The idle time before a ping. If the server stays silent for as long again, the connection is
-   * closed.
+   * How long the server may be silent before the client sends a ping. If the server does not
+   * respond within the same time, the connection is closed.
    */
   private static final int SILENCE_MS = 15_000;
 
@@ -230,7 +230,10 @@ final class FrameConnection {
     }
   }
 
-  /** Stops sending new calls, because the server is draining the connection. */
+  /**
+   * Stops using this connection for new calls. The server is shutting down, and will only finish
+   * the calls that are in flight.
+   */
   private synchronized void leave() {
     peer = null;
   }

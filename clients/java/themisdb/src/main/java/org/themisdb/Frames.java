@@ -83,7 +83,8 @@ final class Frames {
 
   static Frame hello() {
     ByteBuffer out = ByteBuffer.allocate(64).put(latin1(MAGIC));
-    // Minimum and maximum version, node ID, then the frame, message, window and call limits.
+    // The fields of the hello message: the lowest and highest protocol version, the node ID, and
+    // the limits for frame size, message size, flow-control window and concurrent calls.
     out.putShort((short) 1).putShort((short) 1).putLong(0);
     out.putInt(BODY_BYTES_MAX).putInt(Integer.MAX_VALUE).putInt(BODY_BYTES_MAX).putInt(1);
     for (String name : List.of(PROTOCOL, "client")) out.put((byte) name.length()).put(latin1(name));
@@ -131,7 +132,8 @@ final class Frames {
           if (number == 0) writeText(out, name);
           writeText(out, value);
         });
-    // In a larger header section, a string length may have overflowed its two bytes.
+    // Each string's length is stored in two bytes. If the headers exceed 65,535 bytes, one of those
+    // lengths may have overflowed, so the request must use HTTP.
     if (out.size() > 0xffff) return null;
     if (request.body() != null) out.writeBytes(request.body().getBytes(StandardCharsets.UTF_8));
     return out.size() <= peer.bodyBytesMax() ? out.toByteArray() : null;

@@ -69,12 +69,16 @@ final class Json {
       throw new ThemisException(
           ErrorCode.INVALID_FIELD,
           isOverflow(error)
-              ? "a value contains itself or is nested too deeply; send a key instead of the reference"
+              ? "a value contains itself or is nested too deeply; send a key instead of the"
+                    + " reference"
               : "a value cannot be represented in JSON: " + error.getMessage());
     }
   }
 
-  /** Detects cyclic values: Jackson overflows the stack on them, and wraps the error for beans. */
+  /**
+   * Whether the error was caused by a cyclic value. Jackson overflows the stack on such a value,
+   * and may wrap the {@code StackOverflowError} in another exception.
+   */
   private static boolean isOverflow(Throwable error) {
     return error != null && (error instanceof StackOverflowError || isOverflow(error.getCause()));
   }

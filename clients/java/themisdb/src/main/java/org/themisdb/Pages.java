@@ -10,7 +10,8 @@ import java.util.regex.Pattern;
  * read a row.
  */
 final class Pages {
-  // Detects queries that modify data. A false positive is harmless: it sends a read to the leader.
+  // Detects queries that modify data by their keywords. A false positive is harmless, because it
+  // only causes a read-only query to be sent to the leader.
   private static final Pattern modifying =
       Pattern.compile("\\b(insert|update|replace|remove|upsert)\\b", Pattern.CASE_INSENSITIVE);
 
@@ -98,7 +99,8 @@ final class Pages {
 
   private JsonNode fetch() {
     Call call = Call.read("POST", "/cursor/" + Paths.encode(id)).timeout(options.timeout);
-    // Fetching a page advances the cursor, so a retry after a lost response would skip a page.
+    // Do not retry this call. Fetching a page advances the cursor, so a retry after a lost response
+    // would skip a page.
     call.isRepeatable = false;
     return session.call(call);
   }

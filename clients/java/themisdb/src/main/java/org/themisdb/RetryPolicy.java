@@ -5,8 +5,9 @@ import java.util.Optional;
 import java.util.function.DoubleSupplier;
 
 /**
- * Exponential backoff with full jitter and a budget: over time at most about a tenth of all calls
- * may be retries, so that clients do not overload a struggling server.
+ * Decides whether and when to retry a call. The delay is random, up to a limit that doubles with
+ * each attempt (exponential backoff with full jitter). A budget limits retries to about a tenth of
+ * all calls, so that clients do not overload a struggling server.
  */
 final class RetryPolicy {
   private static final double BUDGET_MAX = 10;
@@ -40,9 +41,9 @@ final class RetryPolicy {
   }
 
   /**
-   * Whether the node itself was lost. That fails all in-flight calls at once, so their first retry
-   * is exempt from the retry budget. An HTTP status means that a proxy responded, possibly because
-   * of overload, and is not exempt.
+   * Whether the error means that the node went down. All calls in flight then fail at once and
+   * would exhaust the retry budget, so their first retry is not counted. An error with an HTTP
+   * status does not qualify, because it came from a proxy that may be overloaded.
    */
   private static boolean isNodeLost(ThemisException error) {
     return error.is(ErrorCode.SHUTTING_DOWN)
@@ -68,7 +69,8 @@ final class RetryPolicy {
   private static boolean mayRetry(ThemisException error, boolean isRepeatable) {
     if (error.is(ErrorCode.UNKNOWN_OUTCOME)) return isRepeatable;
     if (!error.isRetryable()) return false;
-    // A call that a shutdown interrupted may have partly taken effect.
+    // If the server had already started the call when it began to shut down, the call may have
+    // taken effect in part.
     if (error.is(ErrorCode.SHUTTING_DOWN)) {
       return isRepeatable || !error.details().path("started").asBoolean(true);
     }

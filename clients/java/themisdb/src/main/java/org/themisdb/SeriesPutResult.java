@@ -5,9 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The outcome of a time series write. {@code refused} lists the input positions of points that are
- * older than the retention period, and {@code merged} those of points that replaced another point
- * in the same millisecond.
+ * The outcome of a time series write. {@code refused} lists the points that are older than the
+ * retention period. {@code merged} lists the points that replaced another point in the same
+ * millisecond. Both identify a point by its position in the input.
  */
 public record SeriesPutResult(long written, List<Refused> refused, List<Integer> merged) {
 

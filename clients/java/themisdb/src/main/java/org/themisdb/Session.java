@@ -5,9 +5,10 @@ import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 
 /**
- * The namespace and optional transaction of a call. {@code lastPlacement} is the entity that the
- * transaction accessed last, if the database has several shards. {@code home} is the ring token of
- * the transaction's shard key, which routes all its calls.
+ * The namespace and optional transaction of a call. If the database has several shards, {@code
+ * lastPlacement} identifies the shard of the entity that the transaction accessed last. {@code
+ * home} is the ring token (hash) of the transaction's shard key value; all calls of the transaction
+ * are routed to the shard that owns this token.
  */
 record Session(
     Caller caller,
@@ -29,8 +30,9 @@ record Session(
   }
 
   /**
-   * Returns the placement to route a call by, or null inside a transaction, which is pinned to one
-   * node.
+   * Returns the placement of an entity, which is the value that routes a call to the entity's
+   * shard. Inside a transaction there is no placement, because all calls go to the node that holds
+   * the transaction.
    */
   String placementOf(String reference) {
     String placement = caller.routes.placementOf(namespace, reference);
@@ -45,8 +47,8 @@ record Session(
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
-    // The "@..." suffix makes the server store the idempotency record on the shard of the
-    // entity being written.
+    // The "@..." suffix of the idempotency key tells the server to store the key's record on the
+    // same shard as the entity. The write then involves only one shard.
     String suffix = call.placement == null ? "" : "@" + call.placement;
     String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
     boolean isFree = call.isWrite && idempotencyKey == null && call.placement == null;

@@ -13,8 +13,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The client's cached shard map. A stale map only costs a forwarding hop, because any node can
- * serve any request. Responses carry the map's version, and a mismatch triggers a refresh.
+ * The client's cached copy of the shard map, which says which node leads each shard. An outdated
+ * copy is harmless, because any node forwards a request to the right one. Every response carries
+ * the version of the current map, and the client fetches the map again if that version differs from
+ * its own.
  */
 final class ShardRoutes {
   /** The minimum interval between refreshes. The shard map changes often during a range move. */
@@ -32,7 +34,10 @@ final class ShardRoutes {
   /** The known shard keys, by {@code namespace/collection}. */
   private final Map<String, String> shardKeys = new ConcurrentHashMap<>();
 
-  /** The ring token of each namespace that is known to be co-located. */
+  /**
+   * For each namespace that is known to keep all its data on one shard, the ring token (hash) that
+   * selects this shard.
+   */
   private final Map<String, String> colocated = new ConcurrentHashMap<>();
 
   private volatile boolean isSharded;
@@ -83,7 +88,10 @@ final class ShardRoutes {
     source = null;
   }
 
-  /** Records the headers {@code X-Themis-Placement} and {@code X-Themis-Shard-Key}. */
+  /**
+   * Records how a collection or namespace is assigned to shards, as reported by the response
+   * headers {@code X-Themis-Placement} and {@code X-Themis-Shard-Key}.
+   */
   void recordRule(String header, String attribute) {
     if (header == null) return;
     String[] parts = header.split("=", 2);
@@ -101,14 +109,18 @@ final class ShardRoutes {
     shardKeys.put(parts[0], URLDecoder.decode(attribute, StandardCharsets.UTF_8));
   }
 
-  /** Returns the ring token of a co-located namespace, which routes all its calls. */
+  /**
+   * Returns the value by which to route a call. In a namespace that keeps all its data on one
+   * shard, this is the ring token of the namespace. In any other namespace, it is the given
+   * default.
+   */
   String placementIn(String namespace, String otherwise) {
     return colocated.getOrDefault(namespace, otherwise);
   }
 
   /**
-   * Returns a reference that routes to the same shard as a batch item, or null if the item can go
-   * to any shard.
+   * Returns an entity reference by which a batch item can be routed to its shard. There is no such
+   * reference if the item can go to any shard.
    */
   String referenceOf(String namespace, JsonNode item) {
     if (!item.isObject()) return item.textValue();
@@ -124,8 +136,10 @@ final class ShardRoutes {
   }
 
   /**
-   * Returns the UUID of the referenced entity, or the ring token of its shard key value. Null if a
-   * response has shown that there is only one shard, or the reference is malformed.
+   * Returns the value that determines the shard of an entity. This is normally the entity's UUID.
+   * If the collection has a shard key, it is the ring token (hash) of the shard key value instead.
+   * There is no result if the reference is malformed, or if the database is known to have only one
+   * shard.
    */
   String placementOf(String namespace, String reference) {
     if (!mayBeSharded()) return null;

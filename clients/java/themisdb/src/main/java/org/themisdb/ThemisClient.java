@@ -101,7 +101,10 @@ public final class ThemisClient extends Scope implements AutoCloseable {
       return this;
     }
 
-    /** Sets a function that supplies an API key or access token. It is called for every request. */
+    /**
+     * Sets a function that supplies an API key or access token. The function is called for every
+     * request.
+     */
     public Builder token(Supplier<String> source) {
       token = source;
       return this;
@@ -123,7 +126,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     }
 
     /**
-     * Loads a certificate folder created by {@code themis secure}. It contains the cluster's CA
+     * Loads a certificate folder created by {@code themisdb secure}. It contains the cluster's CA
      * certificate and optionally a client certificate for mutual TLS.
      */
     public Builder certs(Path folder) {
@@ -280,7 +283,8 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * @param options The fields of {@code POST /transaction/begin}, such as {@code isolation}.
    */
   public Transaction begin(Map<String, ?> options) {
-    // Safe to retry: if the response is lost, the orphaned transaction is empty and expires.
+    // This request is safe to retry. If its response is lost, the transaction that it began is
+    // never used and expires.
     JsonNode body = Json.tree(options);
     Call call = Call.write("POST", "/transaction/begin").json(body).repeatable();
     call.opens = "transaction";
@@ -331,7 +335,8 @@ public final class ThemisClient extends Scope implements AutoCloseable {
               error.is(
                   ErrorCode.TRANSACTION_LOST, ErrorCode.CONNECTION_FAILED, ErrorCode.SHUTTING_DOWN);
           if (!(isConflict || isLost) || attempt >= 10) throw error;
-          // No backoff is needed after a conflict, because the server schedules the retry.
+          // No backoff is needed after a conflict, because the server makes the retry wait for its
+          // turn.
           if (isConflict) fields.put("retry_of", transaction.id());
           else fields.remove("retry_of");
           if (isLost) Caller.pause(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1, 1000)));

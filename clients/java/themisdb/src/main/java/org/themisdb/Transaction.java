@@ -11,8 +11,8 @@ public final class Transaction extends Scope implements AutoCloseable {
   private String commitKey;
 
   /**
-   * Whether an earlier commit attempt may have succeeded. If so, a later failure does not prove
-   * that the transaction aborted.
+   * Whether an earlier commit attempt may have succeeded. If so, the failure of a later attempt
+   * does not prove that the transaction aborted.
    */
   private boolean isInDoubt;
 
@@ -35,8 +35,9 @@ public final class Transaction extends Scope implements AutoCloseable {
    *     {@code commit} again to find out.
    */
   public String commit() {
-    // The suffix makes the server store the idempotency record on a shard that already takes
-    // part in the transaction.
+    // The suffix of the idempotency key tells the server on which shard to store the key's record.
+    // Choose a shard that the transaction already uses, so that the commit does not involve an
+    // additional one.
     String placement = session.home() == null ? session.lastPlacement().get() : session.home();
     String suffix = placement == null ? "" : "@" + placement;
     if (commitKey == null) commitKey = "commit-" + id() + suffix;

@@ -24,8 +24,8 @@ import javax.net.ssl.SSLHandshakeException;
 /** Sends requests over the frame protocol when possible, and otherwise over HTTP. */
 final class Transport {
   /**
-   * The number of HTTP requests before upgrading. Short-lived programs would not benefit from a
-   * second connection.
+   * The number of HTTP requests after which the client switches to the frame protocol. Short-lived
+   * programs would not benefit from a second connection.
    */
   private static final int REQUESTS_BEFORE_FRAMES = 8;
 
@@ -77,7 +77,8 @@ final class Transport {
     if (protocol == Protocol.HTTP || isEarly || isClosed) return null;
     FrameConnection connection = connections.get(request.origin());
     if (connection == null || connection.mayBeReplaced()) {
-      // These headers are on all of a client's requests, so they can be connection defaults.
+      // These headers are the same in all of a client's requests, so they are sent only once, when
+      // the connection is opened.
       Map<String, String> defaults = new HashMap<>(request.headers());
       defaults.keySet().retainAll(List.of("authorization", "x-themis-namespace"));
       connection = new FrameConnection(URI.create(request.origin()), http.sslContext(), defaults);
@@ -123,8 +124,8 @@ final class Transport {
   }
 
   /**
-   * Returns a hint for a server that accepts connections but does not respond, which often means
-   * that only one side uses TLS.
+   * Returns advice for the error message when a server accepts a connection but does not respond. A
+   * common cause is that only one side uses TLS.
    */
   private static String schemeAdvice(String origin) {
     return origin.startsWith("https:")

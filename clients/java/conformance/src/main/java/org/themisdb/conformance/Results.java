@@ -64,7 +64,7 @@ final class Results {
                       .toList()));
     }
     if (value instanceof SeriesPutResult result && result.merged().isEmpty()) {
-      // The server omits an empty list.
+      // The server omits this list if it is empty, so the expected results omit it too.
       return mapper.<ObjectNode>valueToTree(result).without("merged");
     }
     if (value instanceof Urn urn) {

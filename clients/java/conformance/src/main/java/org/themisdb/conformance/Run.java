@@ -28,7 +28,10 @@ import org.themisdb.Transaction;
 import org.themisdb.Urn;
 import org.themisdb.WriteOptions;
 
-/** One case: its client, its open transactions, and the results that later steps refer to. */
+/**
+ * The state of one test case: its client, its open transactions, and the results that later steps
+ * refer to.
+ */
 final class Run implements AutoCloseable {
   private static final Map<String, Object> inexpressible =
       Map.of(
@@ -282,8 +285,8 @@ final class Run implements AutoCloseable {
   }
 
   /**
-   * Runs the steps in a transaction. Steps marked {@code once} run outside it, on the first attempt
-   * only.
+   * Runs the steps in a transaction. A step that is marked {@code once} runs outside the
+   * transaction, and is skipped when the transaction is retried.
    */
   private int transaction(JsonNode steps) {
     AtomicInteger attempts = new AtomicInteger();
@@ -315,7 +318,10 @@ final class Run implements AutoCloseable {
     return step.text("if_none_match") == null ? options : options.ifAbsent();
   }
 
-  /** Returns those of the named route options that the step defines. */
+  /**
+   * Returns the step's values for the given option names, omitting the options that the step does
+   * not set.
+   */
   private static Map<String, ?> options(Step step, String... names) {
     Map<String, Object> given = new HashMap<>();
     for (String name : names) {

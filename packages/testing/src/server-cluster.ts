@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { freePorts, ServerProcess, type ConfigRest } from './server-process.ts';
+import { freePorts, ServerProcess, type AdditionalConfig } from './server-process.ts';
 
 export interface ServerClusterOptions {
   readonly folder: string;
   /** The number of nodes. With 1, the server runs standalone. */
   readonly nodes: number;
-  readonly config?: ConfigRest;
+  readonly config?: AdditionalConfig;
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
   /** Returns the Node.js flags for a node's process. */
   readonly nodeFlagsOf?: (node: number) => readonly string[];
@@ -116,7 +116,7 @@ export class ServerCluster {
     });
   }
 
-  #configOf(n: number, membership: { readonly join?: true } = {}): ConfigRest {
+  #configOf(n: number, membership: { readonly join?: true } = {}): AdditionalConfig {
     const { config } = this.#options;
     if (this.#members.length === 1) return { ...config };
     const { id, peerPort } = this.#members[n]!;

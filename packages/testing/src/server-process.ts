@@ -10,14 +10,14 @@ export const commandPath: string = fileURLToPath(
   new URL('../../cli/dist/bin/themis.js', import.meta.url),
 );
 
-export type ConfigRest = Readonly<Record<string, unknown>>;
+export type AdditionalConfig = Readonly<Record<string, unknown>>;
 
 export interface ServerProcessOptions {
   /** Holds the data, the configuration file and the log of the process. */
   readonly folder: string;
   readonly port: number;
   /** The rest of the configuration file. */
-  readonly config?: ConfigRest;
+  readonly config?: AdditionalConfig;
   readonly variables?: Readonly<Record<string, string>>;
   /** Node.js flags. */
   readonly nodeFlags?: readonly string[];
@@ -48,7 +48,7 @@ export class ServerProcess {
   }
 
   /** Rewrites the configuration file, for the next start or for a reload on SIGHUP. */
-  configure(rest: ConfigRest): void {
+  configure(rest: AdditionalConfig): void {
     const { port } = this.#options;
     const config = { port, data: this.dataFolder, logLevel: 'warn', ...rest };
     writeFileSync(this.#configPath, JSON.stringify(config, null, 2));
@@ -196,13 +196,13 @@ const portCount = 18_000;
  * The counter from which ports are allocated. It starts at a random offset and only increases. A port is
  * therefore not handed out again while it is briefly free because its server is restarting.
  */
-let portsGiven = Math.floor(Math.random() * portCount);
+let portCounter = Math.floor(Math.random() * portCount);
 
 /** Returns the first of `count` consecutive free ports below the ephemeral range. */
 export async function freePortRange(count: number): Promise<number> {
   for (;;) {
-    const first = portMin + (portsGiven % portCount);
-    portsGiven += count;
+    const first = portMin + (portCounter % portCount);
+    portCounter += count;
     const servers = Array.from({ length: count }, (_, n) =>
       createServer().listen(first + n, '127.0.0.1'),
     );

@@ -10,7 +10,7 @@ import { go, pathTo } from '../routing/address.ts';
 import { openDialog } from '../shell/keys.ts';
 import { builderShown } from '../shell/preferences.ts';
 import { search, type PaletteEntry } from './search.ts';
-import { documentPlace } from '../routing/document-path.ts';
+import { documentPagePath } from '../routing/document-path.ts';
 
 const words = {
   en: {
@@ -71,7 +71,7 @@ function Search(): ReactElement {
   const [chosen, setChosen] = useState(0);
   const all = usePaletteEntries();
   const found = useMemo(() => {
-    const place = documentPlace(wanted);
+    const place = documentPagePath(wanted);
     const open: PaletteEntry[] =
       place === undefined
         ? []

@@ -17,7 +17,7 @@ interface CollectionPlaceProps {
 }
 
 /** Shows the page's current collection, with a menu for switching to another. */
-export function CollectionPlace({
+export function CollectionBreadcrumb({
   page,
   namespace,
   collection,

@@ -28,7 +28,7 @@ export function makePrivateStore<T>(name: Name, first: T): Store<T> {
  * Opens the stores without encryption. This is for a server without users, where encryption would protect
  * nothing, because any local program can read the database.
  */
-export function openInPlain(): void {
+export function openUnencrypted(): void {
   keep = write;
   for (const name of names) restore(name, read(name, undefined));
 }

@@ -26,7 +26,7 @@ export function makeStore<T>(first: T): Store<T> {
 }
 
 /** Creates a store that is persisted in local storage under `name`. */
-export function makeStoredStore<T>(name: string, first: T): Store<T> {
+export function makePersistentStore<T>(name: string, first: T): Store<T> {
   const store = makeStore<T>(read(name, first));
   store.subscribe(() => write(name, store.get()));
   return store;

@@ -3,7 +3,7 @@ import { isThemisError } from '@themisdb/client';
 import { pathTo } from './address.ts';
 
 /** Returns the URL of the page for a document's URN, or undefined if the text is not a URN. */
-export function documentPlace(text: string): string | undefined {
+export function documentPagePath(text: string): string | undefined {
   const wanted = text.trim();
   if (!looksLikeUrn(wanted)) return undefined;
   try {

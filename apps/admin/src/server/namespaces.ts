@@ -1,12 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
-import { makeStoredStore } from '../lib/store.ts';
+import { makePersistentStore } from '../lib/store.ts';
 import { unlessDenied } from './api.ts';
 import { clientOf } from './client.ts';
 import { quietHeader } from './requests.ts';
 import { caller, homeNamespace } from './session.ts';
 
 /** The most recently viewed namespace. */
-export const currentNamespace = makeStoredStore('namespace', 'default');
+export const currentNamespace = makePersistentStore('namespace', 'default');
 
 caller.subscribe(() => {
   if (currentNamespace.get() === 'default') rememberNamespace(homeNamespace());

@@ -1,6 +1,6 @@
 import { focusManager } from '@tanstack/react-query';
 import { whenIdle } from '../lib/idle.ts';
-import { closePrivateStores, openInPlain, openWithKey } from '../lib/private-store.ts';
+import { closePrivateStores, openUnencrypted, openWithKey } from '../lib/private-store.ts';
 import { makeStore } from '../lib/store.ts';
 import { clientOf, queryClient } from './client.ts';
 import { needsSignIn, quietHeader } from './requests.ts';
@@ -79,7 +79,7 @@ function openSession(json: object): Promise<unknown> {
 
 async function identify(): Promise<void> {
   const found = await clientOf('default').request<Caller>('GET', '/auth/whoami', { headers });
-  if (found.type === 'unrestricted') openInPlain();
+  if (found.type === 'unrestricted') openUnencrypted();
   else if (found.type !== 'anonymous') await protectSession();
   caller.set(found);
   needsSignIn.set(found.type === 'anonymous');

@@ -1,8 +1,8 @@
-import { makeStoredStore } from '../lib/store.ts';
+import { makePersistentStore } from '../lib/store.ts';
 
-export const isFolded = makeStoredStore('folded', false);
+export const isFolded = makePersistentStore('folded', false);
 
 /** Single-key shortcuts can be turned off (WCAG 2.1.4). */
-export const hasLetterKeys = makeStoredStore('letter-keys', true);
+export const hasLetterKeys = makePersistentStore('letter-keys', true);
 
-export const builderShown = makeStoredStore('query-builder', false);
+export const builderShown = makePersistentStore('query-builder', false);

@@ -8,7 +8,7 @@ import type { Terminal } from '../terminal.ts';
 import type { Balance } from './balance-text.ts';
 import { untilBalanced } from './until-balanced.ts';
 
-export interface PlaceFlags {
+export interface NodeLocationFlags {
   readonly endpoint?: string;
   readonly datacenter?: string;
   readonly rack?: string;
@@ -30,7 +30,7 @@ export function withPlace(command: Command): Command {
     .option('--datacenter <name>', "the node's datacenter; replicas are spread across datacenters")
     .option('--rack <name>', "the node's rack within its datacenter")
     .hook('preAction', () => {
-      const { endpoint, datacenter, rack } = command.opts<PlaceFlags>();
+      const { endpoint, datacenter, rack } = command.opts<NodeLocationFlags>();
       if (endpoint === undefined && (datacenter ?? rack) !== undefined)
         command.error('error: --datacenter and --rack describe a node: name it with --endpoint');
     });
@@ -50,7 +50,7 @@ export function urlOfEndpoint(endpoint: string, terminal: Terminal): string {
  */
 export async function findNode(
   known: Topology,
-  { endpoint, datacenter, rack }: PlaceFlags,
+  { endpoint, datacenter, rack }: NodeLocationFlags,
   terminal: Terminal,
   newAddress?: string,
 ): Promise<NodePlace> {

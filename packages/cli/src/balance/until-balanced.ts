@@ -25,7 +25,7 @@ export async function untilBalanced(
   let awaited = runningJobOf(started);
   try {
     for (; ; await new Promise((resolve) => setTimeout(resolve, pollMs))) {
-      const balance = await client.request<Balance>('GET', balancePath).catch(whileElecting);
+      const balance = await client.request<Balance>('GET', balancePath).catch(statusDuringElection);
       awaited ??= runningJobOf(balance);
       mustBeAbleToFinish(balance, awaited);
       if (balance.state === 'balanced') return balance;
@@ -80,7 +80,7 @@ function mustBeAbleToFinish(
  * Converts an error that was caused by a leader election into a temporary status, because the moves continue
  * once a new manager is elected. Any other error is rethrown.
  */
-function whileElecting(error: unknown): Balance {
+function statusDuringElection(error: unknown): Balance {
   if (!hasCode(error, 'NO_LEADER', 'NOT_LEADER', 'UNKNOWN_OUTCOME', 'REQUEST_TIMEOUT')) throw error;
   return {
     state: 'stuck',

@@ -59,7 +59,7 @@ async function backUpInto(
   }
   const manifest = readManifest(folder);
   const passphrase = readPassphrase(flags.passphraseFile);
-  const after = flags.full ? undefined : await endOfChain(folder, manifest, passphrase);
+  const after = flags.full ? undefined : await incrementalBackupStart(folder, manifest, passphrase);
   const client = connect(flags, terminal);
   const copy = async (after: string | undefined): Promise<BackupPart> => {
     const progress = new Progress(progressSink(terminal), 'documents');
@@ -91,7 +91,7 @@ async function backUpInto(
  * Returns the resume token from which an incremental backup continues. It first checks that the backup
  * could be restored: the earlier files must be present and use the same passphrase.
  */
-async function endOfChain(
+async function incrementalBackupStart(
   folder: string,
   { parts }: Manifest,
   passphrase: string | undefined,

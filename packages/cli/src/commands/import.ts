@@ -7,7 +7,7 @@ import { connect, urlOf, withConnection, type ConnectionFlags } from '../connect
 import {
   importFile,
   idempotencyRetentionMs,
-  type ImportChoices,
+  type SavedImportOptions,
   type ImportResult,
 } from '../input/import-file.ts';
 import { isSameFile, readState, removeState, type ImportState } from '../input/import-state.ts';
@@ -22,7 +22,7 @@ import type { Setup } from './index.ts';
 interface ImportFlags extends ConnectionFlags {
   readonly collection?: string;
   readonly format?: FileFormat;
-  readonly onDuplicate: ImportChoices['onDuplicate'];
+  readonly onDuplicate: SavedImportOptions['onDuplicate'];
   readonly create: boolean;
   readonly key?: string;
   readonly shardKey?: string;
@@ -132,8 +132,8 @@ function delimiter(text: string): string {
 }
 
 interface Plan {
-  readonly choices: ImportChoices;
-  readonly before: ImportState<ImportChoices> | undefined;
+  readonly choices: SavedImportOptions;
+  readonly before: ImportState<SavedImportOptions> | undefined;
 }
 
 async function runImport(
@@ -175,9 +175,9 @@ async function runImport(
  * Returns the state of an interrupted import. The user must choose explicitly between resuming and
  * restarting.
  */
-function stateOf(file: string, flags: ImportFlags): ImportState<ImportChoices> | undefined {
+function stateOf(file: string, flags: ImportFlags): ImportState<SavedImportOptions> | undefined {
   if (flags.restart) removeState(file);
-  const state = readState<ImportChoices>(file);
+  const state = readState<SavedImportOptions>(file);
   if (!flags.resume) {
     if (state === undefined) return undefined;
     const { lines } = state.totals;
@@ -199,7 +199,7 @@ function refuse(message: string): Error {
   return themisError('INVALID_FIELD', { message });
 }
 
-function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): ImportChoices {
+function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedImportOptions {
   const format = flags.format ?? formatOfName(file);
   if (format === undefined)
     throw refuse(

@@ -3,14 +3,14 @@ import {
   findNode,
   topologyOf,
   withPlace,
-  type PlaceFlags,
+  type NodeLocationFlags,
 } from '../balance/add-node.ts';
 import { balanceText } from '../balance/balance-text.ts';
 import { connect } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
-interface Flags extends PlaceFlags {
+interface Flags extends NodeLocationFlags {
   readonly url?: string;
   readonly by?: string;
 }

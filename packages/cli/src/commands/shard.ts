@@ -6,14 +6,14 @@ import {
   topologyOf,
   urlOfEndpoint,
   withPlace,
-  type PlaceFlags,
+  type NodeLocationFlags,
 } from '../balance/add-node.ts';
 import { withClient } from '../connection.ts';
-import { peerPortBelow } from '../secure/addresses.ts';
+import { peerPortOffset } from '../secure/addresses.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
-interface Flags extends PlaceFlags {
+interface Flags extends NodeLocationFlags {
   readonly url?: string;
   readonly shardId?: number;
   readonly peerPort?: number;
@@ -47,7 +47,7 @@ Example:
         command.error('error: the first shard is shard-001; add-shard adds the others');
       const url = urlOfEndpoint(endpoint, terminal);
       const { hostname, port } = new URL(url);
-      const peerPort = flags.peerPort ?? Number(port) - peerPortBelow;
+      const peerPort = flags.peerPort ?? Number(port) - peerPortOffset;
       await withClient({ url }, terminal, async (client) => {
         const known = await topologyOf(client);
         if (peerPort < 1 && known.nodes.every(({ address }) => address === undefined))

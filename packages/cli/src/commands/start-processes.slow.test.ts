@@ -4,7 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ThemisClient, type ClientOptions } from '@themisdb/client';
-import { freePortRange, ServerProcess, type ConfigRest } from '@themisdb/testing/server-process';
+import {
+  freePortRange,
+  ServerProcess,
+  type AdditionalConfig,
+} from '@themisdb/testing/server-process';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { lockHolder } from '../lock-holder.ts';
 import { commandPath, isCommandBuilt, until } from '../testing/processes.ts';
@@ -13,7 +17,7 @@ let folder: string;
 const servers: ServerProcess[] = [];
 const waitOptions = { timeout: 120_000, interval: 200 };
 
-function start(name: string, port: number, config: ConfigRest = {}): ServerProcess {
+function start(name: string, port: number, config: AdditionalConfig = {}): ServerProcess {
   const server = new ServerProcess({
     folder: join(folder, name),
     port,

@@ -62,7 +62,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   const place = isRouter(config) ? 'none, as a router' : engine === 'memory' ? 'memory' : data;
   if (config.certs !== '') {
     terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}${aboutCores(server, config)}
+  ${state}   ${url}   data: ${place}${processCountNote(server, config)}
 
   Authentication is required. As administrator: export THEMIS_CERTS=…/admin, then npx themisdb topology
 
@@ -80,7 +80,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
       : []),
   ];
   terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}${aboutCores(server, config)}
+  ${state}   ${url}   data: ${place}${processCountNote(server, config)}
 
   Open ${url}/ui in a browser, or try it here:
 ${lines.map((line) => `    ${line}`).join('\n')}
@@ -90,7 +90,7 @@ ${lines.map((line) => `    ${line}`).join('\n')}
 `);
 }
 
-function aboutCores({ processes }: RunningServer, { engine, cluster }: ServerConfig): string {
+function processCountNote({ processes }: RunningServer, { engine, cluster }: ServerConfig): string {
   if (processes !== undefined) return `   ${processes} processes`;
   if (processesForCores() === 1 || engine === 'memory' || cluster.node !== 0) return '';
   return `\n  Running as one process. With a new data folder, --processes auto would start ${processesForCores()} on this machine.`;

@@ -1,6 +1,11 @@
 import { connect as connectTls } from 'node:tls';
 import { connect, tlsOf, urlOf } from '../connection.ts';
-import { leadsOf, rowsTable, shardsTable, type Topology } from '../dev-cluster/topology-table.ts';
+import {
+  leadsOf,
+  topologyTable,
+  shardsTable,
+  type Topology,
+} from '../dev-cluster/topology-table.ts';
 import { alignColumns } from '../render/columns.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
@@ -24,7 +29,9 @@ export const setupTopology: Setup = (command, terminal) => {
       const topology = await topologyFrom(urls, terminal);
       if (flags.shards) return void terminal.stdout.write(shardsTable(topology));
       terminal.stdout.write(
-        flags.lag ? rowsTable(topology) : await placesTable(topology, urls[0]!, terminal),
+        flags.lag
+          ? topologyTable(topology)
+          : await nodeCertificateTable(topology, urls[0]!, terminal),
       );
     });
 };
@@ -44,7 +51,11 @@ async function topologyFrom(
   }
 }
 
-async function placesTable(topology: Topology, own: string, terminal: Terminal): Promise<string> {
+async function nodeCertificateTable(
+  topology: Topology,
+  own: string,
+  terminal: Terminal,
+): Promise<string> {
   const hasShards = (topology.shards?.length ?? 1) > 1;
   const rows = await Promise.all(
     topology.nodes.map(async (node) => {

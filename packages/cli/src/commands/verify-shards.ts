@@ -42,7 +42,7 @@ The exit code is 1 if a check fails.`,
         const own = urlOf(flags, terminal).split(',')[0]!;
         const token = tokenFor([own], terminal);
         const results = await Promise.all(
-          holdingShards(nodes).map(async ({ id, url = own }) => {
+          nodesWithReplicas(nodes).map(async ({ id, url = own }) => {
             const client = new ThemisClient({
               url,
               tls: tlsOf(terminal),
@@ -71,7 +71,7 @@ The exit code is 1 if a check fails.`,
 };
 
 /** Filters out nodes without replicas: those that are still joining or have been removed. */
-function holdingShards(nodes: Topology['nodes']): Topology['nodes'] {
+function nodesWithReplicas(nodes: Topology['nodes']): Topology['nodes'] {
   const shards = nodes.flatMap((node) => node.shards ?? []);
   const holding = new Set(shards.flatMap(({ members }) => members.map(({ id }) => id)));
   return nodes.filter(({ id }) => holding.has(id));

@@ -7,7 +7,7 @@ import type { Terminal } from '../terminal.ts';
 import { writeConfigFiles } from './config-files.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { prefixOf, readableLine } from './log-lines.ts';
-import { rowsTable } from './topology-table.ts';
+import { topologyTable } from './topology-table.ts';
 
 test('writes a valid configuration file for each node', () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-dev-'));
@@ -51,7 +51,7 @@ test('log lines are readable and contain no control characters', () => {
 test('the topology is a table', () => {
   const url = 'http://127.0.0.1:8081';
   const node = { id: 1, url, is_reachable: true, role: 'leader', term: 3, commit_index: 12 };
-  const text = rowsTable({
+  const text = topologyTable({
     nodes: [
       { ...node, applied_index: 12, lag_entries: 0 },
       { id: 2, is_reachable: false },
@@ -67,7 +67,7 @@ test('the topology is a table', () => {
 
 test('with several shards, the table shows the shards that each node leads', () => {
   const url = 'http://127.0.0.1:8081';
-  const text = rowsTable({
+  const text = topologyTable({
     shards: [1, 2, 1, null].map((leader, n) => ({ shard_id: `shard-00${n + 1}`, leader })),
     nodes: [
       { id: 1, url, is_reachable: true, shards: [{ lag_entries: 2 }, { lag_entries: 3 }] },

@@ -1,6 +1,6 @@
 import { makeTransport, type Transport } from '@themisdb/client';
 import { themisError } from '@themisdb/protocol';
-import { rowsTable } from './topology-table.ts';
+import { topologyTable } from './topology-table.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientFolder } from '../client-folder.ts';
 import { adminFolder, writeConfigFiles, type DevClusterOptions } from './config-files.ts';
@@ -101,7 +101,7 @@ export class DevCluster {
       if (!node.isRunning) continue;
       try {
         const response = await node.ask('/api/admin/cluster', 2000);
-        return this.#print(rowsTable(JSON.parse(await response.text())));
+        return this.#print(topologyTable(JSON.parse(await response.text())));
       } catch {
         // Try the next node.
       }

@@ -34,7 +34,7 @@ export interface Topology {
 }
 
 /** Formats the response of GET /api/admin/cluster as a text table. */
-export function rowsTable(response: unknown): string {
+export function topologyTable(response: unknown): string {
   const topology = response as Topology;
   return alignColumns(
     (topology.shards?.length ?? 1) > 1 ? shardRows(topology) : nodeRows(topology),

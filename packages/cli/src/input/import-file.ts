@@ -8,7 +8,7 @@ import { removeState, writeState, type ImportState } from './import-state.ts';
 import { openRecords, type ReadOptions } from './records.ts';
 
 /** The options of an import. They are saved with its state, so that `--resume` needs no other flag. */
-export interface ImportChoices extends ReadOptions {
+export interface SavedImportOptions extends ReadOptions {
   readonly url: string;
   readonly namespace: string;
   readonly collection: string;
@@ -42,8 +42,8 @@ export async function importFile(
   file: string,
   collection: Collection,
   run: {
-    readonly choices: ImportChoices;
-    readonly before: ImportState<ImportChoices> | undefined;
+    readonly choices: SavedImportOptions;
+    readonly before: ImportState<SavedImportOptions> | undefined;
     readonly watcher: ImportWatcher;
   },
 ): Promise<ImportResult> {
@@ -88,7 +88,7 @@ export async function importFile(
       if (isStopping) return { totals, warnings: records.warnings(), isComplete: false };
     }
   } catch (error) {
-    throw withWayOut(error, totals.lines);
+    throw withResumeHint(error, totals.lines);
   }
   removeState(file);
   return { totals, warnings: records.warnings(), isComplete: true };
@@ -138,7 +138,7 @@ function add(total: Totals, response: ImportResponse, chunk: Chunk, errorsMax: n
   total.errors = [...total.errors, ...errors].slice(0, errorsMax);
 }
 
-function withWayOut(error: unknown, records: number): unknown {
+function withResumeHint(error: unknown, records: number): unknown {
   if (!isThemisError(error)) return error;
   const { code, kind, message, details } = error;
   const stored =

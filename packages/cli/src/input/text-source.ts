@@ -10,10 +10,10 @@ import { themisError } from '@themisdb/protocol';
 export class TextSource {
   readonly path: string;
   readonly sizeBytes: number;
-  readonly #form: FileForm;
+  readonly #form: TextFileProperties;
   #readBytes = 0;
 
-  constructor(path: string, form: FileForm) {
+  constructor(path: string, form: TextFileProperties) {
     this.path = path;
     this.sizeBytes = mustBeFile(path);
     this.#form = form;
@@ -73,7 +73,7 @@ export class TextSource {
 }
 
 /** The file's compression, encoding and line endings. */
-export interface FileForm {
+export interface TextFileProperties {
   readonly isGzip: boolean;
   /** A label of the WHATWG Encoding Standard. */
   readonly encoding: string;
@@ -118,11 +118,11 @@ async function gunzipHead(path: string): Promise<Buffer> {
   return Buffer.alloc(0);
 }
 
-function detect(path: string, head: Buffer): Pick<FileForm, 'encoding' | 'bomBytes'> {
+function detect(path: string, head: Buffer): Pick<TextFileProperties, 'encoding' | 'bomBytes'> {
   if (hasUtf8Mark(head)) return { encoding: 'utf-8', bomBytes: 3 };
   const wide = utf16Of(head);
   if (wide !== undefined) return { encoding: wide, bomBytes: 0 };
-  const line = firstForeignLine(head);
+  const line = firstNonUtf8Line(head);
   if (line === undefined) return { encoding: 'utf-8', bomBytes: 0 };
   throw themisError('BAD_UTF8', {
     message: `line ${line} of ${path} is not UTF-8 text, and nothing was imported. Name the encoding of the file: --encoding windows-1252 for most spreadsheets on Windows; --encoding utf-8 loads the other lines`,
@@ -130,7 +130,7 @@ function detect(path: string, head: Buffer): Pick<FileForm, 'encoding' | 'bomByt
   });
 }
 
-function named(label: string, head: Buffer): Pick<FileForm, 'encoding' | 'bomBytes'> {
+function named(label: string, head: Buffer): Pick<TextFileProperties, 'encoding' | 'bomBytes'> {
   try {
     const { encoding } = new TextDecoder(label);
     return { encoding, bomBytes: encoding === 'utf-8' && hasUtf8Mark(head) ? 3 : 0 };
@@ -163,7 +163,7 @@ function utf16Of(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
  * character. A UTF-8 file with a few damaged lines is accepted, and those lines are rejected individually
  * later.
  */
-function firstForeignLine(head: Buffer): number | undefined {
+function firstNonUtf8Line(head: Buffer): number | undefined {
   if (isUtf8(head.subarray(0, head.lastIndexOf(10) + 1 || head.length))) return undefined;
   let first: number | undefined;
   let foreign = 0;

@@ -17,12 +17,12 @@ import { themisError } from '@themisdb/protocol';
 import { urlOfPlace, withPort, type NodePlace } from './addresses.ts';
 import { writeFiles } from './write-files.ts';
 
-type NotedNode = NodePlace & { readonly profile?: Profile };
+type SavedNodeDescription = NodePlace & { readonly profile?: Profile };
 
 /** The saved description of a cluster, used to issue more certificates later. */
-interface ClusterNotes {
+interface SavedClusterDescription {
   readonly cluster: string;
-  readonly nodes: readonly NotedNode[];
+  readonly nodes: readonly SavedNodeDescription[];
   readonly operators: readonly string[];
   readonly users: readonly string[];
   /** The capabilities of each operator, so that renewed certificates keep them. */
@@ -38,9 +38,9 @@ const notesFile = 'cluster.json';
 export class ClusterFolder {
   readonly path: string;
   readonly #authorities: Authorities;
-  #notes: ClusterNotes;
+  #notes: SavedClusterDescription;
 
-  private constructor(path: string, authorities: Authorities, notes: ClusterNotes) {
+  private constructor(path: string, authorities: Authorities, notes: SavedClusterDescription) {
     this.path = path;
     this.#authorities = authorities;
     this.#notes = notes;
@@ -88,11 +88,13 @@ export class ClusterFolder {
     if (authorities === undefined) {
       throw themisError('CONFIG_INVALID', { message: `the passphrase does not open ${ca}` });
     }
-    const notes = JSON.parse(readFileSync(join(path, notesFile), 'utf8')) as ClusterNotes;
+    const notes = JSON.parse(
+      readFileSync(join(path, notesFile), 'utf8'),
+    ) as SavedClusterDescription;
     return new ClusterFolder(path, authorities, notes);
   }
 
-  get nodes(): readonly NotedNode[] {
+  get nodes(): readonly SavedNodeDescription[] {
     return this.#notes.nodes;
   }
 
@@ -186,13 +188,13 @@ ${profile?.role === 'router' ? 'roles: [router]' : 'data: ./data'}
 ${this.nodes.length > 1 ? cluster : ''}`;
   }
 
-  #note(change: Partial<ClusterNotes>): void {
+  #note(change: Partial<SavedClusterDescription>): void {
     this.#notes = { ...this.#notes, ...change };
     writeFiles(this.path, { [notesFile]: `${JSON.stringify(this.#notes, undefined, 2)}\n` });
   }
 }
 
-function isMember({ profile }: NotedNode): boolean {
+function isMember({ profile }: SavedNodeDescription): boolean {
   return profile?.role !== 'router';
 }
 

@@ -3,7 +3,7 @@ import type { Disk, DiskFile, OpenOptions } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { SimScheduler } from './scheduler.ts';
 import { SimFaults, simError, type DiskFault, type DiskOperation } from './sim-faults.ts';
-import { SimFile, type Performer } from './sim-file.ts';
+import { SimFile, type DiskOperationRunner } from './sim-file.ts';
 import { SimInode } from './sim-inode.ts';
 import { SimTree } from './sim-tree.ts';
 import type { Trace } from './trace.ts';
@@ -28,7 +28,7 @@ export interface SimDiskOptions {
  * of it. Reads and syncs complete after their latency, but cover only the data that existed when they
  * started.
  */
-export class SimDisk implements Disk, Performer {
+export class SimDisk implements Disk, DiskOperationRunner {
   readonly #scheduler: SimScheduler;
   readonly #prng: Prng;
   readonly #trace: Trace;

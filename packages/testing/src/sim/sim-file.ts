@@ -3,7 +3,7 @@ import { simError, type DiskOperation } from './sim-faults.ts';
 import type { SimInode } from './sim-inode.ts';
 
 /** The disk services that a file needs. */
-export interface Performer {
+export interface DiskOperationRunner {
   /** Incremented at each crash. */
   readonly life: number;
   /** Space left for files to grow into. */
@@ -25,13 +25,13 @@ export interface Performer {
 /** An open file of the simulated disk. It becomes invalid on `close` and when the disk crashes. */
 export class SimFile implements DiskFile {
   readonly path: string;
-  readonly #disk: Performer;
+  readonly #disk: DiskOperationRunner;
   readonly #inode: SimInode;
   readonly #readOnly: boolean;
   readonly #life: number;
   #closed = false;
 
-  constructor(disk: Performer, path: string, inode: SimInode, readOnly: boolean) {
+  constructor(disk: DiskOperationRunner, path: string, inode: SimInode, readOnly: boolean) {
     this.path = path;
     this.#disk = disk;
     this.#inode = inode;

@@ -78,7 +78,7 @@ export class SimInode {
 
   crash(prng: Prng): void {
     const odds = prng.pick([0, 1, 0.5, 0.9, 0.1]);
-    for (const change of this.#pending) keepSome(this.#durable, change, prng, odds);
+    for (const change of this.#pending) applyRandomSectors(this.#durable, change, prng, odds);
     this.#pending = [];
     this.#current = this.#durable.clone();
   }
@@ -105,7 +105,12 @@ function apply(target: SparseBytes, change: PendingChange): void {
   else target.write(change.position, change.bytes);
 }
 
-function keepSome(target: SparseBytes, change: PendingChange, prng: Prng, odds: number): void {
+function applyRandomSectors(
+  target: SparseBytes,
+  change: PendingChange,
+  prng: Prng,
+  odds: number,
+): void {
   const { bytes, position } = change;
   if (bytes === undefined) {
     if (prng.chance(odds)) apply(target, change);

@@ -47,7 +47,7 @@ const { default: forceAtlas2 } = layout as unknown as typeof layout.default;
  * The amount of work allowed for the layout, measured as iterations multiplied by vertices. Larger graphs get
  * fewer iterations, so that the page stays responsive.
  */
-const stepsForAll = 100_000;
+const layoutWorkBudget = 100_000;
 
 /**
  * Passing this hint to Sigma makes it rebuild its edge index. Without the hint, Sigma repaints the edges
@@ -251,7 +251,7 @@ function arrange(
   }
   if (places !== undefined) return out;
   forceAtlas2.assign(out, {
-    iterations: Math.round(Math.min(400, Math.max(30, stepsForAll / vertices.length))),
+    iterations: Math.round(Math.min(400, Math.max(30, layoutWorkBudget / vertices.length))),
     getEdgeWeight: null,
     settings: { ...forceAtlas2.inferSettings(out), adjustSizes: false, edgeWeightInfluence: 0 },
   });

@@ -43,7 +43,7 @@ export interface Extent {
 }
 
 /** The fraction of points that may lie beyond each edge of the map. */
-const strayShare = 0.07;
+const outlierFraction = 0.07;
 
 /**
  * Returns the bounding box of most points. Outliers are ignored, because they would shrink everything
@@ -52,7 +52,7 @@ const strayShare = 0.07;
 export function mainExtent(places: readonly Point[]): Extent | undefined {
   const inner = (values: readonly number[]): [number, number] => {
     const sorted = values.toSorted((a, b) => a - b);
-    const stray = Math.floor(strayShare * sorted.length);
+    const stray = Math.floor(outlierFraction * sorted.length);
     const [from, to] = [sorted[stray] ?? 0, sorted[sorted.length - 1 - stray] ?? 0];
     return [from - 0.05 * (to - from), to + 0.05 * (to - from)];
   };

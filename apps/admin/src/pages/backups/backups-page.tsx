@@ -73,7 +73,7 @@ const words = {
 };
 
 /** The browser does not report when a download ends, so the list is refreshed after these delays. */
-const lookAgainMs = [1_000, 3_000, 10_000, 30_000, 120_000];
+const refreshDelaysMs = [1_000, 3_000, 10_000, 30_000, 120_000];
 
 export function BackupsPage(): ReactElement {
   const text = useWords(words);
@@ -82,7 +82,7 @@ export function BackupsPage(): ReactElement {
   const [downloads, setDownloads] = useState(0);
   useEffect(() => {
     if (downloads === 0) return undefined;
-    const timers = lookAgainMs.map((ms) => setTimeout(() => void refetch(), ms));
+    const timers = refreshDelaysMs.map((ms) => setTimeout(() => void refetch(), ms));
     return () => timers.forEach((timer) => clearTimeout(timer));
   }, [downloads, refetch]);
   const download = (): void => {

@@ -1,6 +1,6 @@
 import { useEffect, useState, type DragEvent, type ReactElement } from 'react';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
-import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { useStore } from '../../lib/store.ts';
 import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
@@ -49,7 +49,7 @@ export function BrowsePage(): ReactElement {
     <Page
       title={text.title}
       isFixed={collection !== undefined}
-      place={<CollectionPlace page="browse" namespace={namespace} collection={name} />}
+      place={<CollectionBreadcrumb page="browse" namespace={namespace} collection={name} />}
       keys={
         collection === undefined
           ? []

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState, type ReactElement } from 'react';
 import type { CollectionBody } from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
-import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { GraphCanvas } from '../../components/graph/graph-canvas.tsx';
 import { VertexPane } from '../../components/graph/vertex-pane.tsx';
 import { ResultGrid } from '../../components/grid/result-grid.tsx';
@@ -41,7 +41,7 @@ export function GraphPage(): ReactElement {
       title={text.title}
       isFixed
       place={
-        <CollectionPlace
+        <CollectionBreadcrumb
           page="graph"
           namespace={namespace}
           collection={collection?.name}

@@ -1,7 +1,7 @@
 import { columnsOf, type ResultColumn } from '../../lib/columns.ts';
 
 /** The charting options for a query result. */
-export interface Drawable {
+export interface ChartOptions {
   /** The columns that can be the axis: all except those with nested values. */
   readonly axes: readonly string[];
   /** Columns of numbers. */
@@ -17,7 +17,7 @@ const isNumber = ({ type }: ResultColumn): boolean => type === 'int' || type ===
 const ordered = /date|time|year|month|day|hour|week/i;
 
 /** Returns the charting options for the rows, or undefined if they cannot be charted. */
-export function drawableOf(rows: readonly unknown[]): Drawable | undefined {
+export function chartOptionsOf(rows: readonly unknown[]): ChartOptions | undefined {
   const columns = columnsOf(rows).filter(
     (column): column is ResultColumn & { name: string } =>
       column.name !== undefined && column.type !== 'array' && column.type !== 'object',

@@ -41,7 +41,7 @@ export function QueryPage(): ReactElement {
   const hasBuilder = useStore(builderShown);
   const change = (next: Partial<QueryTab>): void =>
     tabs.set((before) => withChange(before, tab.id, next));
-  useQueryOfAddress();
+  useQueryFromUrl();
   useKnowledge(namespace, tab.text);
 
   const parameters = parametersOf(tab.text);
@@ -170,7 +170,7 @@ function heightFor(text: string, parameters: number): number {
 }
 
 /** Opens the query in the `?text=` URL parameter, which other pages and shared links use. */
-function useQueryOfAddress(): void {
+function useQueryFromUrl(): void {
   const { query } = useAddress();
   const given = query.get('text');
   const namespace = query.get('namespace');

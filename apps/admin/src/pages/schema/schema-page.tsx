@@ -2,7 +2,7 @@ import { useEffect, useState, type ReactElement } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import type { CollectionBody } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
-import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
 import { GuardedButton } from '../../components/guarded-button.tsx';
@@ -38,7 +38,7 @@ export function SchemaPage(): ReactElement {
   return (
     <Page
       title={text.title}
-      place={<CollectionPlace page="schema" namespace={namespace} collection={name} />}
+      place={<CollectionBreadcrumb page="schema" namespace={namespace} collection={name} />}
       actions={
         collection === undefined ? (
           <GuardedButton

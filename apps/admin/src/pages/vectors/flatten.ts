@@ -12,7 +12,9 @@ export function flatten(
   { isByAngle }: { readonly isByAngle: boolean },
 ): readonly Point[] {
   const dimension = vectors[0]?.length ?? 0;
-  const rows = vectors.map((vector) => Float64Array.from(isByAngle ? ofLengthOne(vector) : vector));
+  const rows = vectors.map((vector) =>
+    Float64Array.from(isByAngle ? toUnitVector(vector) : vector),
+  );
   const mean = new Float64Array(dimension);
   for (const row of rows) for (let i = 0; i < dimension; i++) mean[i]! += row[i]! / rows.length;
   for (const row of rows) for (let i = 0; i < dimension; i++) row[i]! -= mean[i]!;
@@ -28,19 +30,19 @@ export function flatten(
 /** Returns the direction of greatest variance. */
 function principal(rows: readonly Float64Array[], dimension: number): Float64Array {
   // Any start vector works unless it is orthogonal to the principal component.
-  let direction = ofLengthOne(Array.from({ length: dimension }, (_, i) => Math.sin(i + 1)));
+  let direction = toUnitVector(Array.from({ length: dimension }, (_, i) => Math.sin(i + 1)));
   for (let step = 0; step < stepsMax; step++) {
     const next = new Float64Array(dimension);
     for (const row of rows) {
       const along = dot(row, direction);
       for (let i = 0; i < dimension; i++) next[i]! += along * row[i]!;
     }
-    direction = ofLengthOne(next);
+    direction = toUnitVector(next);
   }
   return direction;
 }
 
-function ofLengthOne(vector: ArrayLike<number>): Float64Array {
+function toUnitVector(vector: ArrayLike<number>): Float64Array {
   const length = Math.sqrt(dot(vector, vector)) || 1;
   return Float64Array.from(vector, (value) => value / length);
 }

@@ -1,6 +1,6 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useEffect, type ReactElement } from 'react';
-import { CollectionPlace } from '../../components/collection-menu.tsx';
+import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
 import { useCollections } from '../../server/collections.ts';
@@ -31,7 +31,7 @@ export function VectorsPage(): ReactElement {
       title={text.title}
       isFixed
       place={
-        <CollectionPlace
+        <CollectionBreadcrumb
           page="vectors"
           namespace={namespace}
           collection={collection?.name}

@@ -2,7 +2,7 @@ import { useColorScheme } from '@mui/material/styles';
 import { useEffect, useRef, type ReactElement } from 'react';
 import { mono } from '../../../theme/theme.ts';
 import { editorHandle, type EditorHandle } from './handle.ts';
-import { languageId, mark, type PlacedError } from './language.ts';
+import { languageId, mark, type PositionedError } from './language.ts';
 import { monaco } from './monaco.ts';
 
 export interface AqlEditorProps {
@@ -11,7 +11,7 @@ export interface AqlEditorProps {
   readonly text: string;
   readonly label: string;
   readonly placeholder: string;
-  readonly error: PlacedError | undefined;
+  readonly error: PositionedError | undefined;
   readonly onChange: (text: string) => void;
 }
 

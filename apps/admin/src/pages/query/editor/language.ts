@@ -110,17 +110,17 @@ monaco.languages.registerCodeActionProvider(languageId, {
 });
 
 /** A server error with a position in the query text. */
-export interface PlacedError {
+export interface PositionedError {
   readonly message: string;
   readonly offset: number;
   readonly suggestion: string | undefined;
 }
 
 /** Marks syntax errors and the server's error in the editor. */
-export function mark(model: monaco.editor.ITextModel, refused: PlacedError | undefined): void {
+export function mark(model: monaco.editor.ITextModel, refused: PositionedError | undefined): void {
   const text = model.getValue();
   const own = text.trim() === '' ? [] : parseTolerant(text).diagnostics;
-  const faults: PlacedError[] = own.map(({ message, position, suggestion }) => ({
+  const faults: PositionedError[] = own.map(({ message, position, suggestion }) => ({
     message,
     offset: position.offset,
     suggestion,

@@ -14,7 +14,7 @@ import { Segments } from '../../../components/segments.tsx';
 import { Empty } from '../../../components/states.tsx';
 import { useFormat } from '../../../i18n/format.ts';
 import { useWords } from '../../../i18n/language.ts';
-import { drawableOf, type Drawable } from '../chart.ts';
+import { chartOptionsOf, type ChartOptions } from '../chart.ts';
 import { words } from '../texts.ts';
 
 /** The maximum number of points that a chart draws. */
@@ -23,14 +23,14 @@ const seriesMax = 6;
 
 export function ChartView({ rows }: { readonly rows: readonly unknown[] }): ReactElement {
   const text = useWords(words);
-  const drawable = useMemo(() => drawableOf(rows), [rows]);
+  const drawable = useMemo(() => chartOptionsOf(rows), [rows]);
   if (drawable === undefined) return <Empty title={text.noChart} why={text.noChartWhy} />;
   return <Drawing key={drawable.axes.join()} rows={rows} drawable={drawable} />;
 }
 
 interface DrawingProps {
   readonly rows: readonly unknown[];
-  readonly drawable: Drawable;
+  readonly drawable: ChartOptions;
 }
 
 function Drawing({ rows, drawable }: DrawingProps): ReactElement {

@@ -7,8 +7,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * All ThemisDB error codes. Generated from packages/protocol/src/errors.ts by {@code UPDATE_DOCS=1
- * npx vitest run tools/generate}.
+ * All ThemisDB error codes. Generated from packages/protocol/src/errors.ts by
+ * {@code UPDATE_DOCS=1 npx vitest run tools/generate}.
  */
 public enum ErrorCode {
   /** The request is malformed. The message identifies the problem. */
@@ -21,8 +21,8 @@ public enum ErrorCode {
   BAD_UTF8(ErrorKind.INVALID, false),
 
   /**
-   * A number exceeds the range of a double, or an integer needs more than 64 bits and would lose
-   * digits. Send it as a string.
+   * A number exceeds the range of a double, or an integer needs more than 64 bits and would
+   * lose digits. Send it as a string.
    */
   NUMBER_OUT_OF_RANGE(ErrorKind.INVALID, false),
 
@@ -63,8 +63,8 @@ public enum ErrorCode {
   TOO_MANY_REQUESTS(ErrorKind.EXHAUSTED, true),
 
   /**
-   * The server does not allow the host name or origin of the request. See the settings `hosts` and
-   * `origins`.
+   * The server does not allow the host name or origin of the request. See the settings `hosts`
+   * and `origins`.
    */
   HOST_NOT_ALLOWED(ErrorKind.DENIED, false),
 
@@ -114,8 +114,8 @@ public enum ErrorCode {
   INVALID_KEY(ErrorKind.INVALID, false),
 
   /**
-   * The value of a shard key must be a string or an integer of 1 to 128 bytes, and the _key must
-   * begin with that value.
+   * The value of a shard key must be a string or an integer of 1 to 128 bytes, and the _key
+   * must begin with that value.
    */
   INVALID_SHARD_KEY(ErrorKind.INVALID, false),
 
@@ -135,8 +135,8 @@ public enum ErrorCode {
   INVALID_DOCUMENT(ErrorKind.INVALID, false),
 
   /**
-   * A time series point needs a time in milliseconds, a finite numeric value, and tags that are
-   * strings, numbers or booleans.
+   * A time series point needs a time in milliseconds, a finite numeric value, and tags that
+   * are strings, numbers or booleans.
    */
   INVALID_POINT(ErrorKind.INVALID, false),
 
@@ -156,8 +156,8 @@ public enum ErrorCode {
   INVALID_GRAPH(ErrorKind.INVALID, false),
 
   /**
-   * A vector must be an array of finite numbers whose length is the dimension of the index. With
-   * the cosine metric, it must not be all zeros.
+   * A vector must be an array of finite numbers whose length is the dimension of the index.
+   * With the cosine metric, it must not be all zeros.
    */
   INVALID_VECTOR(ErrorKind.INVALID, false),
 
@@ -186,8 +186,8 @@ public enum ErrorCode {
   ANALYZER_EXISTS(ErrorKind.CONFLICT, false),
 
   /**
-   * The text analyzer is unknown, or its definition is invalid. The message lists the available
-   * analyzers.
+   * The text analyzer is unknown, or its definition is invalid. The message lists the
+   * available analyzers.
    */
   INVALID_ANALYZER(ErrorKind.INVALID, false),
 
@@ -207,8 +207,8 @@ public enum ErrorCode {
   IMMUTABLE_ATTRIBUTE(ErrorKind.INVALID, false),
 
   /**
-   * An edge needs _from and _to of the form collection/key, and both collections must be allowed by
-   * its named graph.
+   * An edge needs _from and _to of the form collection/key, and both collections must be
+   * allowed by its named graph.
    */
   INVALID_EDGE(ErrorKind.INVALID, false),
 
@@ -218,7 +218,10 @@ public enum ErrorCode {
   /** The schema is invalid or uses an unsupported keyword. */
   INVALID_SCHEMA(ErrorKind.INVALID, false),
 
-  /** A foreign key refers to a row that does not exist, or the removed data is still referenced. */
+  /**
+   * A foreign key refers to a row that does not exist, or the removed data is still
+   * referenced.
+   */
   FOREIGN_KEY_VIOLATION(ErrorKind.CONFLICT, false),
 
   /**
@@ -234,8 +237,8 @@ public enum ErrorCode {
   TRANSACTION_ENDED(ErrorKind.CONFLICT, false),
 
   /**
-   * The node that held the transaction failed or lost its leadership. No changes were committed.
-   * Retry the transaction.
+   * The node that held the transaction failed or lost its leadership. No changes were
+   * committed. Retry the transaction.
    */
   TRANSACTION_LOST(ErrorKind.CONFLICT, true),
 
@@ -259,14 +262,14 @@ public enum ErrorCode {
   SNAPSHOT_IN_FUTURE(ErrorKind.INVALID, false),
 
   /**
-   * The changes after this resume token are no longer retained. Reload the data and start a new
-   * feed.
+   * The changes after this resume token are no longer retained. Reload the data and start a
+   * new feed.
    */
   CHANGES_TRIMMED(ErrorKind.NOT_FOUND, false),
 
   /**
-   * This node is not the leader of the shard, and the write was not applied. Retry, or send the
-   * request to the leader named in the error.
+   * This node is not the leader of the shard, and the write was not applied. Retry, or send
+   * the request to the leader named in the error.
    */
   NOT_LEADER(ErrorKind.UNAVAILABLE, true),
 
@@ -289,8 +292,8 @@ public enum ErrorCode {
   MEMBER_CHANGE_REFUSED(ErrorKind.CONFLICT, false),
 
   /**
-   * The token ranges cannot be moved: a shard is unknown, another move is in progress, or a node is
-   * full or unreachable.
+   * The token ranges cannot be moved: a shard is unknown, another move is in progress, or a
+   * node is full or unreachable.
    */
   MOVE_REFUSED(ErrorKind.CONFLICT, false),
 
@@ -298,19 +301,20 @@ public enum ErrorCode {
   JOB_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /**
-   * The metadata store was emptied or rolled back, or belongs to another cluster. Data is still
-   * served, but the cluster cannot be changed.
+   * The metadata store was emptied or rolled back, or belongs to another cluster. Data is
+   * still served, but the cluster cannot be changed.
    */
   METADATA_MISMATCH(ErrorKind.CONFLICT, false),
 
   /**
-   * The node lost its data or was started with a different disk. Remove it from the cluster and add
-   * it again.
+   * The node lost its data or was started with a different disk. Remove it from the cluster
+   * and add it again.
    */
   REPLICA_DATA_LOST(ErrorKind.CORRUPTION, false),
 
   /**
-   * The snapshot that a replica requested is no longer available. The replica requests a new one.
+   * The snapshot that a replica requested is no longer available. The replica requests a new
+   * one.
    */
   SNAPSHOT_GONE(ErrorKind.UNAVAILABLE, true),
 
@@ -399,7 +403,8 @@ public enum ErrorCode {
   AQL_INVALID_DATE(ErrorKind.INVALID, false),
 
   /**
-   * A warning: a value may come from a decimal or timestamp column, but is treated as plain JSON.
+   * A warning: a value may come from a decimal or timestamp column, but is treated as plain
+   * JSON.
    */
   AQL_AMBIGUOUS_TYPE(ErrorKind.INVALID, false),
 
@@ -452,7 +457,8 @@ public enum ErrorCode {
   DISK_IO(ErrorKind.INTERNAL, false),
 
   /**
-   * The write-ahead log is corrupt before its last record. The error includes the file and offset.
+   * The write-ahead log is corrupt before its last record. The error includes the file and
+   * offset.
    */
   LOG_CORRUPT(ErrorKind.CORRUPTION, false),
 
@@ -499,8 +505,8 @@ public enum ErrorCode {
   CONFIG_INVALID(ErrorKind.INVALID, false),
 
   /**
-   * Without certificates, the server listens only on loopback addresses. Create certificates with
-   * `themisdb secure`.
+   * Without certificates, the server listens only on loopback addresses. Create certificates
+   * with `themisdb secure`.
    */
   UNSAFE_BIND(ErrorKind.DENIED, false),
 
@@ -508,8 +514,8 @@ public enum ErrorCode {
   CONNECTION_FAILED(ErrorKind.UNAVAILABLE, true),
 
   /**
-   * Two nodes cannot communicate because of incompatible versions, different clusters or corrupt
-   * frames. See details.reason.
+   * Two nodes cannot communicate because of incompatible versions, different clusters or
+   * corrupt frames. See details.reason.
    */
   PROTOCOL_ERROR(ErrorKind.UNAVAILABLE, false),
 

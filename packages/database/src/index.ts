@@ -87,3 +87,5 @@ export { KeyManager } from './encryption/key-rotation.ts';
 export { idempotencyRecordKey } from './idempotency/idempotency.ts';
 
 export { TimeSlice } from './session/time-slice.ts';
+
+export { verifyConstraints } from './collections/verify-constraints.ts';

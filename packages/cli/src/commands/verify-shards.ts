@@ -33,7 +33,8 @@ export const setupVerifyShards: Setup = (command, terminal, fail) => {
       `
 Each node reads all of its data while it continues to serve requests. The checksums of two replicas can be
 compared only if both were read at the same log position, so concurrent writes may prevent that comparison.
-The exit code is 1 if a check fails.`,
+The exit code is 1 if a check fails.
+Unique indexes and foreign keys are also checked, across all shards.`,
     )
     .action(async (flags: { readonly url?: string }) => {
       const first = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
@@ -61,7 +62,7 @@ The exit code is 1 if a check fails.`,
           }),
         );
         terminal.stdout.write(table(results));
-        const problems = problemsIn(results);
+        const problems = [...problemsIn(results), ...(await brokenConstraints(first))];
         for (const problem of problems) terminal.stderr.write(`${problem}\n`);
         if (problems.length > 0) fail(exitCodes.failed);
       } finally {
@@ -69,6 +70,16 @@ The exit code is 1 if a check fails.`,
       }
     });
 };
+
+async function brokenConstraints(client: ThemisClient): Promise<readonly string[]> {
+  const path = '/api/admin/verify/constraints';
+  try {
+    const { faults } = await client.request<Pick<Checked, 'faults'>>('POST', path, { timeoutMs });
+    return faults.map(({ collection, what }) => `collection "${collection}": ${what}`);
+  } catch (error) {
+    return [`the constraints were not checked: ${(error as Error).message}`];
+  }
+}
 
 /** Filters out nodes without replicas: those that are still joining or have been removed. */
 function nodesWithReplicas(nodes: Topology['nodes']): Topology['nodes'] {

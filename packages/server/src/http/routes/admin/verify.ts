@@ -1,4 +1,4 @@
-import { allNamespaces, mustBeAllowed } from '@themisdb/database';
+import { allNamespaces, mustBeAllowed, verifyConstraints } from '@themisdb/database';
 import { shardName } from '@themisdb/sharding';
 import { verifyReplica } from '@themisdb/storage';
 import { z } from 'zod';
@@ -34,7 +34,7 @@ export const verifyRoutes: readonly Route[] = [
     runs: here,
     summary: 'Verify the integrity of the replicas on this node.',
     description:
-      'Reads every record, retained version and index entry while the node keeps serving requests, and compares checksums and counts. The records that enforce unique constraints are not checked. Set a long `X-Request-Timeout` for a large database.',
+      'Reads every record, retained version and index entry while the node keeps serving requests, and compares checksums and counts. Constraints that span shards are checked by `POST /api/admin/verify/constraints`. Set a long `X-Request-Timeout` for a large database.',
     responses: {
       200: {
         description: 'The findings.',
@@ -58,6 +58,24 @@ export const verifyRoutes: readonly Route[] = [
         });
       }
       return json(200, { node: services.data.replica.nodeId, shards });
+    },
+  }),
+  defineRoute({
+    tag: 'cluster',
+    method: 'POST',
+    path: '/api/admin/verify/constraints',
+    permission: 'server:observe',
+    runs: here,
+    summary: 'Verify the unique indexes and foreign keys of the whole database.',
+    description:
+      'Reads one snapshot of all shards, and reports a unique value that two entities hold and a row whose referenced row is missing. Set a long `X-Request-Timeout` for a large database.',
+    responses: {
+      200: { description: 'The findings.', schema: z.object({ faults: z.array(fault) }) },
+    },
+    errors: ['NO_LEADER', 'WRITE_CONFLICT'],
+    handle: async ({ services, signal, principal }) => {
+      mustBeAllowed({ principal, namespace: allNamespaces }, 'server:observe', services.isAllowed);
+      return json(200, { faults: await verifyConstraints(services.data.store, signal) });
     },
   }),
 ];

@@ -1,0 +1,80 @@
+import { equalValues, hasCode } from '@themisdb/base';
+import { checkReferences } from '@themisdb/models';
+import type {
+  CollectionInfo,
+  IndexEntry,
+  IndexInfo,
+  Store,
+  Transaction,
+  VerifyFault,
+} from '@themisdb/storage';
+
+/**
+ * Checks the constraints that span shards, on one snapshot of the whole database: no value of a unique index is held
+ * twice, and every foreign key has its target. Returns at most one fault for each unique index, and one for the
+ * foreign keys of each collection. A fault names an
+ * offending entity by its uuid, and contains none of its data.
+ *
+ * @throws NO_LEADER if a shard is unavailable; WRITE_CONFLICT if a leader or a definition changes meanwhile.
+ */
+export async function verifyConstraints(
+  store: Pick<Store, 'beginSnapshot'>,
+  signal: AbortSignal,
+): Promise<readonly VerifyFault[]> {
+  const transaction = await store.beginSnapshot({ readOnly: true });
+  try {
+    const faults: VerifyFault[] = [];
+    const { catalog } = transaction;
+    for (const collection of catalog.namespaces().flatMap((name) => catalog.collections(name))) {
+      for (const index of collection.indexes)
+        if (index.unique && index.state === 'ready')
+          faults.push(...(await duplicatesIn(transaction, collection, index, signal)));
+      if (collection.foreignKeys?.length)
+        faults.push(...(await orphansIn(transaction, collection, signal)));
+    }
+    return faults;
+  } finally {
+    transaction.rollback();
+  }
+}
+
+/** A scan merges the entries of all shards in order, so equal values are adjacent. */
+async function duplicatesIn(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  index: IndexInfo,
+  signal: AbortSignal,
+): Promise<readonly VerifyFault[]> {
+  let previous: IndexEntry | undefined;
+  for await (const batch of transaction.scanIndex(collection, index, { equal: [] })) {
+    signal.throwIfAborted();
+    for (const entry of batch) {
+      if (previous !== undefined && equalValues(previous.values, entry.values)) {
+        const what = `the entities ${previous.uuid} and ${entry.uuid} have the same value in unique index "${index.name}"`;
+        return [{ collection: collection.name, index: index.name, what }];
+      }
+      previous = entry;
+    }
+  }
+  return [];
+}
+
+async function orphansIn(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  signal: AbortSignal,
+): Promise<readonly VerifyFault[]> {
+  for await (const batch of transaction.scan(collection))
+    for (const row of batch) {
+      signal.throwIfAborted();
+      try {
+        await checkReferences(transaction, collection, row);
+      } catch (error) {
+        if (!hasCode(error, 'FOREIGN_KEY_VIOLATION')) throw error;
+        return [
+          { collection: collection.name, what: `the entity ${row.uuid} violates ${error.message}` },
+        ];
+      }
+    }
+  return [];
+}

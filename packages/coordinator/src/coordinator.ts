@@ -26,6 +26,8 @@ import {
   type ResumeToken,
   type RowEncoder,
   type RowEncoderOptions,
+  type RowPart,
+  type Rows,
   type Shard,
   type Store,
   type StoreStats,
@@ -42,6 +44,7 @@ import {
   KeySpace,
   metaName,
   SchemaChanges,
+  splitRows,
   StoreTransaction,
   type CatalogView,
   type ShardStore,
@@ -359,6 +362,12 @@ export class Coordinator implements Store, ChangeFeed {
 
   rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined {
     return this.#first.rowEncoder(collection, options);
+  }
+
+  splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined {
+    const map = this.shardMap;
+    if (map.shards.length === 1 || collection.colocatedIn !== undefined) return undefined;
+    return splitRows(this.#context, collection, rows, (token) => map.shardOf(token));
   }
 
   approximateCount(collection: CollectionInfo): number {

@@ -81,6 +81,8 @@ export {
 } from './participant/write-set.ts';
 export { type PointWrites } from './series/pending-points.ts';
 export { ShardStore } from './store.ts';
+export { packRows, type PackedRows } from './transaction/bulk/packed-rows.ts';
+export { splitRows } from './transaction/bulk/split-rows.ts';
 export { type TransactionContext } from './transaction/context.ts';
 export { buildIndex } from './transaction/index-build.ts';
 export { ReadSet } from './transaction/read-set.ts';

@@ -5,6 +5,7 @@ import {
   keyBytes,
   keyText,
   onShard,
+  packRows,
   partsOfRange,
   space,
   spaceOf,
@@ -12,6 +13,7 @@ import {
   tokenOfKey,
   type EntryWrite,
   type KeyText,
+  type PackedRows,
   type PointWrites,
   type RecordWrite,
   type TextRange,
@@ -27,6 +29,7 @@ interface Draft extends ShardWriteSet {
   readonly idempotencyRecords: ShardWriteSet['idempotencyRecords'][number][];
   readonly points: PointWrites[];
   readonly definitions: Uint8Array[];
+  rows?: PackedRows;
 }
 
 /**
@@ -47,6 +50,11 @@ export function splitByShard(
   };
   const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
 
+  const packed = packedRowsOf(view, state);
+  if (packed !== undefined) {
+    view.use(packed.rows.collectionId);
+    at(packed.shard).rows = packed.rows;
+  } else {
   state.writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
     if (committed === undefined && body === undefined) return;
     const shard = ownerOfKey(key);
@@ -59,6 +67,7 @@ export function splitByShard(
     view.useKey(key);
     at(shard).entries.push({ key: onShard(key, shard), value, existed });
   });
+  }
   for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
     const shard = ownerOfKey(recordKey);
     view.useKey(recordKey);
@@ -94,6 +103,18 @@ export function splitByShard(
     },
   );
   return drafts;
+}
+
+/** Returns the transaction's bulk insert, if it has one and involves only the shard of those rows. */
+function packedRowsOf(view: DistributedView, state: TransactionState): ReturnType<typeof packRows> {
+  const { bulk } = state.writeBuffer;
+  if (bulk === undefined || state.guards.size > 0 || (state.reads ?? state.points) !== undefined)
+    return undefined;
+  const packed = packRows(bulk.batch, (token) => view.shardOf(token));
+  const involved = [...state.idempotencyRecords.keys()]
+    .map((key) => view.shardOf(idempotencyToken(key)))
+    .concat(view.fixed === undefined ? [...view.reads.keys()] : []);
+  return involved.every((shard) => shard === packed?.shard) ? packed : undefined;
 }
 
 /**

@@ -17,10 +17,12 @@ import {
 } from '@themisdb/protocol';
 import {
   runTransaction,
+  type Catalog,
   type CollectionInfo,
   type EncodedRows,
   type RowEncoder,
   type RowEncoderOptions,
+  type Rows,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -33,9 +35,13 @@ import type { Session } from '../session/session.ts';
 import { withKey } from './import-key.ts';
 import {
   ImportLedger,
+  planOf,
+  type BatchPlan,
   type CommittedBatch,
   type ImportCounts,
   type LineError,
+  type RecordId,
+  type UnfinishedBatch,
 } from './import-ledger.ts';
 
 export type OnDuplicate = 'error' | 'ignore' | 'replace' | 'update';
@@ -111,15 +117,25 @@ export async function beginImport(
   return importer;
 }
 
-/** The documents of one commit, with their line numbers, and the lines that failed before the write. */
+/** Consecutive lines, which are committed after all earlier lines. */
 interface ImportBatch {
   /** The first line after the previous batch. */
   readonly firstLine: number;
-  readonly lines: readonly number[];
-  readonly documents: readonly ValueObject[] | EncodedRows;
-  readonly refused: Refused;
-  /** The memory that is charged for `documents`. */
+  readonly lastLine: number;
+  /** One part for each shard, or a single part if the rows cannot be divided. */
+  readonly parts: readonly ImportPart[];
+  /** The plan that must be committed to the ledger before the parts. */
+  readonly plan?: BatchPlan | undefined;
+  /** The memory that is charged for the documents. */
   readonly bytes: number;
+}
+
+/** The documents of one commit, with their line numbers, and the lines that failed before the write. */
+interface ImportPart {
+  readonly lines: readonly number[];
+  readonly documents: Rows;
+  readonly refused: Refused;
+  readonly record: RecordId;
 }
 
 interface Refused {
@@ -149,6 +165,9 @@ const inFlightMax = 3;
  * If the collection allows it, lines are encoded directly from their bytes (`RowEncoder`). Lines the
  * encoder does not handle are parsed and encoded from their values.
  *
+ * On several shards, each batch is divided by shard if the collection allows it (`Store.splitRows`). The
+ * parts commit concurrently and in one phase, so a batch is not atomic.
+ *
  * With a ledger, call `skipCommitted` first, so that lines committed by an earlier request are not
  * written again.
  */
@@ -159,7 +178,7 @@ export class Importer implements NdjsonSink {
   readonly #encoder: RowEncoder | undefined;
   #lines: number[] = [];
   #documents: ValueObject[] = [];
-  #refused: Refused = { count: 0, errors: [] };
+  #refused: Refused = noneRefused();
   #firstLine = 1;
   #batches: ImportBatch[] = [];
   /** Writes in progress, oldest first. */
@@ -168,6 +187,12 @@ export class Importer implements NdjsonSink {
   #lastLine = 0;
   /** The last line that an earlier request committed. */
   #skipLine = 0;
+  /** The batch after `#skipLine`, if an earlier request left it unfinished, until its lines have arrived. */
+  #unfinished: UnfinishedBatch | undefined;
+  /** The last line of `#unfinished` that has arrived. */
+  #resentLine = 0;
+  /** Whether some lines after `#lastLine` are committed. */
+  #isPartlyCommitted = false;
   /**
    * The memory charged for the line that is being read. `#documentsBytes` is the memory charged for
    * `#documents`.
@@ -183,7 +208,10 @@ export class Importer implements NdjsonSink {
   /** Counts the lines that earlier requests with the same key committed, and skips them. */
   async skipCommitted(): Promise<void> {
     for await (const batch of this.#options.ledger?.committed() ?? []) {
-      this.#count(batch);
+      for (const outcome of batch.outcomes) this.#count(outcome);
+      this.#unfinished = batch.unfinished;
+      if (batch.unfinished !== undefined) return;
+      this.#complete(batch.lastLine);
       this.#skipLine = batch.lastLine;
       this.#firstLine = batch.lastLine + 1;
     }
@@ -203,7 +231,7 @@ export class Importer implements NdjsonSink {
 
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#lineBytes > 0) this.#releaseLine();
-    if (line <= this.#skipLine) return true;
+    if (this.#skips(line)) return true;
     // Do not encode a long line directly. Parsing it charges its decoded size to the memory quota,
     // which rejects a document that could be stored but would be too large to read back.
     if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;
@@ -214,7 +242,7 @@ export class Importer implements NdjsonSink {
 
   add(entry: NdjsonLine): void {
     const { line } = entry;
-    if (line <= this.#skipLine) return;
+    if (this.#skips(line)) return;
     if ('error' in entry) this.#refuse(line, rethrowIfOutOfMemory(entry.error));
     else if (!isObject(entry.value)) this.#refuse(line, notAnObject());
     else this.#addDocument(line, entry.value);
@@ -229,36 +257,63 @@ export class Importer implements NdjsonSink {
     for (const batch of this.#batches.splice(0)) await this.#start(batch);
   }
 
-  /** Resolves when all lines are on disk. */
-  async finish(): Promise<ImportCounts> {
+  /**
+   * Resolves when all lines are on disk.
+   * @param isInterrupted Whether the input broke off before its end.
+   * @throws IDEMPOTENCY_MISMATCH if the input ends within a batch that an earlier request has begun.
+   */
+  async finish({ isInterrupted = false }: { readonly isInterrupted?: boolean } = {}): Promise<ImportCounts> {
+    const lastLine = this.#unfinished?.plan.lastLine ?? 0;
+    if (this.#resentLine < lastLine) {
+      if (isInterrupted) return this.counts;
+      throw themisError('IDEMPOTENCY_MISMATCH', {
+        message: `this Idempotency-Key was used before for an import of at least ${lastLine} lines; send the same lines again, or make a new key`,
+        details: { header: 'Idempotency-Key' },
+      });
+    }
     this.#cut();
     await this.ready();
     for (const write of this.#inFlight.splice(0)) await write;
     const { count, errors } = this.#refused;
-    this.#refused = { count: 0, errors: [] };
+    this.#refused = noneRefused();
     this.#add({ lines: count, failed: count }, errors);
     return this.counts;
   }
 
   /**
    * The error to report when the import fails. If some lines were already committed,
-   * `details.committed` says how many and up to which line, and the error is only retryable if there is
-   * a ledger.
+   * `details.committed` says how many, and the line up to which all were committed. The error is then
+   * retryable only if there is a ledger.
    */
   failure<E>(error: E): E | ThemisError {
-    if (this.#lastLine === 0 || !isThemisError(error)) return error;
+    if ((this.#lastLine === 0 && !this.#isPartlyCommitted) || !isThemisError(error)) return error;
     const { created, updated, ignored } = this.counts;
     const committed = { line: this.#lastLine, created, updated, ignored };
     const { code, kind, message, position } = error;
+    const which = [
+      ...(committed.line > 0 ? [`the lines up to ${committed.line}`] : []),
+      ...(this.#isPartlyCommitted ? [`some lines from ${committed.line + 1} on`] : []),
+    ];
     return new ThemisError({
       code,
       kind,
-      message: `${message}; the lines up to ${committed.line} were committed before`,
+      message: `${message}; ${which.join(' and ')} were committed before`,
       retryable: error.retryable && this.#options.ledger !== undefined,
       position,
       details: { ...error.details, committed },
       cause: error,
     });
+  }
+
+  /** Whether an earlier request has committed the line. Ends the unfinished batch after its last line. */
+  #skips(line: number): boolean {
+    if (line <= this.#skipLine) return true;
+    const unfinished = this.#unfinished;
+    if (unfinished === undefined) return false;
+    this.#resentLine = line;
+    if (line <= unfinished.plan.lastLine) return !unfinished.pending.has(unfinished.partOf(line));
+    this.#cut();
+    return false;
   }
 
   #addDocument(line: number, given: ValueObject): void {
@@ -284,24 +339,44 @@ export class Importer implements NdjsonSink {
       this.#encoder === undefined
         ? this.#lines.length >= documentsPerCommit || this.#documentsBytes >= 2 * bytesPerCommit
         : this.#lines.length >= rowsPerCommit || this.#encoder.bytes >= bytesPerCommit;
-    if (isEnough) this.#cut();
+    if (isEnough && this.#unfinished === undefined) this.#cut();
   }
 
   #cut(): void {
-    if (this.#lines.length === 0) return;
-    const documents = this.#encoder === undefined ? this.#documents : this.#encoder.take();
-    this.#batches.push({
-      firstLine: this.#firstLine,
+    const unfinished = this.#unfinished;
+    const lastLine = unfinished?.plan.lastLine ?? this.#lines.at(-1);
+    if (lastLine === undefined) return;
+    const firstLine = this.#firstLine;
+    const whole = {
       lines: this.#lines,
-      documents,
+      documents: this.#encoder === undefined ? this.#documents : this.#encoder.take(),
       refused: this.#refused,
-      bytes: this.#documentsBytes,
-    });
+      record: { firstLine },
+    };
+    const division = unfinished ? pendingParts(unfinished, whole) : this.#split(whole);
+    this.#batches.push({ firstLine, lastLine, bytes: this.#documentsBytes, ...division });
+    this.#unfinished = undefined;
     this.#documentsBytes = 0;
-    this.#firstLine = this.#lines.at(-1)! + 1;
+    this.#firstLine = lastLine + 1;
     this.#lines = [];
     this.#documents = [];
-    this.#refused = { count: 0, errors: [] };
+    this.#refused = noneRefused();
+  }
+
+  #split(whole: ImportPart): Pick<ImportBatch, 'parts' | 'plan'> {
+    const { store, env } = this.#options;
+    const byShard = store
+      .splitRows?.(this.#collectionIn(store.catalog()), whole.documents)
+      ?.map((part) => ({ ...part, lines: part.positions.map((i) => whole.lines[i]!) }));
+    if (byShard === undefined) return { parts: [whole] };
+    const plan = planOf(`${env.random.u32()}-${env.random.u32()}`, whole.lines.at(-1)!, byShard);
+    const parts = byShard.map(({ lines, rows }, part) => ({
+      lines,
+      documents: rows,
+      refused: part === 0 ? whole.refused : noneRefused(),
+      record: { plan, part },
+    }));
+    return { parts, plan };
   }
 
   async #start(batch: ImportBatch): Promise<void> {
@@ -314,28 +389,36 @@ export class Importer implements NdjsonSink {
   }
 
   async #writeAfter(previous: Promise<void> | undefined, batch: ImportBatch): Promise<void> {
-    // The error of an earlier batch takes precedence, because that batch may have committed.
-    const ready = await this.#prepare(batch).catch(async (error: unknown) => {
-      await previous;
-      throw error;
-    });
-
+    const { firstLine, lastLine, parts, plan } = batch;
+    const preparing = parts.map((part) => this.#prepare(part, lastLine));
+    const prepared = await Promise.allSettled(preparing);
+    let ready: readonly Prepared[];
     try {
+      // The error of an earlier batch takes precedence, because that batch may have committed.
       await previous;
+      ready = await Promise.all(preparing);
+      assert(firstLine === this.#lastLine + 1, 'L3: import batches commit out of order');
+      if (plan !== undefined) await this.#options.ledger?.commitPlan(firstLine, plan);
     } catch (error) {
-      ready.transaction.rollback();
+      for (const each of prepared) if (each.status === 'fulfilled') each.value.transaction.rollback();
       throw error;
     }
-    await this.#commit(batch, ready);
+    const commits = await Promise.allSettled(
+      parts.map(async (part, i) => this.#count(await this.#commit(part, lastLine, ready[i]!))),
+    );
+    const errors = commits.flatMap((each): unknown[] =>
+      each.status === 'rejected' ? [each.reason] : [],
+    );
+    if (errors.length > 0)
+      throw errors.find((error) => hasCode(error, 'UNKNOWN_OUTCOME')) ?? errors[0];
+    this.#complete(lastLine);
     this.#options.memory?.add(-batch.bytes);
   }
 
-  async #prepare(batch: ImportBatch): Promise<Prepared> {
-    const { store } = this.#options;
-
-    const transaction = store.begin({ isolation: 'snapshot' });
+  async #prepare(part: ImportPart, lastLine: number): Promise<Prepared> {
+    const transaction = this.#options.store.begin({ isolation: 'snapshot' });
     try {
-      return { transaction, done: await this.#write(transaction, batch) };
+      return { transaction, done: await this.#write(transaction, part, lastLine) };
     } catch (error) {
       transaction.rollback();
       if (hasCode(error, 'WRITE_CONFLICT')) return { transaction, done: undefined };
@@ -343,53 +426,58 @@ export class Importer implements NdjsonSink {
     }
   }
 
-  async #commit(batch: ImportBatch, ready: Prepared): Promise<void> {
-    assert(batch.firstLine === this.#lastLine + 1, 'L3: import batches commit out of order');
+  async #commit(part: ImportPart, lastLine: number, ready: Prepared): Promise<CommittedBatch> {
     if (ready.done !== undefined) {
       try {
         await ready.transaction.commit();
-        return this.#count(ready.done);
+        return ready.done;
       } catch (error) {
         if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
       }
     }
     // The prepared transaction conflicted, most likely with a key in the previous batch. Write the
-    // batch again.
-    const { store } = this.#options;
-    const { result } = await runTransaction(store, { isolation: 'snapshot' }, (tx) =>
-      this.#write(tx, batch),
-    );
-    this.#count(result);
+    // lines again, unless another request with the same key has written them meanwhile.
+    const { store, ledger } = this.#options;
+    const { record } = part;
+    const { result } = await runTransaction(store, { isolation: 'snapshot' }, async (tx) => {
+      const known = 'part' in record ? await ledger?.findPart(tx, record) : undefined;
+      return known ?? (await this.#write(tx, part, lastLine));
+    });
+    return result;
   }
 
-  async #write(withoutAuthorization: Transaction, batch: ImportBatch): Promise<CommittedBatch> {
+  async #write(
+    withoutAuthorization: Transaction,
+    part: ImportPart,
+    lastLine: number,
+  ): Promise<CommittedBatch> {
     const { onDuplicate, ledger, authorize } = this.#options;
     const transaction = authorize(withoutAuthorization);
-    const collection = this.#collectionIn(withoutAuthorization);
-    const results = await this.#insert(transaction, collection, batch);
+    const collection = this.#collectionIn(withoutAuthorization.catalog);
+    const results = await this.#insert(transaction, collection, part);
     const outcomes: Outcome[] = [];
-    for (let i = 0; i < batch.lines.length; i++) {
+    for (let i = 0; i < part.lines.length; i++) {
       const result = results[i];
       if (result === undefined || !('error' in result))
         outcomes.push(result !== undefined && 'isMerged' in result ? 'updated' : 'created');
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
       else if (onDuplicate === 'ignore') outcomes.push('ignored');
-      else outcomes.push(await this.#overwrite(transaction, documentOf(batch, i)));
+      else outcomes.push(await this.#overwrite(transaction, documentOf(part, i)));
     }
-    const done = this.#summary(batch, outcomes);
+    const done = { lastLine, ...this.#summary(part, outcomes) };
     // The error messages may quote plaintext from the input, so they are not stored for an encrypted
     // collection. The number of failed lines is still stored.
     const errors = collection.encryption === undefined ? done.errors : [];
-    ledger?.putRecord(transaction, batch.firstLine, { ...done, errors });
+    ledger?.putRecord(transaction, part.record, { ...done, errors });
     return done;
   }
 
   /**
-   * Looks the collection up again in the transaction's catalog, because a schema change during the
+   * Looks the collection up again in a newer catalog, because a schema change during the
    * import may have replaced it with a rewritten copy.
    */
-  #collectionIn({ catalog }: Transaction): CollectionInfo {
+  #collectionIn(catalog: Catalog): CollectionInfo {
     const { collection } = this.#options;
     return catalog.find(collection.namespace, collection.name) ?? collection;
   }
@@ -397,7 +485,7 @@ export class Importer implements NdjsonSink {
   #insert(
     transaction: Transaction,
     collection: CollectionInfo,
-    { documents }: ImportBatch,
+    { documents }: ImportPart,
   ): Promise<readonly InsertResult[]> {
     return isEncoded(documents)
       ? transaction.insertRows(documents)
@@ -406,7 +494,7 @@ export class Importer implements NdjsonSink {
 
   async #overwrite(transaction: Transaction, document: ValueObject): Promise<Outcome> {
     const { onDuplicate } = this.#options;
-    const collection = this.#collectionIn(transaction);
+    const collection = this.#collectionIn(transaction.catalog);
     const uuid = uuidOfKey(collection, document['_key'] as string);
     try {
       await (onDuplicate === 'replace'
@@ -419,7 +507,7 @@ export class Importer implements NdjsonSink {
     }
   }
 
-  #summary({ lines, refused }: ImportBatch, outcomes: readonly Outcome[]): CommittedBatch {
+  #summary({ lines, refused }: ImportPart, outcomes: readonly Outcome[]): Omit<CommittedBatch, 'lastLine'> {
     const counts = { lines: lines.length, created: 0, updated: 0, ignored: 0, failed: 0 };
     const errors = [...refused.errors];
     outcomes.forEach((outcome, i) => {
@@ -432,18 +520,25 @@ export class Importer implements NdjsonSink {
     counts.lines += refused.count;
     counts.failed += refused.count;
     errors.sort((a, b) => a.line - b.line);
-    return { lastLine: lines.at(-1)!, counts, errors };
+    return { counts, errors };
   }
 
-  #count({ lastLine, counts, errors }: CommittedBatch): void {
-    this.#lastLine = lastLine;
+  #count({ counts, errors }: CommittedBatch): void {
+    this.#isPartlyCommitted = true;
     this.#add(counts, errors);
+  }
+
+  #complete(lastLine: number): void {
+    this.#lastLine = lastLine;
+    this.#isPartlyCommitted = false;
   }
 
   #add(counts: Partial<ImportCounts>, errors: readonly LineError[]): void {
     for (const name of Object.keys(counts) as (keyof ImportCounts)[])
       this.counts[name] += counts[name]!;
-    this.errors.push(...errors.slice(0, this.#options.errorsMax - this.errors.length));
+    if (errors.length === 0) return;
+    this.errors.push(...errors);
+    this.errors.sort((a, b) => a.line - b.line).splice(this.#options.errorsMax);
   }
 
   #refuse(line: number, error: unknown): void {
@@ -459,7 +554,7 @@ export class Importer implements NdjsonSink {
 
 interface Prepared {
   readonly transaction: Transaction;
-  /** The outcome of the batch, or undefined if preparing it failed with a conflict. */
+  /** The outcome of the part, or undefined if preparing it failed with a conflict. */
   readonly done: CommittedBatch | undefined;
 }
 
@@ -467,11 +562,33 @@ type InsertResult = object | { readonly error: unknown } | undefined;
 
 type Outcome = 'created' | 'updated' | 'ignored' | { readonly error: unknown };
 
-function isEncoded(documents: ImportBatch['documents']): documents is EncodedRows {
+function noneRefused(): Refused {
+  return { count: 0, errors: [] };
+}
+
+/** Divides the resent lines of an unfinished batch as its plan prescribes. */
+function pendingParts(
+  unfinished: UnfinishedBatch,
+  { lines, documents, refused }: ImportPart,
+): Pick<ImportBatch, 'parts'> {
+  const byPart = new Map([...unfinished.pending].map((part) => [part, [] as number[]]));
+  lines.forEach((line, i) => byPart.get(unfinished.partOf(line))!.push(i));
+  const parts = [...byPart].map(([part, positions], n) => ({
+    lines: positions.map((i) => lines[i]!),
+    documents: isEncoded(documents)
+      ? documents.select(positions)
+      : positions.map((i) => documents[i]!),
+    refused: n === 0 ? refused : noneRefused(),
+    record: { plan: unfinished.plan, part },
+  }));
+  return { parts };
+}
+
+function isEncoded(documents: Rows): documents is EncodedRows {
   return !Array.isArray(documents);
 }
 
-function documentOf({ documents }: ImportBatch, i: number): ValueObject {
+function documentOf({ documents }: ImportPart, i: number): ValueObject {
   return isEncoded(documents) ? documents.document(i) : documents[i]!;
 }
 

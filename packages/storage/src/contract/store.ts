@@ -19,6 +19,8 @@ import type {
   IdempotencyRecord,
   RowEncoder,
   RowEncoderOptions,
+  RowPart,
+  Rows,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -120,6 +122,14 @@ export interface Store {
    * documents. Use `insertMany` in that case.
    */
   rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined;
+  /**
+   * Divides rows by shard, so that each part can commit in one phase. Rows with equal keys are in the same
+   * part. The division is only a hint: a transaction is correct wherever its rows belong.
+   *
+   * Returns undefined if one shard holds the whole collection, or if an insert involves other entities or
+   * shards, as it does with a unique or global index, a foreign key, or a time series.
+   */
+  splitRows?(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined;
 
   /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
   approximateCount(collection: CollectionInfo): number;

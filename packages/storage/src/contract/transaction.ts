@@ -423,6 +423,20 @@ export interface EncodedRows {
   readonly count: number;
   /** Row number `i`, decoded. */
   document(i: number): ValueObject;
+  /** Returns a copy that has only the rows with these numbers. */
+  select(positions: readonly number[]): EncodedRows;
+}
+
+/** Documents to insert, either parsed or encoded. */
+export type Rows = readonly ValueObject[] | EncodedRows;
+
+/** The rows of a batch that belong to one shard. */
+export interface RowPart {
+  /** A ring token of that shard. */
+  readonly token: bigint;
+  /** The number of each row in the batch, in ascending order. */
+  readonly positions: readonly number[];
+  readonly rows: Rows;
 }
 
 export interface IdempotencyRecord {

@@ -7,6 +7,7 @@ import { CommandWriter } from '../format/command.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import { keysOfRows } from '../transaction/bulk/packed-rows.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import type { Effects } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
@@ -352,9 +353,9 @@ export class Participant implements Shard {
     }
   }
 
-  async #awaitLocksOn({ records, entries, schema }: ShardWriteSet): Promise<void> {
+  async #awaitLocksOn({ records, entries, rows, schema }: ShardWriteSet): Promise<void> {
     const context = this.#context;
-    const target = { keys: [...records, ...entries].map(({ key }) => key) };
+    const target = { keys: rows ? keysOfRows(rows) : [...records, ...entries].map(({ key }) => key) };
     const holders = context.prepared.all.filter(
       (entry) => isSplit(entry) || affects(context, entry, target, schema),
     );

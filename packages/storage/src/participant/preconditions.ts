@@ -6,6 +6,7 @@ import type { OwnedRanges } from '../contract/shard.ts';
 import { keyBytes } from '../format/keys.ts';
 import { coversRanges, hasToken, isWholeRing } from '../format/owned-ranges.ts';
 import { ringRangeOf, tokenOfKey } from '../format/ring-keys.ts';
+import { tokenOfRow } from '../transaction/bulk/packed-rows.ts';
 import type { ParticipantContext } from './context.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { ShardWriteSet } from './write-set.ts';
@@ -35,7 +36,8 @@ export function mustOwnRanges(owned: OwnedRanges, ranges: readonly TokenRange[])
 /** @throws WRITE_CONFLICT unless the shard owns everything that the write set reads or writes. */
 export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): void {
   if (isWholeRing(owned) || writeSet.transfer !== undefined) return;
-  const { records, entries, points, idempotencyRecords, reads, ringRanges } = writeSet;
+  const { records, entries, points, idempotencyRecords, reads, ringRanges, rows } = writeSet;
+  if (rows?.accepted.some((row) => !hasToken(owned, tokenOfRow(rows.keys, row)))) throw moved();
   for (const { key } of records) mustOwnKey(owned, key);
   for (const { key } of entries) mustOwnKey(owned, key);
   for (const { recordKey } of points) mustOwnKey(owned, recordKey);

@@ -7,6 +7,7 @@ import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
 import { withoutRange } from '../format/owned-ranges.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import { TransactionProposal } from '../transaction/commit.ts';
 import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
@@ -22,7 +23,7 @@ import {
   mustOwnStill,
   rangeGivenBy,
 } from './transfer.ts';
-import { effectsOf, encodeWriteSet, type ShardWriteSet } from './write-set.ts';
+import { effectsOf, encodeWriteSet, withRows, type ShardWriteSet } from './write-set.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -56,7 +57,9 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = missing.reduce(catalogAfter, pipeline.catalog);
   mustMatchSchema(catalog, writeSet.schema);
-  const effects = effectsOf(catalog, writeSet);
+  const { rows } = writeSet;
+  const plain = effectsOf(catalog, writeSet);
+  const effects = rows === undefined ? plain : withRows(context, catalog, plain, rows);
   const locks =
     metadataLocks(context, writeSet) ??
     (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
@@ -157,6 +160,8 @@ export function commitProposal(
   const build = (timestamp: Timestamp): BuiltCommand => {
     assert(timestamp > writeSet.after, 'a version is above the timestamps that it depends on');
     const validated = validateWriteSet(context, writeSet);
+    if (writeSet.rows !== undefined && validated.missing.length === 0 && deciding === undefined)
+      return new TransactionProposal(context, validated.effects).buildValidated(timestamp);
     const command = new CommandWriter(timestamp, sizeHint);
     const at = { timestamp, version: timestamp };
     const built = applyWriteSet(context, command, writeSet, validated, at);
@@ -172,6 +177,7 @@ export function prepareProposal(
   writeSet: ShardWriteSet,
 ): Proposal {
   const { keys, prepared } = context;
+  assert(writeSet.rows === undefined, 'packed rows commit in one phase');
   const bytes = encodeWriteSet(writeSet);
   const sizeHint = bytes.length + commandOverhead;
   const build = (timestamp: Timestamp): BuiltCommand => {
@@ -242,6 +248,7 @@ function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: Shar
     bytes += 150 + (body?.length ?? 0) + (committed?.length ?? 0);
   for (const { key, value } of entries) bytes += 8 + key.length + (value?.length ?? 0);
   for (const { blocks } of points) for (const block of blocks) bytes += 100 + block.bytes.length;
+  if (rest.rows !== undefined) bytes += rest.rows.bytes.length + 150 * rest.rows.accepted.length;
   for (const step of definitions) bytes += 32 + step.length;
   return bytes;
 }

@@ -26,6 +26,9 @@ import { encodeOwned, readOwned } from '../format/owned-ranges.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { PendingPoints, type PointWrites } from '../series/pending-points.ts';
+import { BulkInsert } from '../transaction/bulk/bulk-insert.ts';
+import { readPackedRows, unpackRows, writePackedRows, type PackedRows } from '../transaction/bulk/packed-rows.ts';
+import type { ShardContext } from '../transaction/context.ts';
 import { ReadSet } from '../transaction/read-set.ts';
 import type { Effects } from '../transaction/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';
@@ -59,6 +62,8 @@ export interface ShardWriteSet {
   readonly schemaStep?: Uint8Array | undefined;
   /** An encoded `Transfer` of a ring range. If it is present, the write set contains no other writes. */
   readonly transfer?: Uint8Array | undefined;
+  /** A bulk insert, in place of `records` and `entries`. Only a one-phase commit may have one. */
+  readonly rows?: PackedRows | undefined;
 }
 
 export interface RecordWrite {
@@ -101,7 +106,7 @@ export const emptyWriteSet: ShardWriteSet = {
 export function writesAnything(writeSet: ShardWriteSet): boolean {
   const { records, entries, idempotencyRecords, points, schemaStep, transfer } = writeSet;
   const count = records.length + entries.length + idempotencyRecords.length + points.length;
-  return count > 0 || schemaStep !== undefined || transfer !== undefined;
+  return count > 0 || (schemaStep ?? transfer ?? writeSet.rows) !== undefined;
 }
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
@@ -144,6 +149,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
     });
   });
   out.optional(writeSet.transfer);
+  if (writeSet.rows !== undefined) writePackedRows(out, writeSet.rows);
   return out.subarray();
 }
 
@@ -183,6 +189,7 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
       return { recordKey, isCleared, blocks };
     }),
     transfer: from.optional(),
+    ...(from.isAtEnd ? undefined : { rows: readPackedRows(from) }),
   };
 }
 
@@ -233,6 +240,20 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     idempotencyRecords: new Map(writeSet.idempotencyRecords),
     points: writeSet.points.length === 0 ? undefined : PendingPoints.of(writeSet.points),
   };
+}
+
+/** Adds the bulk insert of a write set to its effects. Throws like `effectsOf`. */
+export function withRows(
+  context: ShardContext,
+  catalog: CatalogView,
+  effects: Effects,
+  rows: PackedRows,
+): Effects {
+  const collection = catalog.byId(rows.collectionId) ?? gone('collection');
+  const bulk = new BulkInsert({ version: 0n }, context, collection, unpackRows(collection, rows));
+  effects.writeBuffer.setBulk(bulk);
+  effects.writeBuffer.bytes += bulk.byteLength;
+  return { ...effects, counts: new Map([[collection.id, rows.accepted.length]]) };
 }
 
 /**

@@ -3,3 +3,4 @@ export * from './shard-group.ts';
 export * from './test-store.ts';
 export * from './near-index.ts';
 export * from './failing-engine.ts';
+export { Participant } from '../participant/participant.ts';

@@ -27,6 +27,11 @@ export class TransactionProposal implements Proposal {
 
   build(timestamp: Timestamp): BuiltCommand {
     new Validation(this.#context, this.#effects).run();
+    return this.buildValidated(timestamp);
+  }
+
+  /** Encodes writes that the caller has just validated. */
+  buildValidated(timestamp: Timestamp): BuiltCommand {
     const { bulk } = this.#effects.writeBuffer;
     if (bulk !== undefined) return this.#buildBulk(bulk, timestamp);
     const writer = new EffectsWriter(this.#context, this.#effects);

@@ -12,6 +12,7 @@ import {
 import type { CommandBlock } from '../format/command.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import type { AcceptedRows } from './bulk/packed-rows.ts';
 
 /** A buffered write. The text of its key is computed on demand. */
 abstract class Pending {
@@ -199,6 +200,7 @@ export class WriteBuffer {
 /** The inserts of one batch, stored without an object per row. */
 export interface BulkWrites {
   readonly collection: CollectionInfo;
+  readonly batch: AcceptedRows;
   unpack(record: (each: PendingRecord) => void, entry: (each: PendingEntry) => void): void;
   build(timestamp: Timestamp): BuiltBulk;
   /** Whether any of the records was written after the given log index. */

@@ -14,66 +14,66 @@ import {
   space,
   uuidOffsetInRecordKey,
 } from '../../format/keys.ts';
+import type { VersionCell } from '../../format/record.ts';
 import type { RawEntry } from '../../index/entries.ts';
 import type { Written } from '../../mvcc/recent-writes.ts';
 import type { ShardContext } from '../context.ts';
-import type { TransactionState } from '../state.ts';
 import { PendingEntry, PendingRecord, type BuiltBulk, type BulkWrites } from '../write-buffer.ts';
-import type { RowBatch } from './encoded-rows.ts';
+import type { AcceptedRows } from './packed-rows.ts';
 import { RowEntryWriter, type EntrySink } from './row-entries.ts';
-import type { RowTable } from './row-table.ts';
-
-export interface AcceptedRows {
-  readonly rows: RowBatch;
-  /** The record keys of all rows, one after the other. */
-  readonly keys: Uint8Array;
-  /** The numbers of the rows to be inserted. */
-  readonly accepted: readonly number[];
-  readonly table: RowTable;
-}
 
 /**
- * A batch of inserts, already encoded as the puts of a command: first the records, then the entries of
+ * A batch of inserts, encoded as the puts of a command: first the records, then the entries of
  * each index. `build` fills in the timestamps and checksums of the records.
  */
 export class BulkInsert implements BulkWrites {
   readonly collection: CollectionInfo;
-  readonly #state: TransactionState;
+  readonly batch: AcceptedRows;
+  readonly #cell: VersionCell;
   readonly #context: ShardContext;
-  readonly #batch: AcceptedRows;
-  readonly #puts: PutList;
+  #encoded: PutList | undefined;
   /** For each index, the range of puts that holds its entries. */
   readonly #entries: { readonly index: IndexInfo; readonly first: number; readonly end: number }[] =
     [];
 
   constructor(
-    state: TransactionState,
+    cell: VersionCell,
     shard: ShardContext,
     collection: CollectionInfo,
-    parts: AcceptedRows,
+    batch: AcceptedRows,
   ) {
-    this.#state = state;
+    this.#cell = cell;
     this.#context = shard;
     this.collection = collection;
-    this.#batch = parts;
-    const { rows, accepted } = parts;
-    const perRow = 1 + collection.indexes.length;
-    this.#puts = new PutList(
-      rows.bytes.length + accepted.length * (perRow * 64 + changeBytes) + 1024,
-      accepted.length * perRow,
-    );
-    this.#putRecords();
-    for (const index of collection.indexes) this.#putEntries(index);
+    this.batch = batch;
+  }
+
+  /** Approximates `byteLength` without encoding the puts. */
+  get estimatedBytes(): number {
+    const { rows, accepted } = this.batch;
+    const perRow = 1 + this.collection.indexes.length;
+    return rows.bytes.length + accepted.length * (perRow * 64 + changeBytes);
+  }
+
+  /** The puts are encoded on first use, because a coordinator only passes the rows on to their shard. */
+  get #puts(): PutList {
+    if (this.#encoded !== undefined) return this.#encoded;
+    const { indexes } = this.collection;
+    const count = this.batch.accepted.length * (1 + indexes.length);
+    const puts = new PutList(this.estimatedBytes + 1024, count);
+    this.#putRecords(puts);
+    for (const index of indexes) this.#putEntries(puts, index);
+    return (this.#encoded = puts);
   }
 
   get byteLength(): number {
-    return this.#puts.byteLength + this.#batch.accepted.length * changeBytes;
+    return this.#puts.byteLength + this.batch.accepted.length * changeBytes;
   }
 
   isChangedSince(index: number): boolean {
     const { recent, keyFilters } = this.#context;
     const filter = keyFilters.filterOf(space.record, this.collection.id);
-    const { keys, accepted } = this.#batch;
+    const { keys, accepted } = this.batch;
     return accepted.some((row) => {
       const at = row * recordKeyBytes;
       // A key that is not in the Bloom filter has never been written.
@@ -83,7 +83,7 @@ export class BulkInsert implements BulkWrites {
   }
 
   build(timestamp: Timestamp): BuiltBulk {
-    const { keys, accepted } = this.#batch;
+    const { keys, accepted } = this.batch;
     this.#noteRecords();
     const writes = this.#puts.finish();
     const { places } = writes;
@@ -101,9 +101,10 @@ export class BulkInsert implements BulkWrites {
   }
 
   unpack(record: (each: PendingRecord) => void, entry: (each: PendingEntry) => void): void {
-    const { rows, keys, accepted } = this.#batch;
+    const { rows, keys, accepted } = this.batch;
     const { collection } = this;
-    const { cell } = this.#state;
+    const cell = this.#cell;
+    const puts = this.#puts;
     for (const row of accepted) {
       const key = keys.subarray(row * recordKeyBytes, (row + 1) * recordKeyBytes);
       const [start, end, keyStart, keyEnd] = rows.fieldsOf(row);
@@ -124,35 +125,35 @@ export class BulkInsert implements BulkWrites {
     }
     for (const { index, first, end } of this.#entries)
       for (let i = first; i < end; i++) {
-        const { key, value } = this.#puts.at(i);
+        const { key, value } = puts.at(i);
         entry(new PendingEntry(key, { index, existed: false, value }));
       }
   }
 
-  #putRecords(): void {
-    const { rows, keys, accepted } = this.#batch;
+  #putRecords(puts: PutList): void {
+    const { rows, keys, accepted } = this.batch;
     const { bytes, fields, stride } = rows;
     for (const row of accepted) {
       const start = fields[row * stride]!;
       const end = fields[row * stride + 1]!;
-      this.#puts.addRecord(keys, row * recordKeyBytes, bytes, start, end);
+      puts.addRecord(keys, row * recordKeyBytes, bytes, start, end);
     }
   }
 
-  #putEntries(index: IndexInfo): void {
-    const { rows, keys, accepted } = this.#batch;
+  #putEntries(puts: PutList, index: IndexInfo): void {
+    const { rows, keys, accepted } = this.batch;
     const { encoderOf, keys: space } = this.#context;
     const writer = new RowEntryWriter(encoderOf(index), space.shard, rows);
-    const first = this.#puts.count;
+    const first = puts.count;
     const owner = recordKeyBytes - ownerBytes;
-    for (const row of accepted) writer.write(row, keys, row * recordKeyBytes + owner, this.#puts);
-    this.#entries.push({ index, first, end: this.#puts.count });
+    for (const row of accepted) writer.write(row, keys, row * recordKeyBytes + owner, puts);
+    this.#entries.push({ index, first, end: puts.count });
   }
 
   #noteRecords(): void {
     const { keyFilters, pages } = this.#context;
     const { id } = this.collection;
-    const { keys, accepted } = this.#batch;
+    const { keys, accepted } = this.batch;
     const filter = keyFilters.filterOf(space.record, id);
     if (filter !== undefined) {
       for (const row of accepted)
@@ -168,7 +169,7 @@ export class BulkInsert implements BulkWrites {
     const textOf = (i: number): ReturnType<typeof keyText> =>
       keyText(bytes.subarray(places[4 * i], places[4 * i + 1]));
     const count = places.length / 4;
-    const { table } = this.#batch;
+    const { table } = this.batch;
     const prefixes = this.#prefixes();
     return {
       get text() {

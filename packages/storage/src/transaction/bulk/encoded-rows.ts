@@ -2,12 +2,19 @@ import { utf8Decode, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { EncodedRows } from '../../contract/transaction.ts';
 import { decodeValue } from '../../format/codec/decode.ts';
+import { recordKeyBytes } from '../../format/keys.ts';
 
 /**
  * The number of fixed offsets per row in `RowBatch.fields`: the start and end of the body, and the start
  * and end of the key's text.
  */
 export const rowFields = 4;
+
+/** The record keys that rows have in a collection, one after the other. */
+export interface RecordKeys {
+  readonly collectionId: number;
+  readonly keys: Uint8Array;
+}
 
 /** The output of a `RowEncoder`: encoded bodies in one buffer, with their offsets. */
 export class RowBatch implements EncodedRows {
@@ -27,6 +34,8 @@ export class RowBatch implements EncodedRows {
    * `fields`.
    */
   readonly wanted: ReadonlyMap<string, number>;
+  /** Set if the keys are already known. Computing them takes two hashes per row. */
+  readonly recordKeys: RecordKeys | undefined;
 
   constructor(parts: {
     readonly collection: CollectionInfo;
@@ -35,7 +44,9 @@ export class RowBatch implements EncodedRows {
     readonly fields: Int32Array;
     readonly isMade: Uint8Array;
     readonly wanted: ReadonlyMap<string, number>;
+    readonly recordKeys?: RecordKeys | undefined;
   }) {
+    this.recordKeys = parts.recordKeys;
     this.collection = parts.collection;
     this.count = parts.count;
     this.bytes = parts.bytes;
@@ -58,6 +69,36 @@ export class RowBatch implements EncodedRows {
 
   document(i: number): ValueObject {
     return decodeValue(this.bytes, this.fields[i * this.stride]!) as ValueObject;
+  }
+
+  /** @param known The record keys of all rows of this batch, which the copy then keeps. */
+  select(positions: readonly number[], known?: RecordKeys): RowBatch {
+    const { stride, collection, wanted } = this;
+    const count = positions.length;
+    let length = 0;
+    for (const row of positions)
+      length += this.fields[row * stride + 1]! - this.fields[row * stride]!;
+    const bytes = new Uint8Array(length);
+    const fields = new Int32Array(count * stride);
+    const isMade = new Uint8Array(count);
+    const keys = new Uint8Array(known === undefined ? 0 : count * recordKeyBytes);
+    for (let i = 0, at = 0; i < count; i++) {
+      const row = positions[i]!;
+      const start = this.fields[row * stride]!;
+      const end = this.fields[row * stride + 1]!;
+      bytes.set(this.bytes.subarray(start, end), at);
+      for (let j = 0; j < stride; j++) {
+        const offset = this.fields[row * stride + j]!;
+        fields[i * stride + j] = offset < 0 ? offset : offset - start + at;
+      }
+      isMade[i] = this.isMade[row]!;
+      if (known !== undefined)
+        for (let j = 0; j < recordKeyBytes; j++)
+          keys[i * recordKeyBytes + j] = known.keys[row * recordKeyBytes + j]!;
+      at += end - start;
+    }
+    const recordKeys = known && { collectionId: known.collectionId, keys };
+    return new RowBatch({ collection, count, bytes, fields, isMade, wanted, recordKeys });
   }
 
   key(i: number): string {

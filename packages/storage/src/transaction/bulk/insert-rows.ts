@@ -4,6 +4,7 @@ import { setU32 } from '../../format/codec/integers.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { RefusedRow } from '../../contract/transaction.ts';
 import { keyText, recordKeyBytes, space, uuidOffsetInRecordKey } from '../../format/keys.ts';
+import type { TransactionContext } from '../context.ts';
 import { keyExists } from '../document.ts';
 import type { TransactionState } from '../state.ts';
 import { BulkInsert } from './bulk-insert.ts';
@@ -36,7 +37,7 @@ export async function insertRows(
   collection: CollectionInfo,
   rows: RowBatch,
 ): Promise<(RefusedRow | undefined)[]> {
-  const keys = recordKeysOf(state, collection, rows);
+  const keys = recordKeysOf(state.context, collection, rows);
   const isTaken = new Uint8Array(rows.count);
   await markStored(state, collection, { rows, keys, isTaken });
   const table = new RowTable(keys);
@@ -55,14 +56,15 @@ export async function insertRows(
     refused.push({ error: keyExists(collection, rows.key(i)) });
   }
   if (accepted.length > 0) {
-    const bulk = new BulkInsert(state, state.context.home, collection, {
+    const bulk = new BulkInsert(state.cell, state.context.home, collection, {
       rows,
       keys,
       accepted,
       table,
     });
     state.writeBuffer.setBulk(bulk);
-    state.writeBuffer.bytes += bulk.byteLength;
+    state.writeBuffer.bytes +=
+      state.context.shard === undefined ? bulk.estimatedBytes : bulk.byteLength;
     state.writes += accepted.length;
     state.addCount(collection.id, accepted.length);
   }
@@ -76,11 +78,12 @@ const lowWord = tokenWords[0] === 1 ? 0 : 1;
 const uuidText = new Uint8Array(36);
 
 /** The record keys of all rows, one after the other. */
-function recordKeysOf(
-  { context }: TransactionState,
+export function recordKeysOf(
+  context: TransactionContext,
   collection: CollectionInfo,
-  { bytes, fields, stride, count }: RowBatch,
+  { bytes, fields, stride, count, recordKeys }: RowBatch,
 ): Uint8Array {
+  if (recordKeys?.collectionId === collection.id) return recordKeys.keys;
   const prefix = context.keys.owned(space.record, collection.id);
   const out = new Uint8Array(count * recordKeyBytes);
   const { uuidNamespace, colocatedIn } = collection;

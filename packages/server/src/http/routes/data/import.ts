@@ -67,6 +67,7 @@ export const importRoutes: readonly Route[] = [
       const describe = (error: Error): Error => importer.failure(error);
       const lineBytesMax = config.limits.bodyBytesMax;
       const reader = new NdjsonReader({ lineBytesMax, limits });
+      let isInterrupted = true;
       try {
         try {
           for await (const chunk of ctx.stream([ndjsonType, 'application/jsonl'])) {
@@ -76,9 +77,10 @@ export const importRoutes: readonly Route[] = [
             ctx.awaitClient();
           }
           reader.finishTo(importer);
+          isInterrupted = false;
         } finally {
           ctx.awaitCommits(describe);
-          await importer.finish();
+          await importer.finish({ isInterrupted });
         }
       } catch (error) {
         throw importer.failure(error);

@@ -36,7 +36,6 @@ import {
   type TransactionOptions,
 } from '@themisdb/storage';
 import {
-  buildIndex,
   checkInsert,
   claimOf,
   isFarAhead,
@@ -70,6 +69,7 @@ import { DistributedReader } from './read/reader.ts';
 import type { ShardStates } from './read/shard-states.ts';
 import { highest, SnapshotProvider } from './read/snapshot-provider.ts';
 import { statisticsOver } from './read/statistics.ts';
+import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 
 export interface CoordinatorOptions {
@@ -114,6 +114,7 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #resolver: Resolver;
   readonly #changes: ChangeWatch;
   readonly #schema: SchemaChanges;
+  readonly #indexBuilder: IndexBuilder;
   readonly #context: TransactionContext;
   /** The shards whose log is known to record their ring ranges. */
   readonly #recordedOwners = new Set<number>();
@@ -138,6 +139,11 @@ export class Coordinator implements Store, ChangeFeed {
     this.#context = this.#makeContext(
       new TransactionCommitter({ first, snapshots, twoPhaseCommit }),
     );
+    this.#indexBuilder = new IndexBuilder({
+      ...this.#viewDeps,
+      context: this.#context,
+      map: () => this.shardMap,
+    });
     this.#schema = this.#makeSchema(new SchemaCommitter({ env, shards, first, snapshots }));
     this.#changes = new ChangeWatch(shards);
     this.#resolver = new Resolver({
@@ -182,6 +188,7 @@ export class Coordinator implements Store, ChangeFeed {
   addReplica(store: Store): void {
     const replica = store as ShardStore;
     replica.participant.serveFragments(this.fragments);
+    replica.participant.serveBackfills((request) => this.#indexBuilder.runBatch(request));
     this.#replicas.set(replica.participant.id, replica);
   }
 
@@ -593,7 +600,6 @@ export class Coordinator implements Store, ChangeFeed {
 
   #makeSchema(committer: SchemaCommitter): SchemaChanges {
     const { context } = this.#first;
-    const count = (id: number): number => this.#countOf(id);
     return new SchemaChanges({
       indexKinds: context.indexKinds,
       ids: context.ids,
@@ -602,7 +608,9 @@ export class Coordinator implements Store, ChangeFeed {
       commit: (step) => committer.commit(step),
       checkInsert: (collection, document) => checkInsert(context, collection, document),
       fillIndex: (index, onProgress) =>
-        buildIndex({ context: this.#context, count }, index, onProgress),
+        this.#indexBuilder.fill(index, (done) =>
+          onProgress?.(done, Math.max(done, this.#countOf(index.collectionId))),
+        ),
       indexLoaded: async (index) => {
         await Promise.all(this.#held.map((store) => store.context.inMemoryIndexes.loaded(index)));
       },

@@ -84,7 +84,7 @@ export { ShardStore } from './store.ts';
 export { packRows, type PackedRows } from './transaction/bulk/packed-rows.ts';
 export { splitRows } from './transaction/bulk/split-rows.ts';
 export { type TransactionContext } from './transaction/context.ts';
-export { buildIndex } from './transaction/index-build.ts';
+export { backfillBatch, backfillRange, mustExist } from './transaction/index-build.ts';
 export { ReadSet } from './transaction/read-set.ts';
 export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';

@@ -1,8 +1,10 @@
 import { hasCode } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
 import type {
+  BackfillRequest,
   DecideRequest,
   Freshness,
+  IndexedBatch,
   Outcome,
   participantOf,
   ReadRequest,
@@ -130,6 +132,10 @@ export class LeaderShard implements Shard {
 
   abort(id: string): Promise<void> {
     return this.#participant.abort(id);
+  }
+
+  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
+    return this.#participant.backfill(request);
   }
 
   forget(ids: readonly string[]): Promise<void> {

@@ -1,7 +1,9 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
+  BackfillRequest,
   DecideRequest,
+  IndexedBatch,
   Outcome,
   ReadRequest,
   ReadResult,
@@ -147,6 +149,10 @@ export class ShardClient implements Shard {
 
   forget(ids: readonly string[]): Promise<void> {
     return this.#call('forget', ids, (shard) => shard.forget(ids), same);
+  }
+
+  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
+    return this.#call('backfill', request, (shard) => shard.backfill(request), same);
   }
 
   async #call<Name extends Method, Result>(

@@ -6,11 +6,13 @@ import {
   decodeWriteSet,
   encodeOwned,
   encodeWriteSet,
+  type BackfillRequest,
   type DecideRequest,
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
   type Freshness,
+  type IndexedBatch,
   type Outcome,
   type ReadRequest,
   type RecordHit,
@@ -79,6 +81,7 @@ export interface ShardMethods {
   next: [number, Page];
   /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
+  backfill: [BackfillRequest, IndexedBatch | undefined];
 }
 
 export type Method = keyof ShardMethods;
@@ -199,6 +202,10 @@ export const methods: {
   run: [c.struct({ ...onState, collection: c.count, fragment: c.value }), page],
   next: [c.count, page],
   release: [c.list(c.count), c.nothing],
+  backfill: [
+    c.struct({ collection: c.count, index: c.count, gte: c.bytes, lt: c.bytes, rows: c.count }),
+    c.optional(c.struct<IndexedBatch>({ rows: c.count, bytes: c.count, last: c.optional(c.bytes) })),
+  ],
 };
 
 const methodNames = Object.keys(methods) as Method[];

@@ -155,6 +155,7 @@ export class ShardServer implements ShardService {
     abort: (id, { shard }) => this.#shard(shard).abort(id),
     outcome: (id, { shard }) => this.#shard(shard).outcome(id),
     forget: (ids, { shard }) => this.#shard(shard).forget(ids),
+    backfill: (request, { shard }) => this.#shard(shard).backfill(request),
     confirm: (state) => this.#use(state).state.confirm(),
     get: (on) => this.#state(on).get(on.keys),
     edges: (on) => this.#state(on).edges(on.collection, on.request),

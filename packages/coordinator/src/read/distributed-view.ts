@@ -244,6 +244,14 @@ export class DistributedView implements TransactionView, KvSnapshot {
     }
   }
 
+  narrowScan(read: KeyRange): void {
+    if (this.#fixed !== undefined) return;
+    const shards = [...this.#reads.keys()];
+    assert(shards.length <= 1, 'a scan without a snapshot reads one shard');
+    this.#reads.clear();
+    for (const shard of shards) this.#recordRange(shard, read, this.ringOf(ownerOf(read.gte)));
+  }
+
   pin(ringRanges: readonly TokenRange[] = wholeRing): Promise<void> | undefined {
     if (this.#fixed !== undefined) return undefined;
     const isSpread = this.#joined.size > 1;

@@ -166,10 +166,12 @@ export interface TransactionView {
   readonly timestamp: Timestamp;
   readonly catalog: CatalogView;
   snapshot(): KvSnapshot;
-  /** See `Transaction.validate`. Single-shard views omit this method and the next two. */
+  /** See `Transaction.validate`. Single-shard views omit this method and the next three. */
   validate?(): Promise<void> | undefined;
   pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
   refreshCatalog?(hasWrites: boolean): void;
+  /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
+  narrowScan?(read: { readonly gte: Uint8Array; readonly lt: Uint8Array }): void;
   /** Returns the shard that owns a ring token. Absent if there is only one shard. */
   shardOf?(token: bigint): number;
 }

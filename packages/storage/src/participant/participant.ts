@@ -1,7 +1,7 @@
 import { assert, Cancellation, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ChangeLog } from '../changes/change-log.ts';
-import type { OwnedRanges, OwnershipChange } from '../contract/shard.ts';
+import type { BackfillRequest, IndexedBatch, OwnedRanges, OwnershipChange } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
@@ -57,6 +57,7 @@ const changeWaitMs = 2000;
  */
 export class Participant implements Shard {
   #fragments: FragmentHost | undefined;
+  #backfill: Shard['backfill'] | undefined;
   #checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
   readonly #changes: ChangeLog;
@@ -84,6 +85,11 @@ export class Participant implements Shard {
   /** Runs query fragments on `host`, which is the coordinator of this node. */
   serveFragments(host: FragmentHost): void {
     this.#fragments = host;
+  }
+
+  /** Runs the batches of index builds with `run`, which the coordinator of this node provides. */
+  serveBackfills(run: Shard['backfill']): void {
+    this.#backfill = run;
   }
 
   /** Registers a check that throws to refuse a change of the ring ranges that this shard owns. */
@@ -332,6 +338,12 @@ export class Participant implements Shard {
       return { command: command.finish(), written: [], applied };
     };
     await pipeline.submit({ build, sizeHint: known.length * 64 });
+  }
+
+  async backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
+    this.#mustLead();
+    if (this.#backfill !== undefined) return await this.#backfill(request);
+    throw themisError('NO_LEADER', { message: `the leader of shard ${this.id} is still starting` });
   }
 
   async #submit(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {

@@ -4,7 +4,7 @@ import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/in-memory-index.ts';
-import type { OwnedRanges } from '../contract/shard.ts';
+import type { BackfillRequest, IndexedBatch, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { ShardWriteSet } from './write-set.ts';
@@ -74,6 +74,12 @@ export interface Shard {
   outcome(id: string): Promise<Outcome>;
   /** Deletes the decisions of transactions that all participants have applied. */
   forget(ids: readonly string[]): Promise<void>;
+
+  /**
+   * Runs one batch of an index build on the leader's node. The keys carry the prefix `virtualShard`.
+   * Idempotent; returns undefined if the batch has to be repeated.
+   */
+  backfill(request: BackfillRequest): Promise<IndexedBatch | undefined>;
 }
 
 export interface ReadRequest {

@@ -4,20 +4,22 @@ import {
   equalBytes,
   hasCode,
   isThemisError,
+  type Env,
   type Value,
 } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
 import type { IndexProgress } from '../catalog/schema-changes.ts';
-import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { IndexedBatch } from '../contract/shard.ts';
 import { decodeValue } from '../format/codec/decode.ts';
 import { valueAt } from '../format/codec/path-reader.ts';
 import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
 import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
+import type { KeyRange } from '../index/range.ts';
 import type { TransactionContext } from './context.ts';
-import { after } from './read-set.ts';
 import { TransactionState } from './state.ts';
 import { PendingEntry } from './write-buffer.ts';
 
@@ -27,16 +29,11 @@ export interface IndexFiller {
   readonly count: (collectionId: number) => number;
 }
 
-interface IndexedBatch {
-  readonly rows: number;
-  readonly bytes: number;
-  /** The key of the last record in the batch, or undefined at the end of the collection. */
-  readonly last: Uint8Array | undefined;
-}
-
 const batchRowsFirst = 32;
 const batchRowsMax = 1000;
 const batchBytesMax = 4 * 1024 * 1024;
+/** Slow batches are made smaller, so that a batch on another node ends well within the timeout of its RPC. */
+const batchMsMax = 500;
 const zero = new Uint8Array(1);
 
 /**
@@ -63,37 +60,58 @@ export async function buildIndex(
   index: IndexInfo,
   onProgress: IndexProgress | undefined,
 ): Promise<void> {
-  const { gte, lt } = rangeOf(context.keys.owned(space.record, index.collectionId));
+  const all = rangeOf(context.keys.owned(space.record, index.collectionId));
+  let done = 0;
+  await backfillRange(context.env.clock, all, async (range, rows) => {
+    const batch = await backfillBatch(context, index, range, rows);
+    if (batch === undefined) return undefined;
+    done += batch.rows;
+    onProgress?.(done, Math.max(done, count(index.collectionId)));
+    return batch;
+  });
+}
+
+/** Backfills a range of record keys, in batches whose size adapts to conflicts, bytes and time. */
+export async function backfillRange(
+  clock: Env['clock'],
+  { gte, lt }: KeyRange,
+  runBatch: (range: KeyRange, rows: number) => Promise<IndexedBatch | undefined>,
+): Promise<void> {
   let from = gte;
   let rows = batchRowsFirst;
-  let done = 0;
   for (;;) {
-    const batch = await tryBatch(context, index, { gte: from, lt }, rows);
-    if (batch === 'conflict') {
+    const startMs = clock.monotonicMs();
+    const batch = await runBatch({ gte: from, lt }, rows);
+    if (batch === undefined) {
       rows = Math.max(1, rows >> 2);
       continue;
     }
-    done += batch.rows;
-    onProgress?.(done, Math.max(done, count(index.collectionId)));
     if (batch.last === undefined) return;
     assert(compareBytes(batch.last, from) >= 0, 'invariant 3: the backfill advances in key order');
     from = new Uint8Array([...batch.last, ...zero]);
-    rows = Math.min(batchRowsMax, rows * 4, Math.ceil((rows * batchBytesMax) / batch.bytes));
+    const byTime = Math.max(batchRowsFirst, (rows * batchMsMax) / (clock.monotonicMs() - startMs));
+    const byBytes = (rows * batchBytesMax) / batch.bytes;
+    rows = Math.ceil(Math.min(batchRowsMax, rows * 4, byBytes, byTime));
   }
 }
 
-async function tryBatch(
+/** Indexes the first `rows` records of a range in one transaction. Returns undefined after a conflict. */
+export async function backfillBatch(
   context: TransactionContext,
   index: IndexInfo,
-  range: { readonly gte: Uint8Array; readonly lt: Uint8Array },
+  range: KeyRange,
   rows: number,
-): Promise<IndexedBatch | 'conflict'> {
+): Promise<IndexedBatch | undefined> {
   const state = new TransactionState(context, {});
   let status: 'committed' | 'rolled-back' = 'rolled-back';
   try {
-    const current = mustExist(state, index);
+    const current = mustExist(state.view.catalog, index);
     const records = await readBatch(state, range, rows);
-    await bufferEntries(state, current, records);
+    await bufferEntries(state, current, records).catch(async (error: unknown) => {
+      // A record and a claim on different shards prove a violation only if both are still current.
+      await state.view.validate?.();
+      throw error;
+    });
     if (!state.writeBuffer.isEmpty) await context.commit(state);
     status = 'committed';
     const isEnd = records.length < rows;
@@ -104,7 +122,7 @@ async function tryBatch(
       last: isEnd ? undefined : records[records.length - 1]!.key,
     };
   } catch (error) {
-    if (hasCode(error, 'WRITE_CONFLICT')) return 'conflict';
+    if (hasCode(error, 'WRITE_CONFLICT')) return undefined;
     throw error;
   } finally {
     state.end(status);
@@ -112,8 +130,8 @@ async function tryBatch(
 }
 
 /** Returns the current definition of the index, because truncation changes its `claimsId`. */
-function mustExist(state: TransactionState, index: IndexInfo): IndexInfo {
-  const collection = state.view.catalog.byId(index.collectionId);
+export function mustExist(catalog: Catalog, index: IndexInfo): IndexInfo {
+  const collection = catalog.byId(index.collectionId);
   const current = collection?.indexes.find(({ id }) => id === index.id);
   if (current !== undefined) return current;
   throw themisError('INDEX_NOT_FOUND', {
@@ -123,19 +141,16 @@ function mustExist(state: TransactionState, index: IndexInfo): IndexInfo {
 
 async function readBatch(
   state: TransactionState,
-  range: { readonly gte: Uint8Array; readonly lt: Uint8Array },
+  { gte, lt }: KeyRange,
   rows: number,
 ): Promise<KvEntry[]> {
   const records: KvEntry[] = [];
   const options = { snapshot: state.snapshot(), limit: rows, batchEntries: rows };
-  for await (const batch of state.context.engine.scan(range, options)) records.push(...batch);
+  for await (const batch of state.context.engine.scan({ gte, lt }, options)) records.push(...batch);
   for (const { value } of records) checkEnvelope(value);
-  const last = records[records.length - 1];
-  const isEnd = records.length < rows;
-  state.reads!.addRange({
-    gte: keyText(range.gte),
-    lt: isEnd ? keyText(range.lt) : after(keyText(last!.key)),
-  });
+  const end = records.length < rows ? lt : new Uint8Array([...records.at(-1)!.key, ...zero]);
+  state.reads!.addRange({ gte: keyText(gte), lt: keyText(end) });
+  state.view.narrowScan?.({ gte, lt: end });
   return records;
 }
 

@@ -1,5 +1,6 @@
 import { assert, makeObject, type ValueObject } from '@themisdb/base';
 import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/sharding';
+import { hasPlacedEntries } from '../../catalog/persistent-index.ts';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { RowPart, Rows } from '../../contract/transaction.ts';
 import type { TransactionContext } from '../context.ts';
@@ -40,7 +41,7 @@ function areRowsIndependent(context: TransactionContext, collection: CollectionI
   return (
     collection.model !== 'timeseries' &&
     context.rulesOf(collection)?.afterWrite === undefined &&
-    !collection.indexes.some(({ unique }) => unique)
+    !collection.indexes.some(hasPlacedEntries)
   );
 }
 

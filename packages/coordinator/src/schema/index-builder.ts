@@ -1,0 +1,96 @@
+import { hasCode } from '@themisdb/base';
+import type { ShardMap } from '@themisdb/sharding';
+import type { BackfillRequest, IndexedBatch, IndexInfo, Shard } from '@themisdb/storage';
+import {
+  backfillBatch,
+  backfillRange,
+  mustExist,
+  onShard,
+  partsOfRange,
+  rangeOf,
+  ringRangeOf,
+  space,
+  virtualShard,
+  type CatalogView,
+  type KeyRange,
+  type TransactionContext,
+} from '@themisdb/storage/internal';
+import { allOrFirstError } from '../read/distributed-view.ts';
+
+export interface IndexBuilderDeps {
+  readonly context: TransactionContext;
+  readonly shards: ReadonlyMap<number, Shard>;
+  map(): ShardMap;
+  catalog(): CatalogView;
+  syncCatalog(): Promise<void> | undefined;
+}
+
+/** The number of ring ranges that are backfilled at a time, which bounds the load of a build. */
+const concurrentRangesMax = 8;
+
+/**
+ * Backfills an index on the leaders of the shards; see `buildIndex` for the protocol. The node that changes
+ * the schema keeps only a position in each ring range, and sends each batch to the leader that owns it.
+ *
+ * A batch is an ordinary transaction of that leader's node, so it is correct on any node and may be
+ * repeated. If the shard map is out of date or the leader changes, the batch merely reads remotely.
+ */
+export class IndexBuilder {
+  readonly #deps: IndexBuilderDeps;
+
+  constructor(deps: IndexBuilderDeps) {
+    this.#deps = deps;
+  }
+
+  /** @param onProgress Receives the number of records that have been indexed so far. */
+  async fill(index: IndexInfo, onProgress: (done: number) => void): Promise<void> {
+    const { context, map } = this.#deps;
+    const { gte, lt } = rangeOf(context.keys.owned(space.record, index.collectionId));
+    const waiting = partsOfRange(map(), gte, lt);
+    let done = 0;
+    let failure: { readonly error: unknown } | undefined;
+    const runBatch = async (range: KeyRange, rows: number): Promise<IndexedBatch | undefined> => {
+      if (failure !== undefined) throw failure.error;
+      const batch = await this.#send(index, range, rows);
+      if (batch !== undefined) onProgress((done += batch.rows));
+      return batch;
+    };
+    const work = async (): Promise<void> => {
+      try {
+        for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
+          const range = { gte: onShard(part.gte, virtualShard), lt: onShard(part.lt, virtualShard) };
+          await backfillRange(context.env.clock, range, runBatch);
+        }
+      } catch (error) {
+        throw (failure ??= { error }).error;
+      }
+    };
+    await allOrFirstError(Array.from({ length: concurrentRangesMax }, work));
+  }
+
+  /** Implements `Shard.backfill` on this node. */
+  async runBatch(request: BackfillRequest): Promise<IndexedBatch | undefined> {
+    const { context, catalog, syncCatalog } = this.#deps;
+    const find = (): IndexInfo | undefined =>
+      catalog()
+        .byId(request.collection)
+        ?.indexes.find(({ id }) => id === request.index);
+    if (find() === undefined) await syncCatalog();
+    // If the index is still unknown, it was dropped, which the caller notices before its next batch.
+    const index = find();
+    return index && (await backfillBatch(context, index, request, request.rows));
+  }
+
+  async #send(index: IndexInfo, range: KeyRange, rows: number): Promise<IndexedBatch | undefined> {
+    const { shards, map, catalog } = this.#deps;
+    mustExist(catalog(), index);
+    const shard = shards.get(map().shardOf(ringRangeOf(range.gte, range.lt)!.start))!;
+    const request = { ...range, collection: index.collectionId, index: index.id, rows };
+    try {
+      return await (shard.isLocal ? this.runBatch(request) : shard.backfill(request));
+    } catch (error) {
+      if (hasCode(error, 'UNKNOWN_OUTCOME')) return undefined;
+      throw error;
+    }
+  }
+}

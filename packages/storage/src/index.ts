@@ -41,6 +41,7 @@ export {
 } from './transaction/run.ts';
 export { waitUntil } from './transaction/retry-priority.ts';
 export { mergeSorted } from './transaction/merge-sorted.ts';
+export { asksCollectionVersion } from './participant/state-reader.ts';
 export { participantOf, preparedOn } from './store.ts';
 export { looksLikeSeconds, timeOf as pointTime } from './series/check-points.ts';
 export { isRetention, oldestKept } from './series/retention.ts';

@@ -55,7 +55,11 @@ export function list<T>(item: Codec<T>): Codec<readonly T[]> {
       out.varint(items.length);
       for (const each of items) item.write(out, each);
     },
-    read: (from) => Array.from({ length: from.varint() }, () => item.read(from)),
+    read(from) {
+      const items: T[] = [];
+      for (let left = from.varint(); left > 0; left--) items.push(item.read(from));
+      return items;
+    },
   };
 }
 

@@ -12,6 +12,7 @@ import type {
   Shard,
   ShardSnapshot,
   ShardWriteSet,
+  SnapshotHead,
   Timestamp,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -88,6 +89,10 @@ export class LeaderShard implements Shard {
     this.calls++;
     await this.#begin();
     return this.#participant.open(readTimestamp, absent);
+  }
+
+  pinCopy(head: SnapshotHead): ShardSnapshot | undefined {
+    return this.#leadership.isMember ? this.#participant.pinCopy(head) : undefined;
   }
 
   async changed(after: Timestamp): Promise<Timestamp> {

@@ -1,16 +1,17 @@
 import { equalBytes, hasCode, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type {
-  EdgeLists,
-  EdgeRequest,
-  OwnedRanges,
-  ReadRequest,
-  RecordHit,
-  SchemaVersions,
-  SearchRequest,
-  ShardSnapshot,
-  Timestamp,
+import {
+  asksCollectionVersion,
+  type EdgeLists,
+  type EdgeRequest,
+  type OwnedRanges,
+  type ReadRequest,
+  type RecordHit,
+  type SchemaVersions,
+  type SearchRequest,
+  type ShardSnapshot,
+  type Timestamp,
 } from '@themisdb/storage';
 import type { NodeCalls } from './node-calls.ts';
 import {
@@ -36,16 +37,25 @@ export interface RemotePin {
    * `ReadRequest.prefetch`.
    */
   readonly prefetched?: (ReadRequest['prefetch'] & { readonly chunk: Uint8Array }) | undefined;
+  /** The same state in this node's replica. See `Shard.pinCopy`. */
+  readonly copy?: ShardSnapshot | undefined;
   isReleased?: boolean;
 }
 
-/** Reads a shard snapshot that another node keeps open for this one. See `ShardSnapshot`. */
+/**
+ * Reads a shard snapshot that another node keeps open for this one. See `ShardSnapshot`.
+ *
+ * If this node's replica has the same state, it serves keys, ranges and edges without an RPC. Fragments and
+ * searches always run on the other node, so that the nodes share their work.
+ */
 export class RemoteState implements ShardSnapshot {
   readonly index: number;
   readonly timestamp: Timestamp;
   readonly historyStart: Timestamp;
   readonly owned: OwnedRanges;
+  readonly isLogPrefix: boolean;
   readonly #pin: RemotePin;
+  readonly #copy: ShardSnapshot | undefined;
   readonly #on: { readonly state: number; readonly schema: SchemaVersions };
 
   constructor(pin: RemotePin, schema: SchemaVersions = new Map()) {
@@ -54,7 +64,9 @@ export class RemoteState implements ShardSnapshot {
     this.timestamp = handle.timestamp;
     this.historyStart = handle.historyStart;
     this.owned = handle.owned;
+    this.isLogPrefix = handle.isLogPrefix;
     this.#pin = pin;
+    this.#copy = pin.copy?.withSchema(schema);
     this.#on = { state: handle.state, schema };
   }
 
@@ -63,14 +75,21 @@ export class RemoteState implements ShardSnapshot {
   }
 
   get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+    // Only the leader tracks the versions of collections.
+    if (this.#copy !== undefined && !asksCollectionVersion(keys)) return this.#copy.get(keys);
     return this.#call('get', { ...this.#on, keys }) as Promise<(Uint8Array | undefined)[]>;
   }
 
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {
+    if (this.#copy !== undefined) return this.#copy.edges(collection, request);
     return this.#call('edges', { ...this.#on, collection, request });
   }
 
-  async *scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[]> {
+  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]> {
+    return this.#copy?.scan(range, options) ?? this.#scanRemotely(range, options);
+  }
+
+  async *#scanRemotely(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[]> {
     const { prefetched } = this.#pin;
     const { gte, lt } = range;
     if (
@@ -119,6 +138,7 @@ export class RemoteState implements ShardSnapshot {
     const pin = this.#pin;
     if (pin.isReleased !== true) pin.calls.release(pin.node, pin.handle.state);
     pin.isReleased = true;
+    pin.copy?.release();
   }
 
   /** Fetches one page ahead, so that the other node works while the caller processes a page. */

@@ -70,7 +70,7 @@ export class ShardClient implements Shard {
         request,
         (shard) => shard.read(request),
         ({ handle, values, prefetched: chunk }, node) => ({
-          state: this.#remote(node, handle, chunk && { ...request.prefetch!, chunk }),
+          state: this.#remote(node, handle, { prefetched: chunk && { ...request.prefetch!, chunk } }),
           values: values as ReadResult['values'],
         }),
       );
@@ -92,7 +92,8 @@ export class ShardClient implements Shard {
       'open',
       { readTimestamp, absent },
       (shard) => shard.open(readTimestamp, absent),
-      (handle, node) => this.#remote(node, handle),
+      (handle, node) =>
+ this.#remote(node, handle, { copy: this.#options.locals.get(this.id)?.pinCopy?.(handle) }),
     );
   }
 
@@ -197,13 +198,13 @@ export class ShardClient implements Shard {
     return this.#options.locals.get(this.id)!;
   }
 
-  #remote(node: number, handle: StateHandle, prefetched?: RemotePin['prefetched']): ShardSnapshot {
+  #remote(node: number, handle: StateHandle, local: Pick<RemotePin, 'prefetched' | 'copy'>): ShardSnapshot {
     return new RemoteState({
       calls: this.#options.calls,
       node,
       shard: this.id,
       handle,
-      prefetched,
+      ...local,
     });
   }
 

@@ -104,6 +104,7 @@ const handle = c.struct<StateHandle>({
   timestamp: c.u64,
   historyStart: c.u64,
   owned,
+  isLogPrefix: c.flag,
 });
 const freshness = c.struct<Freshness>({ maxLagMs: c.float, after: c.u64, prefersLocal: c.flag });
 const scanArguments = c.struct<
@@ -147,17 +148,18 @@ const searchRequest = c.via<SearchRequest, Value>(
     };
   },
 );
+const texts = c.list(c.text);
 const edgeRequest = c.struct<EdgeRequest>({
   end: c.text as c.Codec<EdgeRequest['end']>,
   vertices: c.value as c.Codec<readonly string[]>,
 });
 const edgeList: c.Codec<EdgeList> = {
   write(out, edges) {
-    c.value.write(out, edges.targets);
+    texts.write(out, edges.targets);
     edges.targets.forEach((_, i) => out.sized(edges.ownerAt(i)));
   },
   read(from) {
-    const targets = c.value.read(from) as string[];
+    const targets = texts.read(from);
     const owners = targets.map(() => from.sized());
     return { targets, ownerAt: (position) => owners[position]! };
   },

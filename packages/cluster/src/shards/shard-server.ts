@@ -205,8 +205,8 @@ export class ShardServer implements ShardService {
   }
 
   #handleOf(state: ShardSnapshot, node: number): StateHandle {
-    const { index, timestamp, historyStart, owned } = state;
-    return { state: this.#hold({ node, state }), index, timestamp, historyStart, owned };
+    const { index, timestamp, historyStart, owned, isLogPrefix } = state;
+    return { state: this.#hold({ node, state }), index, timestamp, historyStart, owned, isLogPrefix };
   }
 
   #firstPage(stateId: number, cursor: Cursor): Promise<Page> {

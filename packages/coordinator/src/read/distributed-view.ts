@@ -491,7 +491,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const isFirstRead = attempt === 1 && this.#joined.size === 0;
     const sinceMs = isFirstRead && arrivedMs !== undefined ? arrivedMs - maxLagMs : undefined;
     const atLeast = highest([this.#timestamp, asOf, after]);
-    const snapshot = await this.#deps.snapshots.take({ atLeast, sinceMs });
+    const acceptsUnchanged = this.#options.attempt === 1 && this.#options.readOnly === true;
+    const snapshot = await this.#deps.snapshots.take({ atLeast, sinceMs, acceptsUnchanged });
     try {
       await this.#validateAt(snapshot.timestamp);
       if (this.#isReleased)

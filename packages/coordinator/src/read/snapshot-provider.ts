@@ -47,6 +47,11 @@ export interface SnapshotRequest {
   readonly atLeast?: Timestamp | undefined;
   /** The snapshot must include all writes acknowledged before this monotonic time. Default: now. */
   readonly sinceMs?: number | undefined;
+  /**
+   * Whether an older snapshot may be used if no shard has changed since. One of its pinned states may have
+   * been lost, so this is only for the first attempt of a transaction that is retried.
+   */
+  readonly acceptsUnchanged?: boolean | undefined;
 }
 
 export interface SnapshotProviderDeps {
@@ -58,6 +63,7 @@ export interface SnapshotProviderDeps {
 
 interface Waiter {
   readonly atLeast: Timestamp;
+  readonly acceptsUnchanged: boolean;
   resolve(snapshot: ClusterSnapshot): void;
   reject(error: unknown): void;
 }
@@ -69,6 +75,9 @@ interface Waiter {
  *    read timestamp.
  * 2. `open`: each leader promises to commit nothing more at or below the read timestamp, and pins its
  *    state at that timestamp.
+ *
+ * Round 2 is skipped if the previous snapshot is at or above the read timestamp, because nothing has been
+ * written since.
  *
  * Neither round waits for the locks of ordinary transactions; see `PinnedState`. Requests that arrive
  * while a snapshot is being taken share the next snapshot. A shard that fails to elect a leader in time is
@@ -101,12 +110,13 @@ export class SnapshotProvider {
    * @throws SNAPSHOT_IN_FUTURE if `atLeast` is far ahead of the clock and of all commits.
    * @throws NO_LEADER if no shard is available.
    */
-  async take({ atLeast = 0n, sinceMs = Infinity }: SnapshotRequest = {}): Promise<ClusterSnapshot> {
+  async take(request: SnapshotRequest = {}): Promise<ClusterSnapshot> {
+    const { atLeast = 0n, sinceMs = Infinity, acceptsUnchanged } = request;
     const last = this.#last;
     if (last !== undefined && last.startedMs >= sinceMs && last.timestamp >= atLeast)
       if (last.outages.size === 0) return last.hold();
     const { clock } = this.#deps.env;
-    if (!isFarAhead(atLeast, clock)) return this.#next(atLeast);
+    if (!isFarAhead(atLeast, clock)) return this.#next(atLeast, acceptsUnchanged);
     // The timestamp comes from a client and may be arbitrary, so it must not advance the shards' clocks.
     const snapshot = await this.#next(0n);
     if (snapshot.timestamp >= atLeast) return snapshot;
@@ -127,9 +137,9 @@ export class SnapshotProvider {
     this.#keep(undefined);
   }
 
-  #next(atLeast: Timestamp): Promise<ClusterSnapshot> {
+  #next(atLeast: Timestamp, acceptsUnchanged = false): Promise<ClusterSnapshot> {
     return new Promise((resolve, reject) => {
-      this.#waiters.push({ atLeast, resolve, reject });
+      this.#waiters.push({ atLeast, acceptsUnchanged, resolve, reject });
       if (!this.#isRunning) void this.#run();
     });
   }
@@ -142,9 +152,10 @@ export class SnapshotProvider {
       const waiters = this.#waiters;
       this.#waiters = [];
       try {
-        const snapshot = await this.#takeOne(highest(waiters.map(({ atLeast }) => atLeast)));
+        const snapshot = await this.#takeOne(highest(waiters.map(({ atLeast }) => atLeast)), waiters.every(({ acceptsUnchanged }) => acceptsUnchanged));
         for (const { resolve } of waiters) resolve(snapshot.hold());
-        if (!this.#isClosed) this.#keep(snapshot);
+        if (!this.#isClosed && snapshot !== this.#last) this.#keep(snapshot);
+        snapshot.release();
       } catch (error) {
         for (const { reject } of waiters) reject(error);
       }
@@ -163,7 +174,8 @@ export class SnapshotProvider {
     this.#lastTimer = snapshot && this.#deps.env.timers.after(reuseMs, () => this.#keep(undefined));
   }
 
-  async #takeOne(atLeast: Timestamp): Promise<ClusterSnapshot> {
+  /** Returns a held snapshot. */
+  async #takeOne(atLeast: Timestamp, acceptsUnchanged: boolean): Promise<ClusterSnapshot> {
     const startedMs = this.#deps.env.clock.monotonicMs();
     const outages = new Map<number, Error>();
     for (const [id, { outage }] of this.#deps.shards)
@@ -172,6 +184,9 @@ export class SnapshotProvider {
     for (let attempt = 1; ; attempt++) {
       const latest = await this.#round(outages, (shard) => shard.latest());
       const timestamp = highest([atLeast, ...latest.values()]);
+      const last = this.#last;
+      if (acceptsUnchanged && last !== undefined && last.timestamp >= timestamp)
+        if (outages.size === 0 && last.states.size === latest.size) return last.hold();
       const absent = [...outages.keys()];
       try {
         const states = await this.#round(
@@ -179,7 +194,7 @@ export class SnapshotProvider {
           (shard) => shard.open(timestamp, absent),
           (state) => state.release(),
         );
-        return new ClusterSnapshot(this.#withMap(states, outages), timestamp, startedMs);
+        return new ClusterSnapshot(this.#withMap(states, outages), timestamp, startedMs).hold();
       } catch (error) {
         // A shard changed its leader or its catalog between the rounds.
         if (!hasCode(error, 'SNAPSHOT_TOO_OLD') || attempt === attemptsMax) throw error;

@@ -320,6 +320,46 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           client.createCollection({ name: `c${n}` }),
         ));
 
+    if (isWhole)
+      test('a traversal costs one RPC for each node and depth', async () => {
+        const twoHops = (n: number): string => `FOR p IN 2..2 OUTBOUND "${person(n)}" knows RETURN p.code`;
+        await cluster.run(async () => {
+          await client.createCollection({ name: 'knows', type: 'edge' });
+          await aql(`FOR n IN 0..19 FOR step IN 1..3
+            INSERT { _from: CONCAT("people/p", n), _to: CONCAT("people/p", (n + step) % 20) } INTO knows`);
+          // The first traversals load the adjacency lists.
+          for (let n = 0; n < 3; n++) await aql(twoHops(n));
+        });
+        // The snapshot takes two rounds, each depth one, and the vertices one. A node that has a replica of
+        // every shard needs only the snapshot.
+        const rounds = nodes > 3 ? 5 : 2;
+        await expectCost({ rpcs: rounds * (nodes - 1), entries: 0, checks: shards }, async (n) =>
+          expect(await aql(twoHops(n))).toHaveLength(9),
+        );
+      });
+
+    if (isWhole)
+      test('an import is one log entry on each shard, and one for its idempotency key', async () => {
+        const rows = 100;
+        const entries = Math.min(shards, rows) + 1;
+        await expectCost({ entries, checks: 1, syncs: 2 }, (n) =>
+          client.collection('notes').import(`{"n":${n}}\n`.repeat(rows)),
+        );
+      });
+
+    if (isWhole && shards < 100)
+      test('an index build sends no record to another node', () =>
+        cluster.run(async () => {
+          const [rows, textBytes] = [40, 20_000];
+          const texts = await client.createCollection({ name: 'texts' });
+          await texts.import(`{"n":1,"text":"${'x'.repeat(textBytes)}"}\n`.repeat(rows));
+          await untilIdle();
+          const before = cluster.network.bytesSent;
+          await texts.createIndex({ fields: ['n'] });
+          expect(cluster.network.bytesSent - before).toBeLessThan(3 * textBytes);
+          expect(await aql('FOR t IN texts FILTER t.n == 1 RETURN 1')).toHaveLength(rows);
+        }));
+
     test('a join or a traversal within one shard key value reads one shard', async () => {
       await expectCost(oneRead, (n) => aql(join(n)));
       await expectCost(oneRead, async (n) => {

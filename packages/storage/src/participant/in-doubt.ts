@@ -113,6 +113,12 @@ export class PinnedState {
     this.#inDoubt = context.prepared.upTo(readTimestamp);
   }
 
+  /** See `SnapshotHead.isLogPrefix`. */
+  get isLogPrefix(): boolean {
+    const { view, index, patches } = this.state;
+    return this.#inDoubt.length === 0 && patches === undefined && index === view.index;
+  }
+
   /**
    * Waits for the in-doubt transactions that affect a read. Returns undefined if there are none.
    * @throws WRITE_CONFLICT, NO_LEADER

@@ -39,6 +39,7 @@ import type {
   SchemaVersions,
   Shard,
   ShardSnapshot,
+  SnapshotHead,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
 import { headOfTransfer, rangeSplitOffBy } from './transfer.ts';
@@ -211,6 +212,19 @@ export class Participant implements Shard {
       absent.includes(primaryShard),
     );
     return new StateReader(this.#context, pinned, noSchema, this.#fragments);
+  }
+
+  pinCopy({ index, timestamp, historyStart, isLogPrefix }: SnapshotHead): ShardSnapshot | undefined {
+    const context = this.#context;
+    const { views, retained } = context;
+    const isSame =
+      views.current.index === index &&
+      views.current.timestamp === timestamp &&
+      retained.current.historyStart === historyStart;
+    if (!isLogPrefix || !isSame) return undefined;
+    // The leader has found nothing in doubt, so the copy waits for no transaction either.
+    const pinned = new PinnedState(context, currentState(views), 0n, () => false);
+    return new StateReader(context, pinned, noSchema, this.#fragments);
   }
 
   async changed(after: Timestamp): Promise<Timestamp> {

@@ -49,6 +49,11 @@ export interface Shard {
    */
   open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot>;
   /**
+   * Pins this replica's current state if it equals the state that the leader has pinned, and otherwise
+   * returns undefined. Any replica may serve it. Only the replicas on this node have this method.
+   */
+  pinCopy?(head: SnapshotHead): ShardSnapshot | undefined;
+  /**
    * Waits until the shard has a change later than `after`, for at most two seconds, and returns the
    * timestamp of its last change.
    */
@@ -141,6 +146,11 @@ export interface SnapshotHead {
   /** The earliest timestamp for which the shard keeps history. */
   readonly historyStart: Timestamp;
   readonly owned: OwnedRanges;
+  /**
+   * Whether the state is exactly the log up to `index`: it has no later writes, and no transaction is in
+   * doubt. Every replica then has the same state when it has applied that index.
+   */
+  readonly isLogPrefix: boolean;
 }
 
 /**

@@ -68,6 +68,10 @@ export class StateReader implements ShardSnapshot {
     this.#fragments = fragments;
   }
 
+  get isLogPrefix(): boolean {
+    return this.#pinned.isLogPrefix;
+  }
+
   withSchema(schema: SchemaVersions): ShardSnapshot {
     return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
@@ -76,7 +80,7 @@ export class StateReader implements ShardSnapshot {
     const settling = this.#pinned.settle({ keys }, this.#schema);
     if (settling !== undefined) await settling;
     if (keys.length === 0) return [];
-    if (keys.length === 1 && isMeta(keys[0]!, metaName.collectionVersion))
+    if (asksCollectionVersion(keys))
       return [this.#collectionVersion(idAtEnd(keys[0]!))];
     const values = await this.#stored(keys);
     const { patches, counts } = this.#pinned.state;
@@ -227,6 +231,11 @@ export class StateReader implements ShardSnapshot {
       after: value && new CommittedRecord(collection, key, value),
     }));
   }
+}
+
+/** Whether `ShardSnapshot.get` returns the version of a collection for these keys, instead of stored data. */
+export function asksCollectionVersion(keys: readonly Uint8Array[]): boolean {
+  return keys.length === 1 && isMeta(keys[0]!, metaName.collectionVersion);
 }
 
 const noEdges: EdgeList = { targets: [], ownerAt: () => emptyBytes };

@@ -24,6 +24,7 @@ export interface SimWire {
   readonly timeoutMs: number;
   delayMs(from: string, to: string): number;
   isBlocked(from: string, to: string): boolean;
+  count(bytes: number): void;
   note(line: string): void;
 }
 
@@ -95,6 +96,7 @@ export class SimConnection implements NetworkConnection {
     if (this.#state !== 'open' || this.#hasEnded) return false;
     if (bytes.length > 0) {
       this.#unread += bytes.length;
+      this.#wire.count(bytes.length);
       // Copied, so that writer and reader do not share memory.
       for (const part of this.#cut(new Uint8Array(bytes))) this.#dispatch(part);
     }

@@ -44,6 +44,8 @@ interface Host {
  * first. Bandwidth is unlimited.
  */
 export class SimNetwork {
+  /** The number of bytes written to all connections. */
+  bytesSent = 0;
   readonly #scheduler: SimScheduler;
   readonly #trace: Trace;
   readonly #wire: SimWire;
@@ -71,6 +73,7 @@ export class SimNetwork {
       timeoutMs,
       delayMs: (from, to) => this.#paths.delayMs(from, to),
       isBlocked: (from, to) => this.#isBlocked(from, to),
+      count: (bytes) => (this.bytesSent += bytes),
       note: (line) => this.#note(line),
     };
   }

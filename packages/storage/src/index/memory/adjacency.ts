@@ -137,8 +137,10 @@ export class Adjacency {
 
 /** Merges the edges of one vertex from several shards into the order that a single shard would return. */
 export function mergeEdges(parts: readonly EdgeList[]): EdgeList {
+  const filled = parts.filter(({ targets }) => targets.length > 0);
+  if (filled.length === 1) return filled[0]!;
   const edges: { readonly target: string; readonly owner: Uint8Array }[] = [];
-  for (const part of parts)
+  for (const part of filled)
     part.targets.forEach((target, i) => edges.push({ target, owner: part.ownerAt(i) }));
   edges.sort((a, b) => compareBytes(a.owner, b.owner));
   return {

@@ -17,6 +17,7 @@ function shardsWith(released: number[]): ReadonlyMap<number, Shard> {
       timestamp: 1n,
       historyStart: 0n,
       owned: [],
+      isLogPrefix: true,
       get: async () => [],
       withSchema: () => state as ShardSnapshot,
       release: () => released.push(index),

@@ -165,6 +165,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#reads;
   }
 
+  get isDistributed(): boolean {
+    return this.#fixed !== undefined && this.#fixed.map.shards.length > 1;
+  }
+
   snapshot(): KvSnapshot {
     return this;
   }

@@ -286,6 +286,10 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.pin(ringRanges);
   }
 
+  get isDistributed(): boolean {
+    return this.inner.isDistributed;
+  }
+
   refreshCatalog(): void {
     this.inner.refreshCatalog();
   }

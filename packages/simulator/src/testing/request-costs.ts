@@ -329,6 +329,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
             INSERT { _from: CONCAT("people/p", n), _to: CONCAT("people/p", (n + step) % 20) } INTO knows`);
           // The first traversals load the adjacency lists.
           for (let n = 0; n < 3; n++) await aql(twoHops(n));
+          await untilIdle();
         });
         // The snapshot takes two rounds, each depth one, and the vertices one. A node that has a replica of
         // every shard needs only the snapshot.
@@ -358,6 +359,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           await texts.createIndex({ fields: ['n'] });
           expect(cluster.network.bytesSent - before).toBeLessThan(3 * textBytes);
           expect(await aql('FOR t IN texts FILTER t.n == 1 RETURN 1')).toHaveLength(rows);
+          await untilIdle();
         }));
 
     test('a join or a traversal within one shard key value reads one shard', async () => {

@@ -375,6 +375,8 @@ export interface Transaction {
    * @throws WRITE_CONFLICT if an earlier read has changed.
    */
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined;
+  /** Whether the transaction reads a snapshot of several shards, where a read may cost a round of RPCs. */
+  readonly isDistributed: boolean;
   /** Switches to this node's newest catalog, provided that no collection used so far has changed in it. */
   refreshCatalog(): void;
 

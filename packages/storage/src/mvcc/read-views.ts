@@ -172,6 +172,8 @@ export interface TransactionView {
   refreshCatalog?(hasWrites: boolean): void;
   /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
   narrowScan?(read: { readonly gte: Uint8Array; readonly lt: Uint8Array }): void;
+  /** See `Transaction.isDistributed`. */
+  readonly isDistributed?: boolean;
   /** Returns the shard that owns a ring token. Absent if there is only one shard. */
   shardOf?(token: bigint): number;
 }

@@ -156,6 +156,10 @@ export class StoreTransaction implements Transaction {
     return this.#state.view.pin?.(ringRanges);
   }
 
+  get isDistributed(): boolean {
+    return this.#state.view.isDistributed === true;
+  }
+
   refreshCatalog(): void {
     this.#state.view.refreshCatalog?.(
       !this.#state.writeBuffer.isEmpty || this.#state.points !== undefined,

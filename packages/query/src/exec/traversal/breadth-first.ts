@@ -12,7 +12,7 @@ export async function* breadthFirst(
   try {
     let level = await expander.begin(starts);
     yield level;
-    let together = 1;
+    let together = expander.firstReadSize;
     while (level.length > 0) {
       const following: Step[] = [];
       const open = level.filter(canContinue);

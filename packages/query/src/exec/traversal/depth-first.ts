@@ -15,11 +15,13 @@ interface Frame {
 }
 
 const aheadMax = 64;
+/** Deeper frames always start with one step, because every frame on the stack holds its prefetched children. */
+const eagerDepths = 4;
 
 /**
  * Depth-first traversal in preorder. The edges of several sibling vertices are read together, in batches
  * that grow as the traversal continues. A traversal that stops early has therefore read at most twice as
- * much as it needed.
+ * much as it needed, apart from `Expander.firstReadSize`.
  */
 export async function* depthFirst(
   starts: readonly Step[],
@@ -68,6 +70,7 @@ function frameOf(steps: readonly Step[], from: Children | undefined): Frame {
 
 async function childrenOf(step: Step, frame: Frame, expander: Expander): Promise<Children> {
   if (!frame.children.has(step)) {
+    if (step.depth < eagerDepths) frame.ahead = Math.max(frame.ahead, expander.firstReadSize);
     const together = [step];
     for (let i = frame.at; i < frame.steps.length && together.length < frame.ahead; i++) {
       const sibling = frame.steps[i]!;

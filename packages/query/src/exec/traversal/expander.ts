@@ -60,6 +60,14 @@ export class Expander {
     this.#run = tools.run;
   }
 
+  /**
+   * The number of vertices that a first read should cover. On one shard, reads start small because a LIMIT
+   * may end the traversal. On several, a round of RPCs costs more than reading too much.
+   */
+  get firstReadSize(): number {
+    return this.#run.transaction.isDistributed ? 64 : 1;
+  }
+
   /** Returns the start steps that satisfy the conditions on a path's first vertex. */
   async begin(starts: readonly Step[]): Promise<readonly Step[]> {
     // In weighted order, a vertex is only marked as visited once its lightest path is known (see `meets`).

@@ -22,6 +22,11 @@ export async function neighboursOf(
   row: Row,
   run: Run,
 ): Promise<Neighbours> {
+  // Edges without a shard key need a snapshot of all shards. Taking it before the first vertex is read
+  // saves the validation of that read.
+  const isOnAllShards = edges.some(({ collection }) => (collection.shardKey ?? collection.colocatedIn) === undefined);
+  const pinning = isOnAllShards ? run.transaction.pin() : undefined;
+  if (pinning !== undefined) await pinning;
   const neighbours = await readerOf(edges, parts, row, run);
   if (run.profiler === undefined) return neighbours;
   return new CountedNeighbours(neighbours, run.profiler.graphReads(parts.nodeId));

@@ -8,7 +8,7 @@ import { byWeight } from './by-weight.ts';
 import { depthFirst } from './depth-first.ts';
 import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
-import { Expander, type ExpanderDeps } from './expander.ts';
+import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { neighboursOf, type EdgeDeps } from './neighbours-of.ts';
 import type { StepFields } from './step-fields.ts';
 import { StepTests, type StepTestCode } from './step-tests.ts';
@@ -43,8 +43,8 @@ async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): 
     for await (const batch of input) {
       const starts = await startsOf(batch, deps, reader, run);
       for (const group of groupsOf(starts, deps)) {
-        const walk = open(group, deps, new Expander(deps, tools));
-        yield* rowsOf(walk, deps, tests, reader, run);
+        const expander = new Expander(deps, tools);
+        yield* rowsOf(open(group, deps, expander), deps, tools, expander.firstReadSize);
       }
     }
     tests.end();
@@ -77,10 +77,10 @@ const firstBatchRows = 1;
 async function* rowsOf(
   walk: AsyncGenerator<readonly Step[], void>,
   deps: WalkDeps,
-  tests: StepTests,
-  reader: EntityReader,
-  run: Run,
+  { tests, reader, run }: ExpanderTools,
+  firstReadSize: number,
 ): Batches {
+  const together = Math.min(firstReadSize, run.batchRows);
   let wanted = Math.min(firstBatchRows, run.batchRows);
   let waiting: Step[] = [];
   const flush = async (): Promise<Batch> => {
@@ -91,9 +91,9 @@ async function* rowsOf(
   };
   for await (const steps of walk) {
     for (const step of steps) {
-      if (step.depth < step.origin.min) continue;
-      waiting.push(step);
-      if (waiting.length < wanted) continue;
+      if (step.depth >= step.origin.min) waiting.push(step);
+      // Steps that are already known share a read, but the walk is not advanced just to fill one.
+      if (waiting.length < wanted || (waiting.length < together && step !== steps.at(-1))) continue;
       const rows = await flush();
       wanted = Math.min(wanted * 2, run.batchRows);
       if (run.checkpoint()) await run.pause();

@@ -40,6 +40,7 @@ const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null
   putIdempotencyRecord: null,
   validate: null,
   pin: null,
+  isDistributed: null,
   refreshCatalog: null,
   commit: null,
   rollback: null,

@@ -89,7 +89,10 @@ export class RemoteState implements ShardSnapshot {
     return this.#copy?.scan(range, options) ?? this.#scanRemotely(range, options);
   }
 
-  async *#scanRemotely(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[]> {
+  async *#scanRemotely(
+    range: KvRange,
+    options: Omit<ScanOptions, 'snapshot'>,
+  ): AsyncGenerator<KvEntry[]> {
     const { prefetched } = this.#pin;
     const { gte, lt } = range;
     if (

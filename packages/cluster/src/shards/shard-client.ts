@@ -70,7 +70,9 @@ export class ShardClient implements Shard {
         request,
         (shard) => shard.read(request),
         ({ handle, values, prefetched: chunk }, node) => ({
-          state: this.#remote(node, handle, { prefetched: chunk && { ...request.prefetch!, chunk } }),
+          state: this.#remote(node, handle, {
+            prefetched: chunk && { ...request.prefetch!, chunk },
+          }),
           values: values as ReadResult['values'],
         }),
       );
@@ -93,7 +95,7 @@ export class ShardClient implements Shard {
       { readTimestamp, absent },
       (shard) => shard.open(readTimestamp, absent),
       (handle, node) =>
- this.#remote(node, handle, { copy: this.#options.locals.get(this.id)?.pinCopy?.(handle) }),
+        this.#remote(node, handle, { copy: this.#options.locals.get(this.id)?.pinCopy?.(handle) }),
     );
   }
 
@@ -198,7 +200,11 @@ export class ShardClient implements Shard {
     return this.#options.locals.get(this.id)!;
   }
 
-  #remote(node: number, handle: StateHandle, local: Pick<RemotePin, 'prefetched' | 'copy'>): ShardSnapshot {
+  #remote(
+    node: number,
+    handle: StateHandle,
+    local: Pick<RemotePin, 'prefetched' | 'copy'>,
+  ): ShardSnapshot {
     return new RemoteState({
       calls: this.#options.calls,
       node,

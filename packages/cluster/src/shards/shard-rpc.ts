@@ -206,7 +206,9 @@ export const methods: {
   release: [c.list(c.count), c.nothing],
   backfill: [
     c.struct({ collection: c.count, index: c.count, gte: c.bytes, lt: c.bytes, rows: c.count }),
-    c.optional(c.struct<IndexedBatch>({ rows: c.count, bytes: c.count, last: c.optional(c.bytes) })),
+    c.optional(
+      c.struct<IndexedBatch>({ rows: c.count, bytes: c.count, last: c.optional(c.bytes) }),
+    ),
   ],
 };
 

@@ -206,7 +206,14 @@ export class ShardServer implements ShardService {
 
   #handleOf(state: ShardSnapshot, node: number): StateHandle {
     const { index, timestamp, historyStart, owned, isLogPrefix } = state;
-    return { state: this.#hold({ node, state }), index, timestamp, historyStart, owned, isLogPrefix };
+    return {
+      state: this.#hold({ node, state }),
+      index,
+      timestamp,
+      historyStart,
+      owned,
+      isLogPrefix,
+    };
   }
 
   #firstPage(stateId: number, cursor: Cursor): Promise<Page> {

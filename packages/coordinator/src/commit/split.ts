@@ -55,18 +55,18 @@ export function splitByShard(
     view.use(packed.rows.collectionId);
     at(packed.shard).rows = packed.rows;
   } else {
-  state.writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
-    if (committed === undefined && body === undefined) return;
-    const shard = ownerOfKey(key);
-    view.useKey(key);
-    at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
-  });
-  state.writeBuffer.entries.forEach(({ key, value, existed }) => {
-    if (value === undefined && !existed) return;
-    const shard = ownerOfKey(key);
-    view.useKey(key);
-    at(shard).entries.push({ key: onShard(key, shard), value, existed });
-  });
+    state.writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
+      if (committed === undefined && body === undefined) return;
+      const shard = ownerOfKey(key);
+      view.useKey(key);
+      at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
+    });
+    state.writeBuffer.entries.forEach(({ key, value, existed }) => {
+      if (value === undefined && !existed) return;
+      const shard = ownerOfKey(key);
+      view.useKey(key);
+      at(shard).entries.push({ key: onShard(key, shard), value, existed });
+    });
   }
   for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
     const shard = ownerOfKey(recordKey);

@@ -152,7 +152,10 @@ export class SnapshotProvider {
       const waiters = this.#waiters;
       this.#waiters = [];
       try {
-        const snapshot = await this.#takeOne(highest(waiters.map(({ atLeast }) => atLeast)), waiters.every(({ acceptsUnchanged }) => acceptsUnchanged));
+        const snapshot = await this.#takeOne(
+          highest(waiters.map(({ atLeast }) => atLeast)),
+          waiters.every(({ acceptsUnchanged }) => acceptsUnchanged),
+        );
         for (const { resolve } of waiters) resolve(snapshot.hold());
         if (!this.#isClosed && snapshot !== this.#last) this.#keep(snapshot);
         snapshot.release();

@@ -58,7 +58,10 @@ export class IndexBuilder {
     const work = async (): Promise<void> => {
       try {
         for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-          const range = { gte: onShard(part.gte, virtualShard), lt: onShard(part.lt, virtualShard) };
+          const range = {
+            gte: onShard(part.gte, virtualShard),
+            lt: onShard(part.lt, virtualShard),
+          };
           await backfillRange(context.env.clock, range, runBatch);
         }
       } catch (error) {

@@ -25,7 +25,13 @@
 import { assert } from '@themisdb/base';
 import { themisError, type ErrorBody } from '@themisdb/protocol';
 import { tokenText } from '@themisdb/sharding';
-import { idempotencyToken, runTransaction, type IdempotencyRecord, type Store, type Transaction } from '@themisdb/storage';
+import {
+  idempotencyToken,
+  runTransaction,
+  type IdempotencyRecord,
+  type Store,
+  type Transaction,
+} from '@themisdb/storage';
 import { placedRecordKey } from '../idempotency/idempotency.ts';
 
 export interface ImportCounts {
@@ -105,8 +111,7 @@ export function planOf(
 
 /** Identifies the record of a whole batch, or of one part of a plan. */
 export type RecordId =
-  | { readonly firstLine: number }
-  | { readonly plan: BatchPlan; readonly part: number };
+  { readonly firstLine: number } | { readonly plan: BatchPlan; readonly part: number };
 
 /** The maximum number of line errors stored per batch. A retried import only counts the others. */
 const errorsKeptMax = 100;
@@ -128,7 +133,7 @@ export class ImportLedger {
 
   /** Yields the batches that earlier requests committed, in order. @throws IDEMPOTENCY_MISMATCH */
   async *committed(): AsyncIterableIterator<RecordedBatch> {
-    for (let firstLine = 1; ; ) {
+    for (let firstLine = 1; ;) {
       const known = await this.#store.findIdempotencyRecord(this.#name(firstLine));
       const batch = this.#decode<CommittedBatch | BatchPlan>(known);
       if (batch === undefined) return;
@@ -182,7 +187,8 @@ export class ImportLedger {
 
   #decode<Content>(record: IdempotencyRecord | undefined): Content | undefined {
     if (record === undefined) return undefined;
-    if (record.fingerprint === this.#fingerprint) return JSON.parse(record.body as string) as Content;
+    if (record.fingerprint === this.#fingerprint)
+      return JSON.parse(record.body as string) as Content;
     throw themisError('IDEMPOTENCY_MISMATCH', {
       message: 'this Idempotency-Key was used before for another import; make a new key for each',
       details: { header: 'Idempotency-Key' },

@@ -262,7 +262,9 @@ export class Importer implements NdjsonSink {
    * @param isInterrupted Whether the input broke off before its end.
    * @throws IDEMPOTENCY_MISMATCH if the input ends within a batch that an earlier request has begun.
    */
-  async finish({ isInterrupted = false }: { readonly isInterrupted?: boolean } = {}): Promise<ImportCounts> {
+  async finish({
+    isInterrupted = false,
+  }: { readonly isInterrupted?: boolean } = {}): Promise<ImportCounts> {
     const lastLine = this.#unfinished?.plan.lastLine ?? 0;
     if (this.#resentLine < lastLine) {
       if (isInterrupted) return this.counts;
@@ -400,7 +402,8 @@ export class Importer implements NdjsonSink {
       assert(firstLine === this.#lastLine + 1, 'L3: import batches commit out of order');
       if (plan !== undefined) await this.#options.ledger?.commitPlan(firstLine, plan);
     } catch (error) {
-      for (const each of prepared) if (each.status === 'fulfilled') each.value.transaction.rollback();
+      for (const each of prepared)
+        if (each.status === 'fulfilled') each.value.transaction.rollback();
       throw error;
     }
     const commits = await Promise.allSettled(
@@ -507,7 +510,10 @@ export class Importer implements NdjsonSink {
     }
   }
 
-  #summary({ lines, refused }: ImportPart, outcomes: readonly Outcome[]): Omit<CommittedBatch, 'lastLine'> {
+  #summary(
+    { lines, refused }: ImportPart,
+    outcomes: readonly Outcome[],
+  ): Omit<CommittedBatch, 'lastLine'> {
     const counts = { lines: lines.length, created: 0, updated: 0, ignored: 0, failed: 0 };
     const errors = [...refused.errors];
     outcomes.forEach((outcome, i) => {

@@ -81,39 +81,45 @@ test.each(kinds)('an import of %s prepares nothing', (_, spec, rowOf) =>
   }),
 );
 
-test.each(kinds)('%s are stored once despite lost commits, races and range moves', (_, spec, rowOf) =>
-  withDatabase({ shards: 4 }, async (database) => {
-    const { prng } = database.env;
-    const { store, load, stored } = await setUp(database, spec);
-    for (let round = 0; round < 6; round++) {
-      const count = round === 0 && spec.type === 'edge' ? 2100 : 60;
-      const before = (await stored()).length;
-      const lines = range(count).map((n) => JSON.stringify(rowOf(before + n)));
-      lines.splice(7, 0, 'not JSON', '');
-      const attempt = (): Promise<unknown> =>
-        load(lines, `key${round}`).catch((error: unknown) => {
-          if (!hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT')) throw error;
+test.each(kinds)(
+  '%s are stored once despite lost commits, races and range moves',
+  (_, spec, rowOf) =>
+    withDatabase({ shards: 4 }, async (database) => {
+      const { prng } = database.env;
+      const { store, load, stored } = await setUp(database, spec);
+      for (let round = 0; round < 6; round++) {
+        const count = round === 0 && spec.type === 'edge' ? 2100 : 60;
+        const before = (await stored()).length;
+        const lines = range(count).map((n) => JSON.stringify(rowOf(before + n)));
+        lines.splice(7, 0, 'not JSON', '');
+        const attempt = (): Promise<unknown> =>
+          load(lines, `key${round}`).catch((error: unknown) => {
+            if (!hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT')) throw error;
+          });
+        const restore = onCommit(async (commit) => {
+          const fate = prng.between(0, 5);
+          if (fate > 1) return commit();
+          if (fate === 1) await commit();
+          throw themisError('UNKNOWN_OUTCOME', { message: 'the leader changed' });
         });
-      const restore = onCommit(async (commit) => {
-        const fate = prng.between(0, 5);
-        if (fate > 1) return commit();
-        if (fate === 1) await commit();
-        throw themisError('UNKNOWN_OUTCOME', { message: 'the leader changed' });
-      });
-      await attempt();
-      await attempt();
-      restore();
-      const { start, end, shard } = store.shardMap.ranges[round % 4]!;
-      const move = { range: { start, end: start + (end - start) / 2n }, from: shard, to: (shard % 4) + 1 };
-      const moving = async (): Promise<void> => {
-        for await (const _step of store.moveRange(move));
-      };
-      await Promise.all([attempt(), moving(), attempt()]);
-      const expected = { lines: count + 1, created: count, failed: 1, errors: [8] };
-      expect(await load(lines, `key${round}`)).toMatchObject(expected);
-      expect(await stored()).toEqual(range(before + count));
-    }
-  }),
+        await attempt();
+        await attempt();
+        restore();
+        const { start, end, shard } = store.shardMap.ranges[round % 4]!;
+        const move = {
+          range: { start, end: start + (end - start) / 2n },
+          from: shard,
+          to: (shard % 4) + 1,
+        };
+        const moving = async (): Promise<void> => {
+          for await (const _step of store.moveRange(move));
+        };
+        await Promise.all([attempt(), moving(), attempt()]);
+        const expected = { lines: count + 1, created: count, failed: 1, errors: [8] };
+        expect(await load(lines, `key${round}`)).toMatchObject(expected);
+        expect(await stored()).toEqual(range(before + count));
+      }
+    }),
 );
 
 test('the last of several lines with the same key wins', () =>

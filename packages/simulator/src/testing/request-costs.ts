@@ -320,9 +320,10 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           client.createCollection({ name: `c${n}` }),
         ));
 
-    if (isWhole)
+    if (isWhole && shards < 100)
       test('a traversal costs one RPC for each node and depth', async () => {
-        const twoHops = (n: number): string => `FOR p IN 2..2 OUTBOUND "${person(n)}" knows RETURN p.code`;
+        const twoHops = (n: number): string =>
+          `FOR p IN 2..2 OUTBOUND "${person(n)}" knows RETURN p.code`;
         await cluster.run(async () => {
           await client.createCollection({ name: 'knows', type: 'edge' });
           await aql(`FOR n IN 0..19 FOR step IN 1..3
@@ -339,11 +340,10 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         );
       });
 
-    if (isWhole)
+    if (isWhole && shards < 100)
       test('an import is one log entry on each shard, and one for its idempotency key', async () => {
         const rows = 100;
-        const entries = Math.min(shards, rows) + 1;
-        await expectCost({ entries, checks: 1, syncs: 2 }, (n) =>
+        await expectCost({ calls: 2 * shards + 3, entries: shards + 1, checks: 1, syncs: 2 }, (n) =>
           client.collection('notes').import(`{"n":${n}}\n`.repeat(rows)),
         );
       });

@@ -1,7 +1,12 @@
 import { assert, Cancellation, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ChangeLog } from '../changes/change-log.ts';
-import type { BackfillRequest, IndexedBatch, OwnedRanges, OwnershipChange } from '../contract/shard.ts';
+import type {
+  BackfillRequest,
+  IndexedBatch,
+  OwnedRanges,
+  OwnershipChange,
+} from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
@@ -214,7 +219,12 @@ export class Participant implements Shard {
     return new StateReader(this.#context, pinned, noSchema, this.#fragments);
   }
 
-  pinCopy({ index, timestamp, historyStart, isLogPrefix }: SnapshotHead): ShardSnapshot | undefined {
+  pinCopy({
+    index,
+    timestamp,
+    historyStart,
+    isLogPrefix,
+  }: SnapshotHead): ShardSnapshot | undefined {
     const context = this.#context;
     const { views, retained } = context;
     const isSame =
@@ -381,7 +391,9 @@ export class Participant implements Shard {
 
   async #awaitLocksOn({ records, entries, rows, schema }: ShardWriteSet): Promise<void> {
     const context = this.#context;
-    const target = { keys: rows ? keysOfRows(rows) : [...records, ...entries].map(({ key }) => key) };
+    const target = {
+      keys: rows ? keysOfRows(rows) : [...records, ...entries].map(({ key }) => key),
+    };
     const holders = context.prepared.all.filter(
       (entry) => isSplit(entry) || affects(context, entry, target, schema),
     );

@@ -80,8 +80,7 @@ export class StateReader implements ShardSnapshot {
     const settling = this.#pinned.settle({ keys }, this.#schema);
     if (settling !== undefined) await settling;
     if (keys.length === 0) return [];
-    if (asksCollectionVersion(keys))
-      return [this.#collectionVersion(idAtEnd(keys[0]!))];
+    if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
     const values = await this.#stored(keys);
     const { patches, counts } = this.#pinned.state;
     if (patches === undefined) return values;

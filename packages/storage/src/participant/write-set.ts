@@ -27,7 +27,12 @@ import { CommittedRecord } from '../format/record.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import { PendingPoints, type PointWrites } from '../series/pending-points.ts';
 import { BulkInsert } from '../transaction/bulk/bulk-insert.ts';
-import { readPackedRows, unpackRows, writePackedRows, type PackedRows } from '../transaction/bulk/packed-rows.ts';
+import {
+  readPackedRows,
+  unpackRows,
+  writePackedRows,
+  type PackedRows,
+} from '../transaction/bulk/packed-rows.ts';
 import type { ShardContext } from '../transaction/context.ts';
 import { ReadSet } from '../transaction/read-set.ts';
 import type { Effects } from '../transaction/validation.ts';

@@ -24,7 +24,9 @@ export async function neighboursOf(
 ): Promise<Neighbours> {
   // Edges without a shard key need a snapshot of all shards. Taking it before the first vertex is read
   // saves the validation of that read.
-  const isOnAllShards = edges.some(({ collection }) => (collection.shardKey ?? collection.colocatedIn) === undefined);
+  const isOnAllShards = edges.some(
+    ({ collection }) => (collection.shardKey ?? collection.colocatedIn) === undefined,
+  );
   const pinning = isOnAllShards ? run.transaction.pin() : undefined;
   if (pinning !== undefined) await pinning;
   const neighbours = await readerOf(edges, parts, row, run);

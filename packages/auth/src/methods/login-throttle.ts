@@ -18,7 +18,9 @@ const cachedMax = 10_000;
 const waitingMax = 100;
 
 interface Attempts {
-  failures: number;
+    failures: number;
+  /** Whether the latest attempt had the right password. */
+  hasSucceeded: boolean;
   /** The monotonic time until which attempts are rejected without checking the password. */
   blockedUntilMs: number;
 }
@@ -50,13 +52,15 @@ export class LoginThrottle {
   }
 
   /**
-   * Runs one login attempt. `check` resolves to undefined if the password is wrong.
+   * Runs one login attempt. `check` resolves to undefined if the password is wrong. It receives the
+   * attempt's rank in the queue of password checks (see `#rankOf`).
+
    *
    * @throws TOO_MANY_REQUESTS if the user and address, or the address alone, is blocked.
    */
   async attempt<Result>(
     who: { readonly address: string; readonly user: string },
-    check: () => Promise<Result | undefined>,
+    check: (rank: number) => Promise<Result | undefined>,
   ): Promise<Result | undefined> {
     const address = networkOf(who.address);
     const queue = this.#queues.get(address) ?? { length: 0, tail: Promise.resolve() };
@@ -66,7 +70,9 @@ export class LoginThrottle {
     const turn = queue.tail.then(async () => {
       const attempts = this.#attemptsOf(`${address} ${who.user}`);
       this.#mustBeFree(attempts, address);
-      const result = await check();
+      const result = await check(this.#rankOf(attempts, address));
+      attempts.hasSucceeded = result !== undefined;
+
       if (result === undefined) this.#failed(attempts, address);
       else attempts.failures = 0;
       return result;
@@ -79,10 +85,20 @@ export class LoginThrottle {
     }
   }
 
+    /**
+   * Lets honest logins overtake a flood from many addresses. A user who last logged in successfully from
+   * this address has rank 0. The rank of any other attempt rises with the recent failures of its address
+   * and with the attempts that are queued behind it.
+   */
+  #rankOf({ hasSucceeded }: Attempts, address: string): number {
+    if (hasSucceeded) return 0;
+    return this.#queues.get(address)!.length + (this.#addresses.get(address)?.failures ?? 0);
+  }
+
   #attemptsOf(name: string): Attempts {
     const known = this.#attempts.get(name);
     if (known !== undefined) return known;
-    const attempts = { failures: 0, blockedUntilMs: 0 };
+    const attempts = { failures: 0, hasSucceeded: false, blockedUntilMs: 0 };
     this.#attempts.set(name, attempts);
     return attempts;
   }

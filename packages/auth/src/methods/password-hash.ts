@@ -53,12 +53,15 @@ function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer)
 /**
  * Compares a password with a stored hash in constant time. If there is no stored hash, the password is
  * still hashed, at the cost `costDefault`. The response time therefore does not reveal whether a user
- * exists.
+  * exists.
+ *
+ * @param rank Waiting checks run in ascending order of rank, and in order of arrival within a rank.
  */
 export async function verifyPassword(
   password: string,
   stored: string | undefined,
-  costDefault: number,
+    costDefault: number,
+  rank: number,
 ): Promise<boolean> {
   const dummyHash = textOf(
     { cost: costDefault, ...usual },
@@ -67,11 +70,8 @@ export async function verifyPassword(
   );
   const [, cost, blockSize, parallel, salt, hash] = (stored ?? dummyHash).split('$');
   const expected = Buffer.from(hash!, 'base64url');
-  const given = await derive(password, Buffer.from(salt!, 'base64url'), {
-    cost: Number(cost),
-    blockSize: Number(blockSize),
-    parallel: Number(parallel),
-  });
+    const work = { cost: Number(cost), blockSize: Number(blockSize), parallel: Number(parallel) };
+  const given = await derive(password, Buffer.from(salt!, 'base64url'), work, rank);
   return timingSafeEqual(given, expected) && stored !== undefined;
 }
 
@@ -86,14 +86,19 @@ export function makePassword(): string {
 }
 
 let running = 0;
-const waiting: (() => void)[] = [];
+/** Sorted by rank. If the queue overflows, its last entry is rejected. */
+const waiting: { rank: number; resolve(): void; reject(error: Error): void }[] = [];
 
-async function derive(password: string, salt: Buffer, how: Work): Promise<Buffer> {
-  if (running >= concurrentMax) {
-    if (waiting.length >= waitingMax) throw tooManyLogins(waitingMax);
-    await new Promise<void>((resolve) => waiting.push(resolve));
+async function derive(password: string, salt: Buffer, how: Work, rank = 0): Promise<Buffer> {
+  if (running < concurrentMax) running++;
+  else {
+    await new Promise<void>((resolve, reject) => {
+      const position = waiting.findLastIndex((other) => other.rank <= rank) + 1;
+      waiting.splice(position, 0, { rank, resolve, reject });
+      if (waiting.length > waitingMax) waiting.pop()!.reject(tooManyLogins(waitingMax));
+    });
   }
-  running++;
+
   try {
     return await new Promise((resolve, reject) => {
       const N = 2 ** how.cost;
@@ -104,8 +109,9 @@ async function derive(password: string, salt: Buffer, how: Work): Promise<Buffer
       );
     });
   } finally {
-    running--;
-    waiting.shift()?.();
+        // The slot passes directly to the next computation, so that a new arrival cannot take it.
+    if (waiting.length > 0) waiting.shift()!.resolve();
+    else running--;
   }
 }
 

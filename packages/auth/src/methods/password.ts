@@ -76,9 +76,9 @@ export class PasswordMethod implements AuthMethod {
 
   /** Checks a password without using the cache. See `Authenticator.logIn`. */
   async logIn(name: string, password: string, address: string): Promise<Principal> {
-    const found = await this.#throttle.attempt({ address, user: name }, async () => {
+    const found = await this.#throttle.attempt({ address, user: name }, async (rank) => {
       const stored = this.#state.snapshot.user(name)?.password;
-      return (await verifyPassword(password, stored, this.#options.passwordCost))
+      return (await verifyPassword(password, stored, this.#options.passwordCost, rank))
         ? stored
         : undefined;
     });

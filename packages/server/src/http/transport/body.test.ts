@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
 import { readBody, streamBody } from './body.ts';
 
@@ -27,4 +28,20 @@ test('reading a body after the client disconnected fails immediately', async () 
   const options = { bytesMax: 100, receiveMs: 1000, now: () => 0, begin: () => undefined };
   await expect(readBody(await leftRequest(), options)).rejects.toMatchObject(cutOff);
   await expect(streamBody(await leftRequest()).next()).rejects.toMatchObject(cutOff);
+});
+
+test('a body that arrives too slowly gets an error before its connection is closed', async () => {
+  const socket = new PassThrough();
+  const request = Object.assign(new PassThrough(), { socket, headers: {}, complete: false });
+  let nowMs = 0;
+  const options = { bytesMax: 100, receiveMs: 1000, now: () => nowMs, begin: () => undefined };
+  const body = readBody(request as unknown as IncomingMessage, options);
+  nowMs = 1001;
+  request.emit('data', Buffer.from('a'));
+  await expect(body).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
+  request.emit('data', Buffer.from('b'));
+  expect(socket.destroyed).toBe(false);
+  nowMs = 2001;
+  request.emit('data', Buffer.from('c'));
+  expect(socket.destroyed).toBe(true);
 });

@@ -40,6 +40,8 @@ const drainFactor = 4;
  *
  * @throws BODY_TOO_LARGE if the body exceeds the limit. The rest is drained first, up to four times the
  * limit, so that the client can read the response and reuse the connection.
+ * @throws REQUEST_TIMEOUT if the body is still arriving after `receiveMs`. The rest is discarded for as
+ * long again, so that the client can read the response, and then the connection is closed.
  */
 export function readBody(request: IncomingMessage, options: BodyOptions): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
@@ -64,7 +66,16 @@ export function readBody(request: IncomingMessage, options: BodyOptions): Promis
         options.memory?.add(-options.memory.used);
       }
       if (bytes > drainFactor * bytesMax) finish();
-      if (options.now() > lastMs && !request.complete) request.socket.destroy();
+            else if (options.now() > lastMs && !request.complete && bytes !== length) {
+        refusal ??= tooSlow(bytes, options.receiveMs);
+        chunks.length = 0;
+        finish();
+        const { socket } = request;
+        request.on('data', () => {
+          if (options.now() > lastMs + options.receiveMs) socket.destroy();
+        });
+      }
+
     };
     const finish = (): void => {
       request.off('data', onData).off('end', finish).off('close', onClose);
@@ -87,6 +98,12 @@ export async function* streamBody(request: IncomingMessage): AsyncIterableIterat
   } catch (error) {
     throw cutOff(error);
   }
+}
+
+function tooSlow(bytes: number, receiveMs: number): Error {
+  return themisError('REQUEST_TIMEOUT', {
+    message: `only ${bytes} bytes of the body arrived within ${receiveMs} ms; send a smaller body, or raise limits.receiveTimeoutMs`,
+  });
 }
 
 function cutOff(cause?: unknown): Error {

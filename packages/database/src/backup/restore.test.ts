@@ -135,3 +135,35 @@ test('a recovery leaves out a later index that is too expensive for the document
     expect(await rowsOf('RETURN LENGTH(texts)')(copy)).toEqual([1]);
     await copy.open.close();
   }));
+
+test('a recovery leaves out a later TTL index, which would remove the recovered entities', () =>
+  withDatabase({}, async (source) => {
+    const orders = await source.database.createCollection({ name: 'orders' });
+    const ttl = { type: 'ttl', params: { expireAfter: 0 } };
+    await orders.createIndex({ ...ttl, name: 'intended', fields: ['expires'] });
+    const full = await takeBackup(source);
+    await orders.put('a', { placed: '2000-01-01' });
+    await orders.createIndex({ ...ttl, name: 'mistake', fields: ['placed'] });
+    const parts = await takeBackup(source, full);
+    const names = ({ database }: TestDatabase): unknown[] =>
+      database.collections()[0]!.indexes.map(({ name }) => name);
+    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const copy = await restoreBackup(source.env, parts, { upTo });
+    expect(names(copy)).toEqual(['intended']);
+    await copy.open.close();
+    expect(await restored(source, parts, names)).toEqual(['intended', 'mistake']);
+  }));
+
+test('a recovery keeps the points that a later, shorter retention would remove', () =>
+  withDatabase({}, async (source) => {
+    const { database, open, env } = source;
+    const meter = await database.createCollection({ name: 'meter', model: 'timeseries' });
+    const time = env.clock.nowMs() - 5 * dayMs;
+    await database.query('INSERT { time: DATE_ISO8601(@time), value: 1 } INTO meter', { time }).all();
+    const full = await takeBackup(source);
+    await open.store.alterCollection(meter.info(), { retention: 'P1D' });
+    const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;
+    const copy = await restoreBackup(env, await takeBackup(source, full), { upTo });
+    expect(await rowsOf('FOR p IN meter RETURN p.time')(copy)).toEqual([time]);
+    await copy.open.close();
+  }));

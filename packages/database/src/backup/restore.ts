@@ -27,7 +27,9 @@ import {
   type Uuid,
 } from '@themisdb/protocol';
 import {
-  hasTarget,
+    hasTarget,
+  oldestKept,
+
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
@@ -147,7 +149,10 @@ export class Restore implements NdjsonSink {
     // Collections that do not exist at this point were created after `upTo`, and are not restored.
     const restored = collections.filter(({ namespace, spec }) => this.#find(namespace, spec.name));
     for (const { namespace, spec, indexes } of restored) {
+            const earlier = this.#earlierOf(namespace, spec.name)?.indexes.map((one) => JSON.stringify(one));
       for (const index of indexes) {
+        // A TTL index that was created after `upTo` would remove the entities that are being recovered.
+        if (index.type === 'ttl' && earlier?.includes(JSON.stringify(index)) !== true) continue;
         onIndex?.(`${spec.name}.${index.name}`);
         await this.#createIndex(this.#find(namespace, spec.name)!, index);
       }
@@ -182,21 +187,31 @@ export class Restore implements NdjsonSink {
     };
   }
 
+    /** Finds a collection in the last part that was restored completely. */
+  #earlierOf(namespace: string, name: string): BackedUpCollection | undefined {
+    return this.#earlier!.collections.find(
+      (one) => one.namespace === namespace && one.spec.name === name,
+    );
+  }
+
   async #bringUpToDate({ namespace, spec }: BackedUpCollection): Promise<void> {
     const { store, env } = this.#database;
     const collection = this.#find(namespace, spec.name)!;
-    const { schema, retention, encryption } = spec;
+        const earlier = this.#earlierOf(namespace, spec.name);
+        const { schema, encryption } = spec;
+    const nowMs = retentionNowMs(env.clock);
+    // A retention that was shortened after `upTo` would remove the points that are being recovered.
+        const keptFrom = (one: typeof spec): number =>
+      oldestKept({ ...collection, retention: one.retention }, nowMs);
+    const { retention } = earlier && keptFrom(earlier.spec) < keptFrom(spec) ? earlier.spec : spec;
+
+
     if (retention !== undefined) {
-      const count = await countExpired(store, collection, {
-        retention,
-        nowMs: retentionNowMs(env.clock),
-      });
+      const count = await countExpired(store, collection, { retention, nowMs });
       this.#count -= count;
       if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
     }
-    const earlier = this.#earlier!.collections.find(
-      (one) => one.namespace === namespace && one.spec.name === spec.name,
-    );
+    
     // Use the later keyring, because the keys may have been rotated since the full backup. But if the
     // collection was dropped and recreated, its keyring has a different id and cannot decrypt these
     // documents.

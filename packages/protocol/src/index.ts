@@ -19,6 +19,6 @@ export * from './signed-request.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';
-export { asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
+export { asBodyTooLarge, asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
 export * from './columns.ts';
 export { jsonUnitsLeft } from './json-size.ts';

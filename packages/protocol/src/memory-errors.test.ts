@@ -1,7 +1,7 @@
 import { Quota } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { parseJson, parseJsonInSteps } from './json.ts';
-import { chargeBody } from './memory-errors.ts';
+import { asBodyTooLarge, chargeBody, memoryExhausted } from './memory-errors.ts';
 
 function parseWithin(quota: Quota, text: string): unknown {
   const memory = quota.lease();
@@ -30,4 +30,17 @@ test('a body that fits only on an idle server is refused as retryable', () => {
 test.each([4095, 4096, 10_000])('a string of %i escapes reads back', (count) => {
   const text = `${'ä\n'.repeat(count)}end`;
   expect(parseJson(JSON.stringify(text))).toBe(text);
+});
+
+test('work that lacks memory only because of its own request body is not retried', () => {
+  const quota = new Quota(1000, 0.75);
+  const [body, work, other] = [quota.lease(), quota.lease(), quota.lease()];
+  body.add(600);
+  const alone = memoryExhausted(work);
+  other.add(200);
+  const crowded = memoryExhausted(work);
+  other.close();
+  expect(asBodyTooLarge(alone, body)).toMatchObject({ code: 'BODY_TOO_LARGE' });
+  expect(asBodyTooLarge(crowded, body)).toBeUndefined();
+  expect(asBodyTooLarge(memoryExhausted(body), body)).toBeUndefined();
 });

@@ -122,7 +122,7 @@ export class Listener {
       }
       status = await this.#send(ctx, response);
     } catch (error) {
-      status = await this.#fail(ctx, error);
+      status = await this.#fail(ctx, ctx.reportedError(error));
     }
     ctx.end();
     this.#inFlight.delete(number);

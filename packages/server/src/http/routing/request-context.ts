@@ -29,7 +29,7 @@ import {
   parseJson,
   parseJsonInSteps,
   themisError,
-  chargeBody,
+  asBodyTooLarge, chargeBody,
   memoryExhausted,
   type Problem,
   type ChargeBytes,
@@ -505,6 +505,11 @@ export class RequestContext implements Caller {
     else if (!memory.tryAdd(Math.min(bytes, memory.quota.leaseMax / 2)))
       throw memoryExhausted(memory);
     transport.onClose(() => memory.close());
+  }
+
+    /** Returns the error to report for a failure of this request. See `asBodyTooLarge`. */
+  reportedError(error: unknown): unknown {
+    return (this.#memory && asBodyTooLarge(error, this.#memory)) ?? error;
   }
 
   #readDeadline(): number {

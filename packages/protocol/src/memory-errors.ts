@@ -28,7 +28,6 @@ export function asBodyTooLarge(error: unknown, body: Lease): Error | undefined {
   return refusal.othersBytes - body.used < body.used / 8 ? bodyTooLarge(body) : undefined;
 }
 
-
 /**
  * Charges the memory that a request body takes as bytes, text or parsed values.
  *
@@ -39,7 +38,7 @@ export function chargeBody(memory: Lease, bytes: number): void {
   if (memory.tryAdd(bytes)) return;
   const max = memory.quota.leaseMax;
   if (memory.used + bytes <= max && !memory.isDominant) throw memoryExhausted(memory);
-    throw bodyTooLarge(memory);
+  throw bodyTooLarge(memory);
 }
 
 function bodyTooLarge({ quota: { leaseMax: max } }: Lease): Error {

@@ -71,6 +71,26 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       ).toEqual([-2, 1000, 98, null]);
     }));
 
+  test('does not continue in another collection that has taken the name', () =>
+    withDocuments(async (database) => {
+      let commits = 0;
+      const authorize = (transaction: Transaction): Transaction => {
+        const commit = transaction.commit.bind(transaction);
+        transaction.commit = async () => {
+          const result = await commit();
+          if (++commits > 1) return result;
+          await database.store.dropCollection(database.collection('docs'));
+          await database.load('docs', documents);
+          return result;
+        };
+        return transaction;
+      };
+      const text = 'FOR d IN docs SORT d.state REMOVE d IN docs OPTIONS { commitEvery: 10 }';
+      const error = await database.start(text, {}, {}, { authorize }).catch((e: unknown) => e);
+      expect(await database.query('RETURN LENGTH(docs)')).toEqual([100]);
+      expect(error).toMatchObject({ code: 'QUERY_INCOMPLETE', details: { writesCommitted: 10 } });
+    }));
+
   test('reports how many writes remain after an error or a kill', () =>
     withDocuments(async (database) => {
       const failAt = (at: number): Promise<unknown> =>

@@ -27,7 +27,7 @@ const summed = [
  */
 export async function writeInBatches(
   request: QueryRequest,
-  commitEvery: number,
+  { commitEvery, collectionId }: { readonly commitEvery: number; readonly collectionId: number },
   deps: BatchedWriteDeps,
 ): Promise<QueryRun> {
   if (request.transaction !== undefined) throw batchedInTransaction();
@@ -64,7 +64,7 @@ export async function writeInBatches(
     for await (const keys of selection.batches()) {
       const batch = await deps.execute({
         ...common,
-        step: { type: 'write', keys: keys as string[] },
+        step: { type: 'write', keys: keys as string[], collectionId },
       });
       await batch.close();
       count(batch);

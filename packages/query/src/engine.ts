@@ -139,8 +139,11 @@ class Engine implements QueryEngine {
     // The signal may have aborted during the waits above, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
     const { commitEvery } = prepared.plan;
-    if (commitEvery !== undefined && prepared.ast.mode !== 'explain')
-      return writeInBatches(request, commitEvery, { clock, execute: (step) => this.execute(step) });
+    if (commitEvery !== undefined && prepared.ast.mode !== 'explain') {
+      const write = { commitEvery, collectionId: prepared.plan.writes[0]!.id };
+      return writeInBatches(request, write, { clock, execute: (step) => this.execute(step) });
+    }
+
     const query = new ActiveQuery({
       request,
       prepared,

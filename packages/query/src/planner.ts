@@ -140,7 +140,7 @@ export class Planner {
       },
     };
     const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
-    const start = request.step === undefined ? whole : stepPlan(whole, request.step.type);
+    const start = request.step === undefined ? whole : stepPlan(whole, request.step);
     yield;
     const { plan, applied } = yield* optimize(start, this.#rules, options?.optimizer?.rules ?? [], {
       id: () => bound.context.id(),
@@ -216,7 +216,7 @@ export function planKey(request: StepRequest): string {
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
     (canRunOnShards(request) ? 4 : 0);
-  return `${namespace}\u0000${flags}${request.step?.type ?? ''}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
+  return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
 }
 
 /**
@@ -262,4 +262,8 @@ const noParams: Params = {};
 function engineParams(params: QueryRequest['params']): Params {
   if (params === undefined) return noParams;
   return engineValue(params) as Params;
+}
+
+function stepKey(step: BatchStep | undefined): string {
+  return step?.type === 'write' ? `write${step.collectionId};` : (step?.type ?? '');
 }

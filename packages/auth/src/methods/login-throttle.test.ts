@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { LoginThrottle } from './login-throttle.ts';
 import { verifyPassword } from './password-hash.ts';
 
-
 test('only twelve of a thousand guesses in 100 s are checked, and the user can still log in elsewhere', async () => {
   let nowMs = 0;
   let checked = 0;
@@ -31,20 +30,23 @@ test.each([
   { addresses: 75, failedBefore: true, loggedInBefore: false },
   { addresses: 250, failedBefore: true, loggedInBefore: false },
   { addresses: 250, failedBefore: false, loggedInBefore: true },
-])('an honest login ranks before a flood, and is admitted to a full queue: %o', async ({ addresses, failedBefore, loggedInBefore }) => {
-  const guard = new LoginThrottle({ monotonicMs: () => 0 });
-  const ranks = new Map<string, number>();
-  const attempt = (address: string): Promise<unknown> =>
-    guard.attempt({ address, user: 'anna' }, async (rank) => {
-      ranks.set(address, rank);
-      await verifyPassword('guess', undefined, 4, rank);
-      return address === 'home' || undefined;
-    });
-  const thieves = Array.from({ length: addresses }, (_, i) => `10.0.0.${i}`);
-  if (failedBefore) for (const thief of thieves) await attempt(thief);
-  if (loggedInBefore) await attempt('home');
-  const flood = Promise.allSettled(thieves.map(attempt));
-  expect(await attempt('home')).toBe(true);
-  await flood;
-  for (const thief of thieves) expect(ranks.get(thief)).toBeGreaterThan(ranks.get('home')!);
-});
+])(
+  'an honest login ranks before a flood, and is admitted to a full queue: %o',
+  async ({ addresses, failedBefore, loggedInBefore }) => {
+    const guard = new LoginThrottle({ monotonicMs: () => 0 });
+    const ranks = new Map<string, number>();
+    const attempt = (address: string): Promise<unknown> =>
+      guard.attempt({ address, user: 'anna' }, async (rank) => {
+        ranks.set(address, rank);
+        await verifyPassword('guess', undefined, 4, rank);
+        return address === 'home' || undefined;
+      });
+    const thieves = Array.from({ length: addresses }, (_, i) => `10.0.0.${i}`);
+    if (failedBefore) for (const thief of thieves) await attempt(thief);
+    if (loggedInBefore) await attempt('home');
+    const flood = Promise.allSettled(thieves.map(attempt));
+    expect(await attempt('home')).toBe(true);
+    await flood;
+    for (const thief of thieves) expect(ranks.get(thief)).toBeGreaterThan(ranks.get('home')!);
+  },
+);

@@ -18,7 +18,7 @@ const cachedMax = 10_000;
 const waitingMax = 100;
 
 interface Attempts {
-    failures: number;
+  failures: number;
   /** Whether the latest attempt had the right password. */
   hasSucceeded: boolean;
   /** The monotonic time until which attempts are rejected without checking the password. */
@@ -85,7 +85,7 @@ export class LoginThrottle {
     }
   }
 
-    /**
+  /**
    * Lets honest logins overtake a flood from many addresses. A user who last logged in successfully from
    * this address has rank 0. The rank of any other attempt rises with the recent failures of its address
    * and with the attempts that are queued behind it.

@@ -53,14 +53,14 @@ function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer)
 /**
  * Compares a password with a stored hash in constant time. If there is no stored hash, the password is
  * still hashed, at the cost `costDefault`. The response time therefore does not reveal whether a user
-  * exists.
+ * exists.
  *
  * @param rank Waiting checks run in ascending order of rank, and in order of arrival within a rank.
  */
 export async function verifyPassword(
   password: string,
   stored: string | undefined,
-    costDefault: number,
+  costDefault: number,
   rank: number,
 ): Promise<boolean> {
   const dummyHash = textOf(
@@ -70,7 +70,7 @@ export async function verifyPassword(
   );
   const [, cost, blockSize, parallel, salt, hash] = (stored ?? dummyHash).split('$');
   const expected = Buffer.from(hash!, 'base64url');
-    const work = { cost: Number(cost), blockSize: Number(blockSize), parallel: Number(parallel) };
+  const work = { cost: Number(cost), blockSize: Number(blockSize), parallel: Number(parallel) };
   const given = await derive(password, Buffer.from(salt!, 'base64url'), work, rank);
   return timingSafeEqual(given, expected) && stored !== undefined;
 }
@@ -109,7 +109,7 @@ async function derive(password: string, salt: Buffer, how: Work, rank = 0): Prom
       );
     });
   } finally {
-        // The slot passes directly to the next computation, so that a new arrival cannot take it.
+    // The slot passes directly to the next computation, so that a new arrival cannot take it.
     if (waiting.length > 0) waiting.shift()!.resolve();
     else running--;
   }

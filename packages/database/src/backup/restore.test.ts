@@ -159,7 +159,9 @@ test('a recovery keeps the points that a later, shorter retention would remove',
     const { database, open, env } = source;
     const meter = await database.createCollection({ name: 'meter', model: 'timeseries' });
     const time = env.clock.nowMs() - 5 * dayMs;
-    await database.query('INSERT { time: DATE_ISO8601(@time), value: 1 } INTO meter', { time }).all();
+    await database
+      .query('INSERT { time: DATE_ISO8601(@time), value: 1 } INTO meter', { time })
+      .all();
     const full = await takeBackup(source);
     await open.store.alterCollection(meter.info(), { retention: 'P1D' });
     const upTo = (JSON.parse(full[0]![0]!) as { $backup: BackupHead }).$backup.version;

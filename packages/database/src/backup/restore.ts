@@ -27,9 +27,8 @@ import {
   type Uuid,
 } from '@themisdb/protocol';
 import {
-    hasTarget,
+  hasTarget,
   oldestKept,
-
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
@@ -149,7 +148,9 @@ export class Restore implements NdjsonSink {
     // Collections that do not exist at this point were created after `upTo`, and are not restored.
     const restored = collections.filter(({ namespace, spec }) => this.#find(namespace, spec.name));
     for (const { namespace, spec, indexes } of restored) {
-            const earlier = this.#earlierOf(namespace, spec.name)?.indexes.map((one) => JSON.stringify(one));
+      const earlier = this.#earlierOf(namespace, spec.name)?.indexes.map((one) =>
+        JSON.stringify(one),
+      );
       for (const index of indexes) {
         // A TTL index that was created after `upTo` would remove the entities that are being recovered.
         if (index.type === 'ttl' && earlier?.includes(JSON.stringify(index)) !== true) continue;
@@ -187,7 +188,7 @@ export class Restore implements NdjsonSink {
     };
   }
 
-    /** Finds a collection in the last part that was restored completely. */
+  /** Finds a collection in the last part that was restored completely. */
   #earlierOf(namespace: string, name: string): BackedUpCollection | undefined {
     return this.#earlier!.collections.find(
       (one) => one.namespace === namespace && one.spec.name === name,
@@ -197,21 +198,20 @@ export class Restore implements NdjsonSink {
   async #bringUpToDate({ namespace, spec }: BackedUpCollection): Promise<void> {
     const { store, env } = this.#database;
     const collection = this.#find(namespace, spec.name)!;
-        const earlier = this.#earlierOf(namespace, spec.name);
-        const { schema, encryption } = spec;
+    const earlier = this.#earlierOf(namespace, spec.name);
+    const { schema, encryption } = spec;
     const nowMs = retentionNowMs(env.clock);
     // A retention that was shortened after `upTo` would remove the points that are being recovered.
-        const keptFrom = (one: typeof spec): number =>
+    const keptFrom = (one: typeof spec): number =>
       oldestKept({ ...collection, retention: one.retention }, nowMs);
     const { retention } = earlier && keptFrom(earlier.spec) < keptFrom(spec) ? earlier.spec : spec;
-
 
     if (retention !== undefined) {
       const count = await countExpired(store, collection, { retention, nowMs });
       this.#count -= count;
       if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
     }
-    
+
     // Use the later keyring, because the keys may have been rotated since the full backup. But if the
     // collection was dropped and recreated, its keyring has a different id and cannot decrypt these
     // documents.

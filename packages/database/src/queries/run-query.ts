@@ -65,7 +65,13 @@ export async function runQuery<Result>(
   const reading = database.queries.preparse(request);
   if (reading !== undefined) await reading;
   const modifies = database.queries.modifies(request.text);
-  if (modifies && caller.idempotency !== undefined) {
+  // A caller who may not write has nothing to repeat, and must not fill the disk with stored responses.
+  if (
+    modifies &&
+    caller.idempotency !== undefined &&
+    (principal.type === 'unrestricted' ||
+      database.isAllowed(principal, { permission: 'entity:write', namespace }))
+  ) {
     return database.idempotency.once(
       caller,
       (key) =>

@@ -1,3 +1,4 @@
+import { themisError } from '@themisdb/protocol';
 import { reference } from './build.ts';
 import type { Expression } from './expression.ts';
 import type { ModifyNode, Pipeline, Plan, PlanNode, ScanNode } from './node.ts';
@@ -7,7 +8,8 @@ import type { ModifyNode, Pipeline, Plan, PlanNode, ScanNode } from './node.ts';
  * snapshot. For each batch of keys, a `write` query then evaluates the conditions again and modifies the documents.
  */
 export type BatchStep =
-  { readonly type: 'select' } | { readonly type: 'write'; readonly keys: readonly string[] };
+  | { readonly type: 'select' }
+  | { readonly type: 'write'; readonly keys: readonly string[]; readonly collectionId: number };
 
 /** The parameter that holds the keys of a `write` step. A query text cannot refer to it. */
 export const keysParameter = '#keys';
@@ -42,10 +44,10 @@ function picksRows({ type }: PlanNode): boolean {
 }
 
 /** Derives the plan of a step from an unoptimized plan with `commitEvery`. */
-export function stepPlan(plan: Plan, step: BatchStep['type']): Plan {
+export function stepPlan(plan: Plan, step: BatchStep): Plan {
   const { scan, write } = batchedWriteOf(plan.root)!;
   const { span } = write.key!;
-  if (step === 'select') {
+  if (step.type === 'select') {
     const value: Expression = {
       type: 'Member',
       span,
@@ -57,6 +59,11 @@ export function stepPlan(plan: Plan, step: BatchStep['type']): Plan {
       { type: 'return', id: write.id, value, distinct: false },
     ];
     return { ...plan, root, modifies: false, writes: [], commitEvery: undefined };
+  }
+  if (scan.collection.id !== step.collectionId) {
+    throw themisError('COLLECTION_NOT_FOUND', {
+      message: `The collection ${scan.collection.name} was replaced or rewritten after the query had selected its documents.`,
+    });
   }
   const value = reference(`@${keysParameter}`, span);
   const byKeys: ScanNode = {

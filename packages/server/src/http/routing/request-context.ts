@@ -29,7 +29,8 @@ import {
   parseJson,
   parseJsonInSteps,
   themisError,
-  asBodyTooLarge, chargeBody,
+  asBodyTooLarge,
+  chargeBody,
   memoryExhausted,
   type Problem,
   type ChargeBytes,
@@ -507,7 +508,7 @@ export class RequestContext implements Caller {
     transport.onClose(() => memory.close());
   }
 
-    /** Returns the error to report for a failure of this request. See `asBodyTooLarge`. */
+  /** Returns the error to report for a failure of this request. See `asBodyTooLarge`. */
   reportedError(error: unknown): unknown {
     return (this.#memory && asBodyTooLarge(error, this.#memory)) ?? error;
   }

@@ -66,7 +66,7 @@ export function readBody(request: IncomingMessage, options: BodyOptions): Promis
         options.memory?.add(-options.memory.used);
       }
       if (bytes > drainFactor * bytesMax) finish();
-            else if (options.now() > lastMs && !request.complete && bytes !== length) {
+      else if (options.now() > lastMs && !request.complete && bytes !== length) {
         refusal ??= tooSlow(bytes, options.receiveMs);
         chunks.length = 0;
         finish();
@@ -75,7 +75,6 @@ export function readBody(request: IncomingMessage, options: BodyOptions): Promis
           if (options.now() > lastMs + options.receiveMs) socket.destroy();
         });
       }
-
     };
     const finish = (): void => {
       request.off('data', onData).off('end', finish).off('close', onClose);

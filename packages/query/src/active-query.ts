@@ -21,7 +21,6 @@ import type {
   Explanation,
   QueryIdentity,
   QueryProfile,
-  QueryRequest,
   QueryRun,
   QueryStats,
   QueryWarning,
@@ -35,7 +34,7 @@ import { Execution, asQueryError } from './exec/run.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { explanationValue } from './optimizer/explain.ts';
-import type { Prepared } from './planner.ts';
+import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { readsOneValue } from './plan/strategy.ts';
@@ -60,7 +59,7 @@ export interface QuerySettings {
 }
 
 export interface ActiveQueryDeps {
-  readonly request: QueryRequest;
+  readonly request: StepRequest;
   readonly prepared: Prepared;
   readonly settings: QuerySettings;
   readonly store: TransactionSource;
@@ -215,7 +214,8 @@ export class ActiveQuery implements QueryRun {
       runtimeMs: this.#runtimeMs(),
       memoryBytes: this.#execution?.memory.used ?? 0,
       rows: this.#rows,
-      modifies: this.modifies,
+      // The selection of a write with `commitEvery` stands for the whole write.
+      modifies: this.modifies || request.step !== undefined,
       state: this.#killed ? 'killed' : 'running',
       progress: this.#execution?.progress,
     };

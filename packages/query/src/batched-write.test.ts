@@ -109,7 +109,11 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       );
 
       const { engine } = database;
-      const killing = beforeCommit(2, () => engine.kill(engine.running()[0]!.id));
+      const killing = beforeCommit(2, () => {
+        const [whole] = engine.running();
+        expect(whole).toMatchObject({ modifies: true, rows: 20 });
+        engine.kill(whole!.id);
+      });
       const removal = database.query(
         'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 10 }',
         {},

@@ -12,6 +12,7 @@ wanted=(
   'etcdctl etcd-client looking into etcd'
   'initdb postgresql the metadata store, W1 to W6 of the benchmarks'
   'redis-server redis-server the example of a read-through cache'
+  'promtool prometheus the alert rules and the dashboard'
   'softhsm2-util softhsm2 a root key in an HSM'
   'pkcs11-tool opensc signing with that key'
   'cc gcc the shim for disk faults'

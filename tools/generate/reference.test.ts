@@ -6,6 +6,7 @@ import { javaErrors } from './client-errors/java.ts';
 import { pythonErrors } from './client-errors/python.ts';
 import { rustErrors } from './client-errors/rust.ts';
 import { configurationPage } from './configuration-page.ts';
+import { dashboardJson } from './dashboard.ts';
 import { errorsPage } from './errors-page.ts';
 import { httpExamples } from './http-examples.ts';
 import { httpPage } from './http-page.ts';
@@ -15,6 +16,7 @@ test.each([
   ['docs/reference/http.md', () => httpPage(routes)],
   ['docs/reference/errors.md', errorsPage],
   ['docs/reference/configuration.md', configurationPage],
+  ['deploy/grafana/themisdb.json', dashboardJson],
   ['clients/python/src/themisdb/errors.py', pythonErrors],
   ['clients/java/themisdb/src/main/java/org/themisdb/ErrorCode.java', javaErrors],
   ['clients/rust/src/error_code.rs', rustErrors],

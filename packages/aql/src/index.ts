@@ -13,6 +13,7 @@ export {
   type WordClass,
   type WordInfo,
 } from './keywords.ts';
+export { normalizeStatement } from './normalize.ts';
 export { parse, parseExpression, parseLimits, type ParseOptions } from './parse.ts';
 export { parseIncrementally, type IncrementalParseOptions } from './parse-incrementally.ts';
 export { print, printClause, printExpression, type PrintOptions } from './print.ts';

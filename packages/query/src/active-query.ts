@@ -1,12 +1,13 @@
 import {
   Cancellation,
   hasCode,
+  isThemisError,
   type Env,
   type Value,
   type Holder,
   type Quota,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import {
   retryOnConflict,
@@ -19,6 +20,7 @@ import {
 } from '@themisdb/storage';
 import type {
   Explanation,
+  FinishedQuery,
   QueryIdentity,
   QueryProfile,
   QueryRun,
@@ -33,6 +35,9 @@ import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { Execution, asQueryError } from './exec/run.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
 import { finalRevisions } from './final-revisions.ts';
+import { adviceFor, isWorthwhile } from './optimizer/advice.ts';
+import { outlineOf } from './optimizer/outline.ts';
+import type { Statistics } from './optimizer/rule.ts';
 import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
@@ -71,6 +76,8 @@ export interface ActiveQueryDeps {
   /** Set if the result cache was requested and the query is cacheable. */
   readonly cached: CachedRun | undefined;
   onEnd(query: ActiveQuery): void;
+  readonly onFinish: ((query: FinishedQuery) => void) | undefined;
+  readonly statistics: Statistics;
   readonly planMs: number;
   /** The start time on the monotonic clock. */
   readonly startMs: number;
@@ -95,6 +102,9 @@ export class ActiveQuery implements QueryRun {
   #conflictRetries = 0;
   #waiting: Cancellation | undefined;
   #endMs: number | undefined;
+  /** The time for which the consumer has held earlier batches, and when it received the one that it holds now. */
+  #idleMs = 0;
+  #idleSinceMs: number | undefined;
   #commitTimestamp: Timestamp | undefined;
 
   constructor(deps: ActiveQueryDeps) {
@@ -116,7 +126,7 @@ export class ActiveQuery implements QueryRun {
         this.#stream = this.#deliverValues(values);
       } else this.#stream = this.#deliver(this.#newExecution());
     } catch (error) {
-      this.#end('failed');
+      this.#end('failed', error);
       throw error;
     }
   }
@@ -180,7 +190,18 @@ export class ActiveQuery implements QueryRun {
     if (this.#profiler === undefined || this.#state !== 'finished') return undefined;
     const { planMs } = this.#deps;
     const executeMs = this.#runtimeMs() - planMs;
-    return profileOf(this.#deps.explain(this.#prepared), this.#profiler, { planMs, executeMs });
+    const explanation = this.#deps.explain(this.#prepared);
+    const profile = profileOf(explanation, this.#profiler, { planMs, executeMs });
+    const advice = this.#advice().filter((each) => isWorthwhile(each, this.stats));
+    if (advice.length === 0) return profile;
+    const lines = advice.map((each) => `advice: ${adviceText(each, this.#deps.request.namespace)}`);
+    return { ...profile, planText: [profile.planText, ...lines].join('\n'), advice };
+  }
+
+  #advice(): QueryAdvice[] {
+    const { request, statistics } = this.#deps;
+    // A read of a past snapshot cannot use an index.
+    return request.options?.asOf === undefined ? adviceFor(this.#prepared.plan, statistics) : [];
   }
 
   get commitTimestamp(): Timestamp | undefined {
@@ -194,7 +215,7 @@ export class ActiveQuery implements QueryRun {
     this.#waiting?.abort(killed());
     // A running query notices the kill at its next periodic check. This query is idle and makes no
     // checks, so end it here.
-    if (!this.#busy) this.#end('failed');
+    if (!this.#busy) this.#end('failed', killed());
   }
 
   async close(): Promise<void> {
@@ -381,7 +402,7 @@ export class ActiveQuery implements QueryRun {
         return this.#end('finished');
       }
     } catch (error) {
-      this.#end('failed');
+      this.#end('failed', error);
       throw asQueryError(error);
     } finally {
       this.#busy = false;
@@ -438,6 +459,7 @@ export class ActiveQuery implements QueryRun {
   /** Marks the query as idle while the consumer holds a batch, so that `kill` ends it directly. */
   #handOver(batch: Value[]): Value[] {
     this.#rows += batch.length;
+    this.#idleSinceMs = this.#deps.settings.env.clock.monotonicMs();
     this.#busy = false;
     this.#deps.settings.scheduler.end();
     return batch;
@@ -445,7 +467,9 @@ export class ActiveQuery implements QueryRun {
 
   /** Called when the consumer requests the next batch. */
   #resume(): void {
-    const { scheduler, name } = this.#deps.settings;
+    const { scheduler, name, env } = this.#deps.settings;
+    this.#idleMs += env.clock.monotonicMs() - this.#idleSinceMs!;
+    this.#idleSinceMs = undefined;
     scheduler.begin(name);
     this.#busy = true;
     if (this.#killed) throw killed();
@@ -460,7 +484,7 @@ export class ActiveQuery implements QueryRun {
     });
   }
 
-  #end(state: 'finished' | 'failed'): void {
+  #end(state: 'finished' | 'failed', error?: unknown): void {
     if (this.#state !== 'running') return;
     this.#state = state;
     this.#endMs = this.#deps.settings.env.clock.monotonicMs();
@@ -469,6 +493,22 @@ export class ActiveQuery implements QueryRun {
     if (this.#deps.request.transaction === undefined) this.#transaction?.rollback();
     this.#deps.request.signal?.removeEventListener('abort', this.#onAbort);
     this.#deps.onEnd(this);
+    if (this.#prepared.ast.mode !== 'explain') this.#deps.onFinish?.(this.#finished(error));
+  }
+
+  #finished(thrown: unknown): FinishedQuery {
+    const { request, startMs, statistics } = this.#deps;
+    const { ast, catalogVersion, plan } = this.#prepared;
+    const error = this.#state === 'failed' ? asQueryError(thrown) : undefined;
+    return {
+      request,
+      ast,
+      catalogVersion,
+      durationMs: (this.#idleSinceMs ?? this.#endMs!) - startMs - this.#idleMs,
+      errorCode: error === undefined ? undefined : isThemisError(error) ? error.code : 'INTERNAL',
+      stats: this.stats,
+      summarize: () => ({ plan: outlineOf(plan, statistics.shards), advice: this.#advice() }),
+    };
   }
 }
 

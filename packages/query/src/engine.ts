@@ -157,6 +157,8 @@ class Engine implements QueryEngine {
         this.#running.delete(ended.id);
         if (cachedRunOf !== undefined) this.#results.count(ended.stats.resultCache!);
       },
+      onFinish: this.#options.onFinish,
+      statistics: this.#planner.statistics,
       planMs: clock.monotonicMs() - startMs,
       startMs,
     });

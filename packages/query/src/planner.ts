@@ -27,6 +27,7 @@ export interface Prepared {
   readonly program: Program;
   readonly params: Readonly<Record<string, Value>>;
   readonly cached: boolean;
+  readonly catalogVersion: number;
 }
 
 /** A request for a whole query, or for one step of a write with `commitEvery`. */

@@ -42,6 +42,7 @@ export {
 export { waitUntil } from './transaction/retry-priority.ts';
 export { mergeSorted } from './transaction/merge-sorted.ts';
 export { asksCollectionVersion } from './participant/state-reader.ts';
+export { sizeOfCollection, sizeOfReplica } from './sizes.ts';
 export { participantOf, preparedOn } from './store.ts';
 export { looksLikeSeconds, timeOf as pointTime } from './series/check-points.ts';
 export { isRetention, oldestKept } from './series/retention.ts';

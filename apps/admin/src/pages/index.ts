@@ -14,6 +14,8 @@ import { search } from './search/entry.ts';
 import { series } from './series/entry.ts';
 import { settings } from './settings/entry.ts';
 import { shards } from './shards/entry.ts';
+import { sizes } from './sizes/entry.ts';
+import { statements } from './statements/entry.ts';
 import { vectors } from './vectors/entry.ts';
 import type { PageEntry } from '../routing/page-entry.ts';
 
@@ -33,7 +35,9 @@ export const pages: readonly PageEntry[] = [
   shards,
   moves,
   metrics,
+  sizes,
   activity,
+  statements,
   backups,
   access,
   certificates,

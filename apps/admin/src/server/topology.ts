@@ -1,4 +1,5 @@
 import type { UseQueryResult } from '@tanstack/react-query';
+import type { CheckedNode } from '@themisdb/protocol';
 import type { TokenRange } from '../lib/arcs.ts';
 import { useResponse } from './api.ts';
 
@@ -13,7 +14,7 @@ export interface MemberBody {
 export type Role = 'leader' | 'follower' | 'candidate' | 'learner' | 'failed';
 
 /** A node in GET /api/admin/cluster. Only the first three fields are set if the node is unreachable. */
-export interface NodeBody {
+export interface NodeBody extends CheckedNode {
   readonly id: number;
   readonly url?: string;
   readonly is_reachable: boolean;

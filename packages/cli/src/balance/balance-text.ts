@@ -1,4 +1,5 @@
 import { alignColumns } from '../render/columns.ts';
+import { byteSize } from '../render/words.ts';
 
 /** The response of GET /api/admin/rebalance. */
 export interface Balance {
@@ -77,9 +78,9 @@ function describe(progress: NonNullable<Balance['progress']>): string {
   const { done, bytes, entities, remaining_ms, bytes_per_second: rate, is_throttled } = progress;
   // Estimate the total size from the bytes moved so far and the fraction of the job that is done. This works
   // because entities are spread evenly over the token ring.
-  const total = done > 0 ? size(bytes / done) : 'unknown';
+  const total = done > 0 ? byteSize(bytes / done) : 'unknown';
   const parts = [
-    `${Math.floor(done * 100)}% complete (${size(bytes)} / ${total})`,
+    `${Math.floor(done * 100)}% complete (${byteSize(bytes)} / ${total})`,
     `${entities.toLocaleString('en')} entities`,
   ];
   if (rate !== undefined)
@@ -91,11 +92,6 @@ function describe(progress: NonNullable<Balance['progress']>): string {
 
 function numberOf(shard: string): string {
   return shard.replace('shard-', '');
-}
-
-function size(bytes: number): string {
-  const [unit, divisor] = bytes >= 1e9 ? ['GB', 1e9] : bytes >= 1e6 ? ['MB', 1e6] : ['kB', 1e3];
-  return `${Number((bytes / divisor).toFixed(1))}${unit}`;
 }
 
 function duration(ms: number): string {

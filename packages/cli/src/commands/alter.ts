@@ -1,6 +1,6 @@
 import { columnTypeText } from '@themisdb/protocol';
 import { parseJson, themisError, type CollectionChangeBody } from '@themisdb/protocol';
-import { connect, type ConnectionFlags } from '../connection.ts';
+import { connect, withClient, type ConnectionFlags } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
@@ -62,4 +62,27 @@ export const setupDropNamespace: Setup = (command, terminal) => {
       }
       terminal.stdout.write(`dropped the namespace ${name}\n`);
     });
+};
+
+export const setupCreateIndex: Setup = (command, terminal) => {
+  withUrl(command)
+    .option('-n, --namespace <name>', 'namespace of the collection', 'default')
+    .option('--name <name>', 'name of the index')
+    .option('--unique', 'refuse duplicate values', false)
+    .action(
+      (
+        name: string,
+        fields: string[],
+        flags: ConnectionFlags & { readonly name?: string; readonly unique: boolean },
+      ) =>
+        withClient(flags, terminal, async (client) => {
+          const spec = {
+            fields,
+            unique: flags.unique,
+            ...(flags.name !== undefined && { name: flags.name }),
+          };
+          const index = await client.collection(name).createIndex(spec);
+          terminal.stdout.write(`the index ${index.name} of ${name} is ready\n`);
+        }),
+    );
 };

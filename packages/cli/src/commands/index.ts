@@ -49,6 +49,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Rename a collection, or add, drop, rename and change its columns and constraints.',
     load: async () => (await import('./alter.ts')).setupAlter,
   },
+  'create-index': {
+    usage: 'create-index <collection> <fields...>',
+    description: 'Create a persistent index while reads and writes continue.',
+    load: async () => (await import('./alter.ts')).setupCreateIndex,
+  },
   colocate: {
     usage: 'colocate <namespace>',
     description: 'Keep all data of a new namespace on one shard.',
@@ -85,6 +90,34 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description:
       'Show the nodes of the cluster, the leaders, and the expiry dates of the node certificates.',
     load: async () => (await import('./topology.ts')).setupTopology,
+  },
+  doctor: {
+    usage: 'doctor',
+    description: 'Check the health of the cluster, and show what is wrong and what to do.',
+    load: async () => (await import('./doctor.ts')).setupDoctor,
+  },
+  sizes: {
+    usage: 'sizes',
+    description:
+      'Show the sizes of collections, indexes and shards, and the free disk space of each node.',
+    load: async () => (await import('./sizes.ts')).setupSizes,
+  },
+  statements: {
+    usage: 'statements',
+    description:
+      'Show the most expensive statements of the whole cluster, with plans and index advice.',
+    load: async () => (await import('./statements.ts')).setupStatements,
+  },
+  'slow-queries': {
+    usage: 'slow-queries',
+    description: 'Show the slow-query log of the whole cluster, newest first.',
+    load: async () => (await import('./statements.ts')).setupSlowQueries,
+  },
+  debug: {
+    usage: 'debug <action> [file]',
+    description:
+      'Collect diagnostics of all nodes for a bug report, without secrets or user data: zip.',
+    load: async () => (await import('./debug.ts')).setupDebug,
   },
   clock: {
     signs: true,

@@ -23,10 +23,12 @@ export interface TestCli {
   stop(): Promise<void>;
 }
 
-export async function startTestCli(): Promise<TestCli> {
+export async function startTestCli(
+  settings: Readonly<Record<string, string | number>> = {},
+): Promise<TestCli> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-cli-'));
   const flags = { port: 0, engine: 'memory', 'log-level': 'error', 'limits-password-cost': 10 };
-  const server = await startServer(makeConfig(flags));
+  const server = await startServer(makeConfig({ ...flags, ...settings }));
   const logins = join(folder, 'logins');
   return {
     url: server.url,

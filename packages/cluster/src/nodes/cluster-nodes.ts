@@ -82,6 +82,8 @@ export interface NodeService {
   routes?(): Promise<unknown>;
   /** The logins that were recently used on this node. */
   logins?(): UsedLogins;
+  /** Returns a report for operators, such as sizes or statement statistics. Both values are JSON. */
+  report?(request: unknown): Promise<unknown>;
   /** Handles `callShard` and `streamShard`. If absent, both are rejected with NOT_IMPLEMENTED. */
   readonly shard?: ShardService | undefined;
 }
@@ -96,6 +98,7 @@ const hintMsMax = 1000;
 const forMembersOnly: ReadonlySet<string> = new Set([
   'request',
   'logins',
+  'report',
   'snapshot',
   'split',
   shardCall,
@@ -394,6 +397,11 @@ export class ClusterNodes {
     return JSON.parse(utf8Decode(body)) as UsedLogins;
   }
 
+  /** Asks another node for a report; see `NodeService.report`. */
+  async reportAt(node: number, request: unknown, deadlineMs: number): Promise<unknown> {
+    return parsed(await this.#mustPeer(node).call('report', jsonOf(request), { deadlineMs }));
+  }
+
   #takeIntroduction(body: Uint8Array, { peer }: CallContext): Uint8Array {
     this.#mustServe();
     if (this.#members === undefined) {
@@ -503,6 +511,7 @@ export class ClusterNodes {
         routes: async () => jsonOf(await this.#mustServe().routes?.()),
         clock: async (body) => jsonOf(await this.#readClock(body[0] === 1)),
         logins: async () => jsonOf(await this.loginsAt(nodeId)),
+        report: async (body) => jsonOf(await this.#mustServe().report?.(parsed(body))),
         introduce: (body, context) => this.#takeIntroduction(body, context),
         peers: () => jsonOf(this.#mustServe().peers()),
         leads: (body) =>

@@ -1,4 +1,5 @@
 import { isThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
+import type { DiskSpace } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import { formatTimestamp, tryTimestamp, type Store } from '@themisdb/storage';
@@ -84,6 +85,13 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly token: string;
   readonly members: readonly MemberBody[];
   readonly failure?: string;
+  /** Absent with the memory engine. */
+  readonly disk?: DiskSpace | undefined;
+  /** Present only if the offset is above the allowed one. */
+  readonly clock_offset_ms?: number | undefined;
+  readonly retention_held_ms?: number | undefined;
+  /** Whole days until the node's certificate expires. */
+  readonly certificate_days?: number | undefined;
   /** The newest entry in the audit log of the node, its hash, and when the log was opened. */
   readonly audit?: { readonly n: number; readonly hash: string; readonly opened_ms: number };
 }

@@ -11,6 +11,7 @@ import type {
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
+import type { QueryAdvice } from '@themisdb/protocol';
 import type {
   Catalog,
   Consistency,
@@ -134,6 +135,24 @@ export interface QueryEngineOptions {
    * so it must be fast and must not throw.
    */
   readonly onTimeSlice?: ((query: QueryIdentity | undefined) => void) | undefined;
+  /** Called once for each query that was planned and has ended, except EXPLAIN. It must be fast and must not throw. */
+  readonly onFinish?: ((query: FinishedQuery) => void) | undefined;
+}
+
+/** A query that has ended. It refers to the plan and the parameters, so it must not be retained. */
+export interface FinishedQuery {
+  readonly request: Pick<QueryRequest, 'namespace' | 'text' | 'user'>;
+  /** The syntax tree. Queries with the same text share it while it is cached. */
+  readonly ast: Query;
+  /** The version of the catalog for which the query was planned. */
+  readonly catalogVersion: number;
+  /** The run time, without the time that a cursor waited for its client. */
+  readonly durationMs: number;
+  /** The code of the error that ended the query. Undefined if it succeeded. */
+  readonly errorCode: string | undefined;
+  readonly stats: QueryStats;
+  /** Returns the plan without any values, and the changes that could make it cheaper. */
+  summarize(): { readonly plan: string; readonly advice: readonly QueryAdvice[] };
 }
 
 /** Identifies a query. All time slices of a query share the same object. */
@@ -362,6 +381,8 @@ export interface QueryProfile {
   readonly planText: string;
   readonly nodes: readonly ProfiledNode[];
   readonly phases: { readonly planMs: number; readonly executeMs: number };
+  /** Present only if there is some. `planText` ends with the same advice. */
+  readonly advice?: readonly QueryAdvice[];
 }
 
 export interface ProfiledNode {

@@ -55,6 +55,7 @@ function isReading({ type }: PlanNode): boolean {
   return ['scan', 'traversal', 'path-search', 'analysis', 'lookup', 'count'].includes(type);
 }
 
-function eachNode(pipeline: Pipeline): readonly PlanNode[] {
+/** Lists the nodes of a pipeline, including those of nested pipelines. */
+export function eachNode(pipeline: Pipeline): readonly PlanNode[] {
   return pipeline.flatMap((node) => [node, ...nestedOf(node).flatMap(eachNode)]);
 }

@@ -333,6 +333,21 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: GiB,
     summary: 'Size of the result cache for queries with the option `cache`; 0 disables it.',
   },
+  'query.statementsMax': {
+    type: 'integer',
+    default: 2000,
+    min: 0,
+    max: 10_000,
+    summary:
+      'Number of statements for which each node keeps statistics. Those with the least total time are dropped first. 0 disables the statistics and the slow-query log.',
+  },
+  'query.slowMs': {
+    type: 'duration',
+    default: 500,
+    min: 0,
+    max: 86_400_000,
+    summary: 'Run time from which a query enters the slow-query log; 0 logs every query.',
+  },
   'store.historyMs': {
     type: 'duration',
     default: 24 * hourMs,

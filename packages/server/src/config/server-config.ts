@@ -99,4 +99,6 @@ export interface ServerQueryLimits {
   readonly runtimeMsMax: number;
   readonly rowsMax: number;
   readonly resultCacheBytes: number;
+  readonly statementsMax: number;
+  readonly slowMs: number;
 }

@@ -41,10 +41,12 @@ import { isSafeUrl } from '../config/external-urls.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
+import { DiskGauge } from '../env/disk-space.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
+import { reportForPeer } from '../http/routes/admin/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
@@ -56,6 +58,8 @@ import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
+import { RecentLog } from '../telemetry/recent-log.ts';
+import { StatementStatistics } from '../telemetry/statement-statistics.ts';
 import { exitForBug } from './bug-exit.ts';
 import { watchCertificates } from './certificate-watch.ts';
 import { Growth, withGrownCluster } from './cluster/growth.ts';
@@ -108,6 +112,8 @@ interface NodeDeps extends Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplic
   readonly watchdog: NodeWatchdog | undefined;
   readonly certificates: CertificateFolder | undefined;
   readonly audit: AuditLog;
+  readonly statements: StatementStatistics;
+  readonly recentLog: RecentLog;
 }
 
 /** A complete server without its HTTP port: data, cluster membership and request handling. */
@@ -162,6 +168,7 @@ export class DatabaseNode {
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
     keepLoginsAlive(this.#services);
+    deps.statements.keepSaving(this.#stopping.signal);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
         database.isAllowed(who, accessRequest) && mayContinue(who, accessRequest);
@@ -193,7 +200,9 @@ export class DatabaseNode {
     const { historyMs, changesMs } = settings.store;
     const log = given.log ?? makeJsonLog({ level: settings.logLevel });
     const opening = { log, ...given, engine: settings.engine };
-    const env = envOf(settings.data, opening);
+    const machine = envOf(settings.data, opening);
+    const recentLog = new RecentLog(machine.log, machine.clock);
+    const env = { ...machine, log: recentLog };
     const onBug = (error: unknown): void => {
       const broken = brokenInvariant(error);
       if (broken !== undefined) onBrokenInvariant(broken);
@@ -210,12 +219,19 @@ export class DatabaseNode {
     const nodes = await openNodes(config, { env, network, onBug, limitsOf });
     nodes.setRegistered(copy.state?.nodes ?? []);
     const { leaderWaitMs } = config.cluster;
+    const statements = new StatementStatistics({
+      ...config.query,
+      env,
+      disk: config.engine === 'memory' ? undefined : env.disk,
+      node: nodes.nodeId,
+    });
     let shards!: ShardAccess;
     const connectShards: OpenDataOptions['connectShards'] = (replicas, shardCount) => {
       shards = new ShardAccess({ env, nodes, replicas, shardCount, leaderWaitMs });
       return shards.shards;
     };
     try {
+      await statements.load();
       const data = await openData(config.data, {
         ...opening,
         env,
@@ -231,6 +247,7 @@ export class DatabaseNode {
         connectShards,
         leaderWaitMs,
         onTimeSlice: watchdog?.onTimeSlice,
+        onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
       });
 
       const audit =
@@ -249,6 +266,8 @@ export class DatabaseNode {
         watchdog,
         certificates,
         audit,
+        statements,
+        recentLog,
         copy,
         external,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
@@ -280,6 +299,7 @@ export class DatabaseNode {
       shard: this.#shardServer,
       routes: () => routingTableOf(this.#services),
       logins: () => this.#services.access.loginActivity.unsaved(),
+      report: (request) => reportForPeer(this.#services, request),
     };
   }
 
@@ -344,6 +364,7 @@ export class DatabaseNode {
   }
 
   async #checkpoint(): Promise<void> {
+    await this.#services.statements.save();
     await this.database.checkpoint().catch((error: unknown) => {
       // Acknowledged writes are in the log, which the next start replays.
       if (!hasCode(error, 'STORE_FAILED', 'DISK_FULL')) throw error;
@@ -428,7 +449,7 @@ function replicationOf(
 }
 
 function makeServices(
-  { config, data, audit, onBrokenInvariant, ...given }: NodeDeps,
+  { config, data, audit, onBrokenInvariant, statements, recentLog, ...given }: NodeDeps,
   cluster: Cluster,
   ends: Pick<Services, 'stopping' | 'stopNow'>,
 ): NodeServices {
@@ -478,6 +499,9 @@ function makeServices(
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
   metrics.watchShardCalls(given.shards);
+  const disk = config.engine === 'memory' ? undefined : new DiskGauge(config.data);
+  void disk?.refresh();
+  metrics.watchOperations({ data, cluster, disk, statements });
   const auditForwarder = config.audit.url
     ? new AuditForwarder(audit, env, {
         ...config.audit,
@@ -526,6 +550,9 @@ function makeServices(
     certificates: given.certificates,
     metrics,
     metricsHistory: metrics.keepHistory(data, ends.stopping),
+    statements,
+    recentLog,
+    disk,
     ...ends,
     onBrokenInvariant,
     openApi: () => (document ??= JSON.stringify(openApiOf(routes, version))),

@@ -9,6 +9,9 @@ import { msOfTimestamp } from '@themisdb/storage';
 import type { NodeData } from '../contract/node-data.ts';
 import { byKind, kindOfRoute, MetricsHistory, type Totals } from './metrics-history.ts';
 import { watchCaches } from './cache-metrics.ts';
+import type { DiskGauge } from '../env/disk-space.ts';
+import { watchAvailability, watchSizes } from './cluster-metrics.ts';
+import type { StatementStatistics } from './statement-statistics.ts';
 import { MetricsRegistry, type HistogramSeries, type Reader } from './metrics-registry.ts';
 
 // The bucket bounds in seconds. They range from a point read served from memory to a long query.
@@ -21,6 +24,8 @@ const dayMs = 86_400_000;
 /** The metrics of the HTTP layer, and those read from other components at each scrape. */
 export class ServerMetrics {
   readonly registry: MetricsRegistry = new MetricsRegistry();
+  /** The metrics whose labels name the collections of all namespaces. */
+  readonly #named = new MetricsRegistry();
   readonly #requests = this.registry.counter(
     'themis_http_requests_total',
     'Completed requests, by route and status.',
@@ -43,8 +48,11 @@ export class ServerMetrics {
   readonly #durationsByKind = byKind(() => new Set<HistogramSeries>());
   #errorCount = 0;
   #askEngine: (() => Promise<boolean>) | undefined;
+  #updateSizes: (() => Promise<void>) | undefined;
   #isCompactionPending = false;
   inFlight = 0;
+  /** The wall clock when this node last sent a backup to its end. */
+  lastBackupMs: number | undefined;
 
   constructor() {
     this.registry.gauge(
@@ -75,10 +83,39 @@ export class ServerMetrics {
     };
   }
 
-  /** All metrics in the Prometheus text format. */
-  async scrape(): Promise<string> {
+  /** Returns the metrics in the Prometheus text format. Those that name collections are included on request. */
+  async scrape({ withNames }: { readonly withNames: boolean }): Promise<string> {
     this.#isCompactionPending = (await this.#askEngine?.()) ?? false;
-    return this.registry.text();
+    await this.#updateSizes?.();
+    return this.registry.text() + (withNames ? this.#named.text() : '');
+  }
+
+  /** Registers the metrics of capacity, availability, slow queries and backups. */
+  watchOperations(parts: {
+    readonly data: NodeData;
+    readonly cluster: Cluster;
+    readonly disk: DiskGauge | undefined;
+    readonly statements: StatementStatistics;
+  }): void {
+    const { registry } = this;
+    const { data, cluster, disk, statements } = parts;
+    this.#updateSizes = watchSizes({ registry, named: this.#named }, data, disk);
+    watchAvailability(registry, data.shards, cluster);
+    registry.counted(
+      'themis_slow_queries_total',
+      'Queries that took query.slowMs or longer.',
+      () => statements.slowCount,
+    );
+    registry.counted(
+      'themis_statements_evicted_total',
+      'Statements whose statistics were dropped because of query.statementsMax.',
+      () => statements.evictions,
+    );
+    registry.gauge(
+      'themis_backup_last_success_timestamp_seconds',
+      'When this node last sent a complete backup, in seconds since 1970. Absent if it has sent none since its start.',
+      () => this.lastBackupMs && this.lastBackupMs / 1000,
+    );
   }
 
   failed(code: string): void {

@@ -1,131 +1,91 @@
-import { leaderlessOf } from '../../server/leaders.ts';
-import type { NodeBody, TopologyBody } from '../../server/topology.ts';
+import { checkHealth, type HealthCheck, type HealthFinding } from '@themisdb/protocol';
+import type { TopologyBody } from '../../server/topology.ts';
 import type { Words } from '../../i18n/language.ts';
 
 /** A health issue and its consequences. */
 export interface Finding {
+  readonly check: HealthCheck;
   readonly state: 'attention' | 'broken';
   readonly title: Words<string>;
   readonly meaning: Words<string>;
 }
 
-const lagMaxMs = 5_000;
-
-/** Returns the cluster's health issues, most severe first. */
+/** Returns the cluster's health issues, most severe first. The checks are those of `themisdb doctor`. */
 export function findingsOf(topology: TopologyBody): readonly Finding[] {
-  const { nodes } = topology;
-  const out: Finding[] = [];
-  const leaderless = leaderlessOf(topology).map(({ shard_id }) => shard_id);
-  if (leaderless.length > 0) {
-    const isWhole = leaderless.length === topology.shards.length;
-    out.push({
-      state: 'broken',
-      title: isWhole
-        ? { en: 'There is no leader', de: 'Kein Knoten ist Leader' }
-        : {
-            en: `No leader for ${leaderless.join(', ')}`,
-            de: `Kein Leader für ${leaderless.join(', ')}`,
-          },
-      meaning: {
-        en: 'Writes are unavailable until a majority of the nodes can reach each other.',
-        de: 'Schreiben ist erst wieder möglich, wenn mehr als die Hälfte der Knoten einander sieht.',
-      },
-    });
-  }
-  const voters = nodes.flatMap(({ members = [] }) => members).filter(({ is_voter }) => is_voter);
-  const all = new Set(voters.map(({ id }) => id)).size || nodes.length;
-  const up = nodes.filter(isUp).length;
-  const spare = up - (Math.floor(all / 2) + 1);
-  for (const node of nodes) {
-    if (node.failure !== undefined) out.push(failed(node, node.failure));
-    else if (!node.is_reachable) out.push(unreachable(node, spare));
-    else if ((node.lag_ms ?? 0) > lagMaxMs) out.push(behind(node));
-  }
-  const versions = new Set(nodes.flatMap(({ version }) => version ?? []));
-  if (versions.size > 1) out.push(mixed([...versions]));
-  return out.sort((a, b) => Number(b.state === 'broken') - Number(a.state === 'broken'));
-}
-
-const isUp = ({ is_reachable, failure }: NodeBody): boolean =>
-  is_reachable && failure === undefined;
-
-function failed({ id }: NodeBody, failure: string): Finding {
-  return {
-    state: 'broken',
-    title: {
-      en: `Node ${id} has stopped its replica`,
-      de: `Das Replikat auf Knoten ${id} ist gestoppt`,
-    },
-    meaning: { en: failure, de: failure },
-  };
-}
-
-/** `spare` is the number of further node failures that writes can tolerate. It is negative without a majority. */
-function unreachable({ id }: NodeBody, spare: number): Finding {
-  const title = { en: `Node ${id} is not responding`, de: `Knoten ${id} antwortet nicht` };
-  if (spare < 0) {
+  return checkHealth(topology).map((finding) => {
+    const [title, meaning] = german[finding.check](finding);
     return {
-      state: 'broken',
-      title,
-      meaning: {
-        en: 'Fewer than a majority of the nodes respond, so writes may fail. Restart the node, or check the network.',
-        de: 'Es antwortet keine Mehrheit der Knoten, daher kann Schreiben scheitern. Neu starten oder das Netz prüfen.',
-      },
+      check: finding.check,
+      state: finding.severity === 'critical' ? 'broken' : 'attention',
+      title: { en: finding.title, de: title },
+      meaning: { en: finding.advice, de: meaning },
     };
-  }
-  if (spare > 0) {
-    return {
-      state: 'attention',
-      title,
-      meaning: {
-        en: `Reads and writes continue. The cluster can tolerate the loss of ${spare} more.`,
-        de: `Lesen und Schreiben gehen weiter. ${spare} weitere dürfen ausfallen.`,
-      },
-    };
-  }
-  return {
-    state: 'attention',
-    title,
-    meaning: {
-      en: 'If one more fails, writes will stop. Restart or replace the node.',
-      de: 'Fällt noch einer aus, ist Schreiben nicht mehr möglich. Neu starten oder ersetzen.',
-    },
-  };
+  });
 }
 
-function behind({ id, lag_ms = 0 }: NodeBody): Finding {
-  const seconds = Math.round(lag_ms / 1000);
-  return {
-    state: 'attention',
-    title: {
-      en: `Node ${id} is ${seconds} s behind`,
-      de: `Knoten ${id} hängt ${seconds} s zurück`,
-    },
-    meaning: {
-      en: 'It will catch up automatically. Reads that need the latest data wait for it or go to another node.',
-      de: 'Er holt automatisch auf. Konsistente Lesezugriffe auf diesem Knoten warten so lange.',
-    },
-  };
-}
+const german: Readonly<
+  Record<HealthCheck, (finding: HealthFinding) => [title: string, meaning: string]>
+> = {
+  ShardWithoutLeader: ({ subject }) => [
+    subject === '' ? 'Kein Knoten ist Leader' : `Kein Leader für ${subject}`,
+    'Schreiben ist erst wieder möglich, wenn mehr als die Hälfte der Replikate einander sieht.',
+  ],
+  ReplicaFailed: ({ subject, advice }) => [
+    `Ein Replikat auf Knoten ${subject} ist gestoppt`,
+    advice,
+  ],
+  NodeDown: ({ subject, value: spare }) => [
+    `Knoten ${subject} antwortet nicht`,
+    spare < 0
+      ? 'Bei einem Shard antwortet keine Mehrheit, daher kann Schreiben scheitern. Neu starten oder das Netz prüfen.'
+      : spare === 0
+        ? 'Fällt noch einer aus, ist Schreiben nicht mehr möglich. Neu starten oder ersetzen.'
+        : `Lesen und Schreiben gehen weiter. ${spare} weitere dürfen ausfallen.`,
+  ],
+  NodeNotReady: ({ subject }) => [
+    `Knoten ${subject} ist nicht bereit`,
+    'Beim Starten, Beitreten und Beenden ist das normal. Hält es an, hilft das Log des Knotens.',
+  ],
+  ReplicationLag: ({ subject, value }) => [
+    `Knoten ${subject} hängt ${value} s zurück`,
+    'Er holt automatisch auf. Konsistente Lesezugriffe auf diesem Knoten warten so lange.',
+  ],
+  DiskFilling: ({ subject, value }) => [
+    `Der Datenträger von Knoten ${subject} ist zu ${value} % voll`,
+    'Ist er voll, scheitert das Schreiben. Vergrößern, einen Knoten hinzufügen oder Daten löschen.',
+  ],
+  ClockOffset: ({ subject, value }) => [
+    `Die Uhr von Knoten ${subject} weicht um ${value.toLocaleString('de')} s ab`,
+    'Der Knoten arbeitet mit der Clusterzeit weiter. Die Zeitsynchronisation (NTP) des Rechners prüfen.',
+  ],
+  RetentionHeld: ({ subject }) => [
+    `Knoten ${subject} löscht abgelaufene Daten vorerst nicht`,
+    'Das folgt auf eine Ausfallzeit oder einen Sprung der Uhr. Stimmt die Zeit, "themisdb clock confirm" ausführen.',
+  ],
+  CertificateExpiringSoon: ({ subject, value }) => [
+    expiryFinding(`Knoten ${subject}`, value).title.de,
+    'Es lässt sich mit "themisdb secure --in ORDNER --renew" erneuern.',
+  ],
+  MixedVersions: ({ subject }) => [
+    'Die Knoten laufen in verschiedenen Versionen',
+    `${subject}. Während einer Aktualisierung in Ordnung; danach alle auf die neueste bringen.`,
+  ],
+};
 
-function mixed(versions: readonly string[]): Finding {
-  const list = versions.toSorted().join(', ');
-  return {
-    state: 'attention',
-    title: {
-      en: 'The nodes run different versions',
-      de: 'Die Knoten laufen in verschiedenen Versionen',
-    },
-    meaning: {
-      en: `${list}. This is normal during a rolling upgrade. Finish by upgrading all nodes.`,
-      de: `${list}. Während einer Aktualisierung in Ordnung; danach alle auf die neueste bringen.`,
-    },
-  };
+/** The state that the headline shows. Without a topology, nothing is known to be fine. */
+export function verdictOf(
+  topology: TopologyBody | undefined,
+  findings: readonly Finding[],
+): Finding['state'] | 'fine' | 'unknown' {
+  if (findings.some(({ state }) => state === 'broken')) return 'broken';
+  if (findings.length > 0) return 'attention';
+  return topology === undefined ? 'unknown' : 'fine';
 }
 
 export function expiryFinding(holder: string, daysLeft: number): Finding {
   const days = Math.floor(daysLeft);
   return {
+    check: 'CertificateExpiringSoon',
     state: 'attention',
     title:
       days < 0

@@ -18,7 +18,7 @@ import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Figures } from './figures.tsx';
 import { Demo, UnfinishedDemo } from './demo-pane.tsx';
-import { expiryFinding, findingsOf, type Finding } from './findings.ts';
+import { expiryFinding, findingsOf, verdictOf, type Finding } from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './texts.ts';
 
@@ -36,7 +36,10 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
     useCertificates(useHasPermission('server:manage') === true).data?.certificates ?? [];
   const expiring = byExpiry(certificates).filter((one) => daysLeft(one) < soonDays);
   const findings = [
-    ...(topology === undefined ? [] : findingsOf(topology)),
+    // The list of certificates, which only operators may read, includes those of the nodes.
+    ...(topology === undefined ? [] : findingsOf(topology)).filter(
+      ({ check }) => check !== 'CertificateExpiringSoon' || expiring.length === 0,
+    ),
     ...expiring.map((one) => expiryFinding(holderOf(one), daysLeft(one))),
   ];
   return (
@@ -51,7 +54,7 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
       <UnfinishedDemo collections={collections} />
       <Figures topology={topology} />
       <div className="panes pair">
-        <Attention findings={findings} />
+        <Attention findings={findings} isKnown={topology !== undefined} />
         <Nodes topology={topology} />
         <Suspense fallback={<div />}>
           <LoadChart />
@@ -66,6 +69,7 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
 
 const looks = {
   fine: ['fine', 'ok'],
+  unknown: ['help', 'dim'],
   attention: ['warning', 'warn'],
   broken: ['broken', 'bad'],
 } as const;
@@ -76,9 +80,10 @@ function Verdict({
 }: HealthSummaryProps & { readonly findings: readonly Finding[] }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const { data } = useTopology();
+  const { data, isError } = useTopology();
   const hasResponse = useStore(isOnline);
-  const isBroken = !hasResponse || findings.some(({ state }) => state === 'broken');
+  // A failed refresh leaves the previous topology, which no longer proves anything.
+  const verdict = hasResponse ? verdictOf(isError ? undefined : data, findings) : 'broken';
   const documents = collections.reduce((sum, { count }) => sum + count, 0);
   const facts = [text.holds(format.number(collections.length), format.number(documents))];
   if (data !== undefined) {
@@ -87,9 +92,15 @@ function Verdict({
     const leader = soleLeaderOf(data);
     if (data.nodes.length > 1 && leader !== null) facts.push(text.leader(leader));
   }
-  const needs = findings.length === 0 ? text.fine : text.needs(findings.length);
-  const sentence = !hasResponse ? text.offline : isBroken ? `${text.broken} ${needs}` : needs;
-  const [icon, color] = looks[isBroken ? 'broken' : findings.length > 0 ? 'attention' : 'fine'];
+  const needs = text.needs(findings.length);
+  const sentences = {
+    fine: text.fine,
+    unknown: text.unknown,
+    attention: needs,
+    broken: `${text.broken} ${needs}`,
+  };
+  const sentence = hasResponse ? sentences[verdict] : text.offline;
+  const [icon, color] = looks[verdict];
   return (
     <section className="pane head">
       <div className="row">

@@ -42,12 +42,18 @@ function ListPane({ title, count = 0, more, children }: ListPaneProps): ReactEle
   );
 }
 
-export function Attention({ findings }: { readonly findings: readonly Finding[] }): ReactElement {
+export function Attention({
+  findings,
+  isKnown,
+}: {
+  readonly findings: readonly Finding[];
+  readonly isKnown: boolean;
+}): ReactElement {
   const text = useWords(words);
   const language = useLanguage();
   return (
     <ListPane title={text.attention} count={findings.length}>
-      {findings.length === 0 && <Status state="fine">{text.nothing}</Status>}
+      {isKnown && findings.length === 0 && <Status state="fine">{text.nothing}</Status>}
       <ul className="need">
         {findings.map(({ state, title, meaning }) => (
           <li key={title.en}>

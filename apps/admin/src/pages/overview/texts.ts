@@ -39,6 +39,7 @@ export const words = {
     api: 'Read the API',
     apiWhy: 'Every route, as OpenAPI 3.1.',
     fine: 'Everything is healthy.',
+    unknown: 'The health of the cluster is not known.',
     needs: (count: number) =>
       count === 1 ? 'One issue needs attention.' : `${count} issues need attention.`,
     broken: 'Some data is unavailable.',
@@ -117,6 +118,7 @@ export const words = {
     api: 'Die API lesen',
     apiWhy: 'Jede Route, als OpenAPI 3.1.',
     fine: 'Alles läuft.',
+    unknown: 'Der Zustand des Clusters ist nicht bekannt.',
     needs: (count: number) =>
       count === 1
         ? 'Ein Problem erfordert Aufmerksamkeit.'

@@ -1,3 +1,5 @@
+import type { QueryAdvice } from '@themisdb/protocol';
+
 /** The response of POST /query/aql/explain. */
 export interface Explanation {
   readonly nodes: readonly PlanNode[];
@@ -21,6 +23,7 @@ export interface Profile {
     readonly runtimeMs: number;
   })[];
   readonly planText: string;
+  readonly advice?: readonly QueryAdvice[];
 }
 
 export interface PlanStep {

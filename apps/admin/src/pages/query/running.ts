@@ -12,6 +12,8 @@ export interface Result {
   readonly stats?: QueryStatsBody | undefined;
   readonly warnings?: readonly QueryWarningBody[];
   readonly profile?: Profile | undefined;
+  /** The namespace in which the query ran. Set when it is done. */
+  readonly namespace?: string;
   readonly explanation?: Explanation | undefined;
   readonly error?: unknown;
   readonly startedAt: number;
@@ -58,7 +60,8 @@ export class Runner {
         this.#set({ rows: rows.slice(), stats: cursor.stats });
       }
       const { stats, warnings } = cursor;
-      return { rows, isCut, stats, warnings, profile: cursor.profile as Profile | undefined };
+      const profile = cursor.profile as Profile | undefined;
+      return { rows, isCut, stats, warnings, profile, namespace: query.namespace };
     });
   }
 

@@ -36,6 +36,9 @@ import { transactionRoutes } from './data/transaction.ts';
 import { analyzerRoutes } from './data/analyzers.ts';
 import { fulltextRoutes } from './query/fulltext.ts';
 import { vectorRoutes } from './query/vector.ts';
+import { diagnosticsRoutes } from './admin/diagnostics.ts';
+import { sizeRoutes } from './admin/sizes.ts';
+import { statementRoutes } from './admin/statements.ts';
 import { welcomeRoutes } from './admin/welcome.ts';
 
 /** The route table, from which documentation, validation, permissions and handlers are taken. */
@@ -44,6 +47,7 @@ export const routes: readonly Route[] = [
   ...entityListRoutes,
   ...batchRoutes,
   ...queryRoutes,
+  ...statementRoutes,
   ...shardKeyRoutes,
   ...collectionRoutes,
   ...graphRoutes,
@@ -66,6 +70,8 @@ export const routes: readonly Route[] = [
   ...revocationRoutes,
   ...clusterRoutes,
   ...shardRoutes,
+  ...sizeRoutes,
+  ...diagnosticsRoutes,
   ...clockRoutes,
   ...scalingRoutes,
   ...rebalanceRoutes,

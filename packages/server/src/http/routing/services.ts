@@ -13,6 +13,9 @@ import type { JsonLimits } from '@themisdb/protocol';
 import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
+import type { DiskGauge } from '../../env/disk-space.ts';
+import type { RecentLog } from '../../telemetry/recent-log.ts';
+import type { StatementStatistics } from '../../telemetry/statement-statistics.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../../telemetry/metrics.ts';
@@ -47,6 +50,10 @@ export interface Services {
   readonly auditHeads: AuditHeads;
   readonly metrics: ServerMetrics;
   readonly metricsHistory: MetricsHistory;
+  readonly statements: StatementStatistics;
+  readonly recentLog: RecentLog;
+  /** Undefined with the memory engine. */
+  readonly disk: DiskGauge | undefined;
   /** Aborts when shutdown begins. Requests that are only waiting, such as long polls, end immediately. */
   readonly stopping: AbortSignal;
   /** Aborts when the shutdown grace period ends. All remaining requests are cancelled. */

@@ -1,5 +1,4 @@
 import { createHmac } from 'node:crypto';
-import { statfs } from 'node:fs/promises';
 import type { AuditLog } from '@themisdb/auth';
 import { isThemisError, type TimerHandle } from '@themisdb/base';
 import {
@@ -18,6 +17,7 @@ import type { Replica } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
+import { DiskGauge } from '../../env/disk-space.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { ShardSizes } from './shard-sizes.ts';
@@ -63,7 +63,7 @@ export class ShardedNode {
   readonly #admissions: Admissions | undefined;
   #reviewTimer: TimerHandle | undefined;
   readonly #sizes: ShardSizes;
-  #isFull = false;
+  readonly #disk: DiskGauge;
   #timer: TimerHandle | undefined;
 
   constructor(deps: ShardedNodeDeps) {
@@ -71,6 +71,7 @@ export class ShardedNode {
     const settings = config.cluster;
     this.#deps = deps;
     this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
+    this.#disk = new DiskGauge(config.data);
     copy.onAdopt((state) => this.#follow(state));
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
     const embedded = cluster.embeddedMetadata;
@@ -95,20 +96,19 @@ export class ShardedNode {
       ranges: data.coordinator,
       everyMs: settings.manageMs,
     });
-    void this.#measureDisk();
+    void this.#disk.refresh();
   }
 
   /** Returns the status fields that only the nodes of a sharded cluster have. */
   report(): NodeReport & { readonly shard_count: number } {
     const { config, data, shards, copy } = this.#deps;
-    // Not awaited, because a hung disk must not delay the status. The next report includes the result.
-    void this.#measureDisk();
+    const disk = this.#disk.read();
     const refusal = this.#admissions?.refusal;
     return {
       refusal: refusal && `node ${this.#deps.cluster.nodes.nodeId} refuses: ${refusal}`,
       roles: config.roles,
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
-      is_full: this.#isFull,
+      is_full: disk !== undefined && disk.free_bytes < config.cluster.diskReserveBytes,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
@@ -193,13 +193,6 @@ export class ShardedNode {
       }
       ranges.addShard(shards.shards.get(shard)!);
     }
-  }
-
-  async #measureDisk(): Promise<void> {
-    const { config } = this.#deps;
-    // With the memory engine, the data folder may not exist.
-    const disk = await statfs(config.data).catch(() => undefined);
-    this.#isFull = disk !== undefined && disk.bavail * disk.bsize < config.cluster.diskReserveBytes;
   }
 }
 

@@ -89,6 +89,7 @@ export interface OpenDataOptions extends OpenOptions {
   readonly openLog?: (() => Promise<Wal>) | undefined;
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
+  readonly onFinish?: QueryEngineOptions['onFinish'];
 }
 
 /**
@@ -164,7 +165,8 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const limits = { memoryBytesTotalMax, ...options.queryLimits };
   const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
   if (spill !== undefined) await removeSpillFiles(spill);
-  const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice: options.onTimeSlice });
+  const { onTimeSlice, onFinish } = options;
+  const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish });
   await clock.start();
   const isLeading = (): boolean => given.isRestoring !== true && replica.status().role === 'leader';
   const expiry = new Expiry({ store, env, isLeading });

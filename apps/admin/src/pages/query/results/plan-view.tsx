@@ -1,5 +1,6 @@
 import type { ReactElement } from 'react';
 import { Icon } from '../../../theme/icon.tsx';
+import { Advice } from '../../../components/advice.tsx';
 import { Empty, Loading } from '../../../components/states.tsx';
 import { useFormat } from '../../../i18n/format.ts';
 import { useWords } from '../../../i18n/language.ts';
@@ -36,6 +37,9 @@ export function PlanView({ result }: { readonly result: Result }): ReactElement 
           ))}
         </tbody>
       </table>
+      {result.profile?.advice?.map((advice) => (
+        <Advice key={JSON.stringify(advice)} advice={advice} namespace={result.namespace!} />
+      ))}
       {rules.length > 0 && (
         <p className="cap pane">
           {text.rules}: {rules.join(', ')}

@@ -44,6 +44,7 @@ async function* recordedBackup(
     bytes += Buffer.byteLength(piece);
     yield piece;
   }
+  ctx.services.metrics.lastBackupMs = env.clock.nowMs();
   await audit.record('BACKUP_COMPLETED', {
     who: nameOf(ctx.principal),
     request_id: ctx.requestId,

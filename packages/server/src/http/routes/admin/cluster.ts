@@ -3,6 +3,7 @@ import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
 import { z } from 'zod';
 import { capabilitiesFor, serializeSignedRequest } from '../../../signed-requests/read-proof.ts';
+import { diskSchema } from './sizes.ts';
 import { ownStatus, topologyOf } from './topology.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { waitOf } from '../../routing/manager.ts';
@@ -69,6 +70,15 @@ const status = {
     .string()
     .meta({ description: 'Why the node has not opened a shard that the manager announced.' }),
   is_full: z.boolean(),
+  disk: diskSchema,
+  clock_offset_ms: z.int().meta({
+    description:
+      'Present if the clock of the machine differs from cluster time by more than `cluster.maxClockOffsetMs`.',
+  }),
+  retention_held_ms: z.int().meta({ description: 'Present while retention is held back.' }),
+  certificate_days: z
+    .int()
+    .meta({ description: 'Whole days until the certificate of the node expires.' }),
   p99_ms: z
     .number()
     .meta({ description: '99th percentile of request latency over the last two seconds.' }),

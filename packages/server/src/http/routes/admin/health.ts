@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
+import { observesAll } from './sizes.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
 const place = {
@@ -62,11 +63,13 @@ export const healthRoutes: readonly Route[] = [
     path: '/metrics',
     permission: 'server:observe',
     summary: 'Metrics in the Prometheus text format.',
+    description:
+      'The sizes of collections and indexes are included only if the caller has the permission in all namespaces.',
     responses: { 200: { description: 'All metrics.', mediaTypes: ['text/plain'] } },
     handle: async (ctx) => ({
       status: 200,
       contentType: 'text/plain; version=0.0.4; charset=utf-8',
-      body: await ctx.services.metrics.scrape(),
+      body: await ctx.services.metrics.scrape({ withNames: observesAll(ctx) }),
     }),
   }),
   defineRoute({

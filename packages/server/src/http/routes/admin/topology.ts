@@ -10,6 +10,8 @@ import { version } from '@themisdb/protocol';
 import { shardName, tokenText } from '@themisdb/sharding';
 import type { Services } from '../../routing/services.ts';
 
+const dayMs = 86_400_000;
+
 /** The placement of a shard, as known to the responding node. */
 export interface ShardPlacement {
   readonly shard_id: string;
@@ -42,7 +44,9 @@ export function ownStatus(
     database,
     audit,
     growth,
-  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'growth'>,
+    disk,
+    certificates,
+  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'growth' | 'disk' | 'certificates'>,
   knownShardsVersion?: string,
 ): NodeStatus {
   const { readiness, shardsVersion } = cluster;
@@ -58,6 +62,11 @@ export function ownStatus(
   return {
     ...nodeStatus({ ...parts, audit: { ...audit.head, opened_ms: audit.openedMs } }),
     ...growth.sharded?.report(),
+    disk: disk?.read(),
+    clock_offset_ms: data.clock.isOffset ? data.clock.offsetMs : undefined,
+    retention_held_ms: data.clock.heldMs > 0 ? data.clock.heldMs : undefined,
+    certificate_days:
+      certificates && Math.floor((certificates.current.expiresMs - data.clock.nowMs()) / dayMs),
   };
 }
 

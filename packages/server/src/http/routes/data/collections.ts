@@ -32,6 +32,7 @@ import {
   schemaResponse,
   schemaSpec,
 } from '../../routing/schemas.ts';
+import { fromAllNodes } from '../admin/node-reports.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
 
 const change = z
@@ -131,6 +132,8 @@ export const collectionRoutes: readonly Route[] = [
     errors: ['NAMESPACE_NOT_FOUND', 'INVALID_NAME'],
     async handle(ctx, { params }) {
       await collectionsIn(ctx, params['name']!).dropAll();
+      // The next tenant with this name must not see the statements of this one.
+      await fromAllNodes(ctx.services, 'resetStatements', () => ({ namespace: params['name']! }));
       return done;
     },
   }),

@@ -1,0 +1,97 @@
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { crc32, inflateRawSync } from 'node:zlib';
+import { ThemisClient } from '@themisdb/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestCli, type TestCli } from '../testing/cli.ts';
+
+const query = 'FOR f IN flights FILTER f.destination == "SECRET7" AND @tag IN f.tags RETURN f';
+let cli: TestCli;
+let client: ThemisClient;
+
+beforeAll(async () => {
+  cli = await startTestCli({
+    'query-slow-ms': 0,
+    'encryption-keys-command': `node -p "'${btoa('SECRET'.repeat(6).slice(0, 32))}'"`,
+  });
+  client = new ThemisClient({ url: cli.url });
+  await client.createCollection({ name: 'flights' });
+  await client
+    .query(
+      'FOR n IN 1..2000 INSERT { destination: CONCAT("SECRET", n % 100), tags: ["SECRET"] } INTO flights',
+    )
+    .all();
+});
+afterAll(async () => {
+  await client.close();
+  await cli.stop();
+});
+
+/** Reads the files of an archive through its central directory. */
+function unzip(zip: Buffer): Map<string, string> {
+  const files = new Map<string, string>();
+  let at = zip.readUInt32LE(zip.length - 6);
+  for (let left = zip.readUInt16LE(zip.length - 12); left > 0; left--) {
+    const nameLength = zip.readUInt16LE(at + 28);
+    const start = zip.readUInt32LE(at + 42) + 30 + nameLength;
+    const data = inflateRawSync(zip.subarray(start, start + zip.readUInt32LE(at + 20)));
+    expect(crc32(data)).toBe(zip.readUInt32LE(at + 16));
+    files.set(zip.toString('utf8', at + 46, at + 46 + nameLength), data.toString());
+    at += 46 + nameLength;
+  }
+  return files;
+}
+
+test('a slow query is found afterwards, and the advised command repairs it', async () => {
+  await cli.run(['statements', '--reset']);
+  expect((await cli.run(['statements'])).out).toBe(
+    'No statements are recorded in the namespace default.\n',
+  );
+  await client.query(query, { tag: 'SECRET' }).all();
+  expect((await cli.run(['slow-queries'])).out).toContain('rows: 2,000 read, 20 returned');
+  const { out } = await cli.run(['statements']);
+  expect(out).toContain('FOR f IN flights FILTER f.destination == ? AND @tag IN f.tags RETURN f\n');
+  expect(out).toContain('scan flights: full scan, filtered');
+  const advised = /themisdb (create-index .*)/.exec(out)![1]!;
+  expect(advised).toBe("create-index flights destination 'tags[*]'");
+  expect((await cli.run(advised.replaceAll("'", '').split(' '))).out).toMatch(
+    / of flights is ready/,
+  );
+  expect((await cli.run(['statements'])).out).not.toContain('advice');
+  await client.query(query, { tag: 'SECRET' }).all();
+  expect((await cli.run(['slow-queries', '--limit', '1'])).out).toContain(
+    'rows: 20 read, 20 returned',
+  );
+});
+
+test('sizes lists collections, shards and nodes', async () => {
+  const { code, out } = await cli.run(['sizes']);
+  expect(code).toBe(0);
+  expect(out).toMatch(/default\/flights +2,000 +[\d.]+kB[^]*shard-001 +2,000[^]*node +replicas/);
+  expect((await cli.run(['sizes', '-n', 'other'])).out).not.toContain('flights');
+});
+
+test('doctor exits with 0 for a healthy server, and with 1 if there is none', async () => {
+  expect(await cli.run(['doctor'])).toMatchObject({
+    code: 0,
+    out: '1 of 1 node up, 1 of 1 shard with a leader.\nNo problems found.\n',
+  });
+  expect((await cli.run(['doctor', '--url', 'http://127.0.0.1:1'])).code).toBe(1);
+});
+
+test('debug zip has the diagnostics, but no secret and no user data', async () => {
+  await client.query(query, { tag: 'SECRET' }).all();
+  const path = join(cli.folder, 'debug.zip');
+  expect(await cli.run(['debug', 'zip', path])).toMatchObject({ code: 0, err: '' });
+  const files = unzip(readFileSync(path));
+  expect(files.get('statements.json')).toContain('f.destination == ?');
+  expect(files.get('nodes/1/metrics.txt')).toContain('collection="flights"} 2000');
+  expect(files.get('nodes/1/log.jsonl')).toContain('"slow query"');
+  expect(JSON.parse(files.get('nodes/1/settings.json')!)).toMatchObject({
+    'query.slowMs': 0,
+    encryptionKeysCommand: '(redacted)',
+  });
+  expect([...files.values()].join()).not.toMatch(new RegExp(`SECRET|${btoa('SECRET')}`));
+  if (process.platform !== 'win32') expect(statSync(path).mode & 0o077).toBe(0);
+  expect((await cli.run(['debug', 'zip', path])).err).toContain('it exists already');
+});

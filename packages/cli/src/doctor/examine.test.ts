@@ -1,0 +1,56 @@
+import type { ThemisClient } from '@themisdb/client';
+import { expect, test } from 'vitest';
+import type { Balance } from '../balance/balance-text.ts';
+import { examinationText, examine, type Topology } from './examine.ts';
+
+const members = [1, 2, 3].map((id) => ({ id, is_voter: true }));
+const shards = [['all'], []].map((ranges, n) => ({
+  shard_id: `shard-00${n + 1}`,
+  leader: 1,
+  ranges,
+  members,
+}));
+const balanced: Balance = {
+  state: 'balanced',
+  ranges: [],
+  replicas: [],
+  leaving: [],
+  suggestions: [],
+};
+
+function topology(...down: number[]): Topology {
+  const nodes = members.map(({ id }) =>
+    down.includes(id) ? { id, is_reachable: false } : { id, is_reachable: true, shards },
+  );
+  return { shards, nodes };
+}
+
+/** A client that gets these topologies in turn, and the last one from then on. */
+function clientOf(balance: Balance, ...topologies: Topology[]): ThemisClient {
+  const request = (_: string, path: string): Promise<unknown> =>
+    Promise.resolve(
+      path.endsWith('rebalance')
+        ? balance
+        : topologies.length > 1
+          ? topologies.shift()
+          : topologies[0],
+    );
+  return { request } as unknown as ThemisClient;
+}
+
+test('a dead node, a stuck move and a hot shard are reported with their remedies', async () => {
+  const suggestions = [
+    { type: 'split', from: 'shard-001', reason: 'shard-001 gets 900 of 1000 requests a second' },
+  ];
+  const balance = { ...balanced, state: 'stuck', problem: 'node 2 is full', suggestions } as const;
+  const text = examinationText(await examine(clientOf(balance, topology(3))));
+  expect(text).toContain('2 of 3 nodes up');
+  expect(text).toContain('warning: Node 3 is not responding (NodeDown)\n  If one more fails');
+  expect(text).toContain('(MoveStuck)\n  node 2 is full');
+  expect(text).toContain('themisdb rebalance split --from shard-001');
+});
+
+test('a node that misses one survey is not down, but an empty shard is reported', async () => {
+  const { findings } = await examine(clientOf(balanced, topology(3), topology()));
+  expect(findings.map(({ title }) => title)).toEqual(['No data is placed on shard-002']);
+});

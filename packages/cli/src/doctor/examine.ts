@@ -1,0 +1,100 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isThemisError } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import { checkHealth, type CheckedTopology, type HealthFinding } from '@themisdb/protocol';
+import type { Balance } from '../balance/balance-text.ts';
+import { plural } from '../render/words.ts';
+
+export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'advice'> {
+  readonly check: HealthFinding['check'] | 'MoveStuck' | 'HotShard' | 'EmptyShard';
+}
+
+export interface Topology extends CheckedTopology {
+  readonly shards: readonly (CheckedTopology['shards'][number] & {
+    readonly ranges: readonly unknown[];
+  })[];
+}
+
+export interface Examination {
+  readonly topology: Topology;
+  /** Undefined if the manager did not respond. */
+  readonly balance: Balance | undefined;
+  readonly findings: readonly Finding[];
+}
+
+const attemptsMax = 3;
+const retryMs = 300;
+const managerTimeoutMs = 10_000;
+
+/** Runs all health checks. Rejects only if the node itself does not report the topology. */
+export async function examine(client: ThemisClient): Promise<Examination> {
+  const topology = await topologyOf(client);
+  const findings: Finding[] = checkHealth(topology);
+  let balance: Balance | undefined;
+  // The manager is the leader of the first shard.
+  if (topology.shards[0]!.leader !== null) {
+    try {
+      balance = await client.request<Balance>('GET', '/api/admin/rebalance', {
+        timeoutMs: managerTimeoutMs,
+      });
+      findings.push(...balanceFindings(topology, balance));
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      findings.push({
+        check: 'MoveStuck',
+        severity: 'warning',
+        title: 'The manager did not report on moves',
+        advice: error.message,
+      });
+    }
+  }
+  return { topology, balance, findings };
+}
+
+/** A busy node can miss the short deadline of one survey, so a node counts as down only after several. */
+async function topologyOf(client: ThemisClient): Promise<Topology> {
+  for (let attempt = 1; ; attempt++) {
+    const topology = await client.request<Topology>('GET', '/api/admin/cluster');
+    if (attempt === attemptsMax || topology.nodes.every((node) => node.is_reachable))
+      return topology;
+    await sleep(retryMs);
+  }
+}
+
+function balanceFindings(
+  { shards }: Topology,
+  { state, problem, warning, suggestions }: Balance,
+): Finding[] {
+  const found: Finding[] = [];
+  const add = (check: Finding['check'], title: string, advice: string): void => {
+    found.push({ check, severity: 'warning', title, advice });
+  };
+  if (problem !== undefined) add('MoveStuck', 'Data cannot be moved', problem);
+  if (warning !== undefined)
+    add('MoveStuck', 'The manager cannot place the data as intended', warning);
+  if (state === 'paused')
+    add('MoveStuck', 'Moves are paused', 'To continue, run "themisdb rebalance resume".');
+  for (const { from, reason } of suggestions.filter(({ type }) => type === 'split'))
+    add('HotShard', reason, `To spread the load, run "themisdb rebalance split --from ${from}".`);
+  const empty = shards.filter(({ ranges }) => ranges.length === 0);
+  if (state === 'balanced' && empty.length > 0) {
+    const names = empty.map(({ shard_id }) => shard_id).join(', ');
+    add(
+      'EmptyShard',
+      `No data is placed on ${names}`,
+      'To give every shard its share, run "themisdb rebalance".',
+    );
+  }
+  return found;
+}
+
+export function examinationText({ topology: { nodes, shards }, findings }: Examination): string {
+  const up = nodes.filter((node) => node.is_reachable).length;
+  const led = shards.filter(({ leader }) => leader !== null).length;
+  const head = `${up} of ${plural(nodes.length, 'node')} up, ${led} of ${plural(shards.length, 'shard')} with a leader.\n`;
+  if (findings.length === 0) return `${head}No problems found.\n`;
+  const blocks = findings.map(
+    ({ severity, check, title, advice }) => `\n${severity}: ${title} (${check})\n  ${advice}\n`,
+  );
+  return `${head}${blocks.join('')}\nEach name in parentheses has a runbook in docs/how-to/troubleshoot.md.\n`;
+}

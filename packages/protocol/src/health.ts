@@ -1,0 +1,230 @@
+import type { DiskSpace } from './sizes.ts';
+
+/** The fields of GET /api/admin/cluster that the health checks read. */
+export interface CheckedTopology {
+  readonly shards: readonly { readonly shard_id: string; readonly leader: number | null }[];
+  readonly nodes: readonly CheckedNode[];
+}
+
+export interface CheckedNode {
+  readonly id: number;
+  readonly is_reachable: boolean;
+  readonly version?: string | undefined;
+  readonly readiness?: string | undefined;
+  readonly failure?: string | undefined;
+  readonly lag_ms?: number | undefined;
+  readonly is_full?: boolean | undefined;
+  readonly disk?: DiskSpace | undefined;
+  readonly clock_offset_ms?: number | undefined;
+  readonly retention_held_ms?: number | undefined;
+  readonly certificate_days?: number | undefined;
+  readonly shards?:
+    | readonly { readonly shard_id: string; readonly members?: readonly Member[] | undefined }[]
+    | undefined;
+}
+
+interface Member {
+  readonly id: number;
+  readonly is_voter: boolean;
+}
+
+/** The names of the checks. Each has a runbook of that name, and most have an alert. */
+export type HealthCheck =
+  | 'ShardWithoutLeader'
+  | 'ReplicaFailed'
+  | 'NodeDown'
+  | 'NodeNotReady'
+  | 'ReplicationLag'
+  | 'DiskFilling'
+  | 'ClockOffset'
+  | 'RetentionHeld'
+  | 'CertificateExpiringSoon'
+  | 'MixedVersions';
+
+/** A problem of a cluster. */
+export interface HealthFinding {
+  readonly check: HealthCheck;
+  /** `critical`: some requests fail, or soon will. */
+  readonly severity: 'warning' | 'critical';
+  /** The node, the shards or the versions concerned. Empty if all shards lack a leader. */
+  readonly subject: string;
+  /** The figure in the title, for translations. For `NodeDown`, the number of further nodes that may fail. */
+  readonly value: number;
+  readonly title: string;
+  /** The consequences and the remedy. */
+  readonly advice: string;
+}
+
+const lagMsMax = 5000;
+const freeShareLow = 0.1;
+const freeShareCritical = 0.03;
+const certificateDaysLow = 30;
+const certificateDaysCritical = 3;
+
+/** Returns the problems of a cluster, critical ones first. Both `themisdb doctor` and the console show them. */
+export function checkHealth(topology: CheckedTopology): HealthFinding[] {
+  const { nodes } = topology;
+  return [
+    ...leaderless(topology),
+    ...nodes.flatMap((node) => (node.is_reachable ? findingsOf(node) : [nodeDown(node, topology)])),
+    ...mixedVersions(nodes),
+  ].sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'));
+}
+
+function leaderless({ shards }: CheckedTopology): HealthFinding[] {
+  const names = shards.filter(({ leader }) => leader === null).map(({ shard_id }) => shard_id);
+  if (names.length === 0) return [];
+  const subject =
+    names.length === shards.length
+      ? ''
+      : names.slice(0, 8).join(', ') + (names.length > 8 ? ', …' : '');
+  return [
+    {
+      check: 'ShardWithoutLeader',
+      severity: 'critical',
+      subject,
+      value: names.length,
+      title: subject === '' ? 'There is no leader' : `No leader for ${subject}`,
+      advice: 'Writes are unavailable until a majority of the replicas can reach each other.',
+    },
+  ];
+}
+
+function nodeDown({ id }: CheckedNode, topology: CheckedTopology): HealthFinding {
+  const spare = spareNodes(id, topology);
+  const advice =
+    spare < 0
+      ? 'A shard has no responding majority, so its writes may fail. Restart the node, or check the network.'
+      : spare === 0
+        ? 'If one more fails, writes will stop. Restart or replace the node.'
+        : `Reads and writes continue. The cluster can tolerate the loss of ${spare} more. Restart or replace the node.`;
+  const severity = spare < 0 ? 'critical' : 'warning';
+  return {
+    check: 'NodeDown',
+    severity,
+    subject: String(id),
+    value: spare,
+    title: `Node ${id} is not responding`,
+    advice,
+  };
+}
+
+/** Returns how many more voters the weakest shard of a node can lose; negative if it has lost its majority. */
+function spareNodes(id: number, { nodes, shards }: CheckedTopology): number {
+  const up = new Set(
+    nodes.filter((node) => node.is_reachable && node.failure === undefined).map((node) => node.id),
+  );
+  const replicas = nodes.flatMap((node) => node.shards ?? []);
+  const known = new Set(replicas.map(({ shard_id }) => shard_id));
+  // No responding node holds this shard.
+  if (shards.some(({ shard_id }) => !known.has(shard_id))) return -1;
+  const groups = replicas.map(({ members = [] }) => members.filter(({ is_voter }) => is_voter));
+  const own = groups.filter((voters) => voters.some((voter) => voter.id === id));
+  return (own.length > 0 ? own : groups).reduce((least, voters) => {
+    const majority = Math.floor(voters.length / 2) + 1;
+    return Math.min(least, voters.filter((voter) => up.has(voter.id)).length - majority);
+  }, nodes.length);
+}
+
+function findingsOf(node: CheckedNode): HealthFinding[] {
+  const {
+    id,
+    failure,
+    readiness,
+    lag_ms = 0,
+    disk,
+    clock_offset_ms,
+    retention_held_ms,
+    certificate_days: days,
+  } = node;
+  const found: HealthFinding[] = [];
+  const add = (
+    check: HealthCheck,
+    isCritical: boolean,
+    value: number,
+    title: string,
+    advice: string,
+  ): void => {
+    found.push({
+      check,
+      severity: isCritical ? 'critical' : 'warning',
+      subject: String(id),
+      value,
+      title,
+      advice,
+    });
+  };
+  if (failure !== undefined)
+    add('ReplicaFailed', true, 0, `Node ${id} has stopped a replica`, failure);
+  else if (lag_ms > lagMsMax) {
+    const seconds = Math.round(lag_ms / 1000);
+    add(
+      'ReplicationLag',
+      false,
+      seconds,
+      `Node ${id} is ${seconds} s behind`,
+      'It will catch up automatically. Reads that need the latest data wait for it or go to another node.',
+    );
+  } else if (readiness === 'catching-up' || readiness === 'stopping')
+    add(
+      'NodeNotReady',
+      false,
+      0,
+      `Node ${id} is not ready (${readiness})`,
+      'This is normal while a node starts, joins or stops. If it lasts, read the log of the node.',
+    );
+  const free = disk === undefined ? 1 : disk.free_bytes / disk.total_bytes;
+  if (free < freeShareLow || (disk !== undefined && node.is_full === true)) {
+    const percent = Math.floor(100 * (1 - free));
+    add(
+      'DiskFilling',
+      free < freeShareCritical,
+      percent,
+      `The disk of node ${id} is ${percent} % full`,
+      'Writes fail when it is full. Enlarge it, add a node, or delete data; "themisdb sizes" shows what takes the space.',
+    );
+  }
+  if (clock_offset_ms !== undefined) {
+    const seconds = Math.round(Math.abs(clock_offset_ms) / 100) / 10;
+    add(
+      'ClockOffset',
+      false,
+      seconds,
+      `The clock of node ${id} is off by ${seconds} s`,
+      'The node keeps serving by cluster time. Repair the time synchronization (NTP) of its machine.',
+    );
+  }
+  if (retention_held_ms !== undefined)
+    add(
+      'RetentionHeld',
+      false,
+      0,
+      `Node ${id} is holding back retention`,
+      'After downtime or a jump of the clock, expired data is kept for a while. If the time is correct, run "themisdb clock confirm".',
+    );
+  if (days !== undefined && days < certificateDaysLow)
+    add(
+      'CertificateExpiringSoon',
+      days < certificateDaysCritical,
+      days,
+      `The certificate of node ${id} ${days < 0 ? 'has expired' : `expires in ${days} d`}`,
+      'Other nodes and clients refuse an expired certificate. Renew it with "themisdb secure --in FOLDER --renew".',
+    );
+  return found;
+}
+
+function mixedVersions(nodes: readonly CheckedNode[]): HealthFinding[] {
+  const versions = [...new Set(nodes.flatMap(({ version }) => version ?? []))].sort();
+  if (versions.length <= 1) return [];
+  const subject = versions.join(', ');
+  return [
+    {
+      check: 'MixedVersions',
+      severity: 'warning',
+      subject,
+      value: versions.length,
+      title: 'The nodes run different versions',
+      advice: `${subject}. This is normal during a rolling upgrade. Finish by upgrading all nodes.`,
+    },
+  ];
+}

@@ -1,0 +1,62 @@
+/** The response of GET /api/admin/sizes. Rows are exact counts, and bytes are the storage engine's estimates. */
+export interface SizesBody {
+  /** Largest first. The figures are those of one replica. */
+  readonly collections: readonly CollectionSize[];
+  readonly shards: readonly ShardSize[];
+  readonly nodes: readonly NodeSize[];
+  /** The nodes that did not respond. */
+  readonly unreachable: readonly number[];
+  /** The shards that no node has measured, and whose share is missing from `collections`. */
+  readonly unmeasured: readonly string[];
+}
+
+export interface CollectionSize {
+  readonly namespace: string;
+  readonly name: string;
+  /** For a time series collection, the number of series. */
+  readonly rows: number;
+  /** The current documents and points. */
+  readonly data_bytes: number;
+  /** The old versions that `store.historyMs` retains. */
+  readonly history_bytes: number;
+  readonly indexes: readonly IndexSize[];
+}
+
+export interface IndexSize {
+  readonly name: string;
+  readonly bytes: number;
+  /** Full-text and vector indexes are held in memory. */
+  readonly memory_bytes: number;
+}
+
+export interface ShardSize {
+  readonly shard_id: string;
+  readonly rows: number;
+  /** All data of one replica, including the change feed. */
+  readonly bytes: number;
+}
+
+/** The file system that holds the data folder of a node. */
+export interface DiskSpace {
+  readonly total_bytes: number;
+  readonly free_bytes: number;
+}
+
+export interface NodeSize {
+  readonly id: number;
+  readonly replicas: number;
+  /** The sum of its replicas. */
+  readonly data_bytes: number;
+  readonly log_bytes: number;
+  /** Absent with the memory engine. */
+  readonly disk?: DiskSpace | undefined;
+  /** The resident memory of the process. */
+  readonly memory_bytes: number;
+  /** Percent of one core during the last seconds. Absent just after the start. */
+  readonly cpu?: number | undefined;
+}
+
+/** Returns the bytes of a collection on disk, including its history and indexes. */
+export function totalBytes({ data_bytes, history_bytes, indexes }: CollectionSize): number {
+  return indexes.reduce((sum, { bytes }) => sum + bytes, data_bytes + history_bytes);
+}

@@ -1,0 +1,78 @@
+/** A change that would make a query cheaper. */
+export interface QueryAdvice {
+  /**
+   * `create-index`: a full scan discards most of its rows. `filter-by-shard-key`: the query asks every shard, because
+   * it has no condition on the shard key.
+   */
+  readonly type: 'create-index' | 'filter-by-shard-key';
+  readonly collection: string;
+  /** The fields of the index, or the shard key. */
+  readonly fields: readonly string[];
+}
+
+/** Returns the advice in English, with the command that applies it. */
+export function adviceText({ type, collection, fields }: QueryAdvice, namespace: string): string {
+  if (type === 'filter-by-shard-key')
+    return `the query asks every shard of ${collection}; a filter on its shard key "${fields[0]!}" would ask only one`;
+  const quoted = fields.map((field) => (field.includes('[') ? `'${field}'` : field));
+  const flag = namespace === 'default' ? '' : ` --namespace ${namespace}`;
+  return `an index would avoid the full scan: themisdb create-index ${collection} ${quoted.join(' ')}${flag}`;
+}
+
+/** The executions of all queries that differ only in their literals. Times are in milliseconds. */
+export interface StatementBody {
+  readonly fingerprint: string;
+  readonly namespace: string;
+  readonly statement: string;
+  readonly calls: number;
+  readonly errors: number;
+  readonly retries: number;
+  readonly total_ms: number;
+  readonly mean_ms: number;
+  readonly p50_ms: number;
+  readonly p95_ms: number;
+  readonly p99_ms: number;
+  readonly max_ms: number;
+  readonly rows_read: number;
+  /** The rows that were read and then rejected by a filter. */
+  readonly rows_discarded: number;
+  readonly rows_returned: number;
+  readonly rows_written: number;
+  /** The bytes that were written to temporary files. */
+  readonly spilled_bytes: number;
+  readonly max_memory_bytes: number;
+  /** When the last execution ended, in ISO 8601. */
+  readonly last_run: string;
+  readonly last_error?: string | undefined;
+  readonly plan: string;
+  readonly advice: readonly QueryAdvice[];
+}
+
+/** The response of GET /api/admin/statements. */
+export interface StatementsBody {
+  readonly statements: readonly StatementBody[];
+  /** The nodes whose figures are missing. */
+  readonly unreachable: readonly number[];
+}
+
+/** One execution that took longer than `query.slowMs`. */
+export interface SlowQueryBody {
+  /** When it ended, in ISO 8601. */
+  readonly time: string;
+  readonly node: number;
+  readonly fingerprint: string;
+  readonly namespace: string;
+  readonly user?: string | undefined;
+  readonly statement: string;
+  readonly duration_ms: number;
+  readonly rows_read: number;
+  readonly rows_returned: number;
+  readonly error?: string | undefined;
+  readonly plan: string;
+}
+
+/** The response of GET /api/admin/slow-queries. */
+export interface SlowQueriesBody {
+  readonly queries: readonly SlowQueryBody[];
+  readonly unreachable: readonly number[];
+}

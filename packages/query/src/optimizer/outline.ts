@@ -1,0 +1,72 @@
+import { edgeSides } from '../plan/graph/edge-access.ts';
+import type { Access, Pipeline, Plan, PlanNode } from '../plan/node.ts';
+import { routeOf } from '../plan/route.ts';
+import { strategyOf } from '../plan/strategy.ts';
+import { nestedOf } from '../plan/variables.ts';
+
+const lengthMax = 2000;
+
+/**
+ * Describes a plan with one line per operator. Unlike EXPLAIN, it prints no expression, only operators and names from
+ * the catalog. It therefore cannot reveal a literal or the value of a bind parameter.
+ */
+export function outlineOf(plan: Plan, shards: number): string {
+  const lines = linesOf(plan.root, '');
+  const strategy = shards === 1 ? undefined : strategyOf(plan);
+  if (strategy !== undefined) lines.push(`strategy: ${strategy}`);
+  let length = 0;
+  const kept = lines.filter((line) => (length += line.length + 1) <= lengthMax);
+  return (kept.length < lines.length ? [...kept, '…'] : kept).join('\n');
+}
+
+function linesOf(pipeline: Pipeline, indent: string): string[] {
+  return pipeline.flatMap((node) => [
+    indent + lineOf(node),
+    ...nestedOf(node).flatMap((inner) => linesOf(inner, `${indent}  `)),
+  ]);
+}
+
+function lineOf(node: PlanNode): string {
+  switch (node.type) {
+    case 'scan': {
+      const routed = routeOf(node) === undefined ? '' : ', routed';
+      const filtered = node.filters.length === 0 ? '' : ', filtered';
+      return `scan ${node.collection.name}: ${accessOf(node.access)}${routed}${filtered}`;
+    }
+    case 'gather':
+      return `on each of ${node.shards} shards`;
+    case 'traversal':
+    case 'path-search': {
+      const sides = node.graph.edges.flatMap(edgeSides);
+      const indexes = sides.map(({ collection, index }) => `${collection.name} (${index.name})`);
+      return `${node.type} over ${indexes.join(', ')}`;
+    }
+    case 'modify':
+      return `${node.operation} ${node.collection.name}`;
+    case 'upsert':
+    case 'count':
+      return `${node.type} ${node.collection.name}`;
+    default:
+      return node.type;
+  }
+}
+
+function accessOf(access: Access): string {
+  switch (access.type) {
+    case 'full':
+      return 'full scan';
+    case 'primary':
+      return `by ${access.attribute}`;
+    case 'index': {
+      const names = new Set(access.ranges.map(({ index }) => index.name));
+      return `index ${[...names].join(' or ')}${access.covering ? ' covering' : ''}`;
+    }
+    case 'kind':
+    case 'search':
+      return `index ${access.index.name}`;
+    case 'points':
+      return `points of series from ${accessOf(access.series)}`;
+    case 'hash':
+      return `hash join over ${accessOf(access.build)}`;
+  }
+}

@@ -1,0 +1,120 @@
+import { isThemisError, Serial } from '@themisdb/base';
+import { themisError, version, type NodeSize, type SlowQueryBody } from '@themisdb/protocol';
+import { z } from 'zod';
+import { redactedSettings } from '../../../config/redact.ts';
+import { sampleMs } from '../../../telemetry/metrics-history.ts';
+import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
+import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
+import type { Services } from '../../routing/services.ts';
+
+const request = z.object({
+  report: z.enum(['sizes', 'statements', 'slowQueries', 'resetStatements', 'diagnostics']),
+
+  namespace: z.string().default('*'),
+
+  shards: z.array(z.int()).default([]),
+});
+
+interface ReportArguments {
+  /** A namespace, or `*` for all. */
+  readonly namespace: string;
+  /** The shards whose collections the node is to measure. */
+  readonly shards: readonly number[];
+}
+
+interface Reports {
+  readonly sizes: ReplicaSizes & { readonly node: NodeSize };
+  readonly statements: readonly StatementTotals[];
+  readonly slowQueries: readonly SlowQueryBody[];
+  readonly resetStatements: true;
+  readonly diagnostics: object;
+}
+
+const hourMs = 3_600_000;
+/** Measurements on one node run one after the other, so that many callers cannot occupy the engine's threads. */
+const measurements = new WeakMap<object, Serial>();
+
+const reports: {
+  readonly [Name in keyof Reports]: (
+    services: Services,
+    given: ReportArguments,
+  ) => Reports[Name] | Promise<Reports[Name]>;
+} = {
+  async sizes({ data, disk, cluster, metricsHistory }, { shards }) {
+    if (!measurements.has(data)) measurements.set(data, new Serial());
+    const sizes = await measurements.get(data)!.run(() => measureReplicas(data.shards, shards));
+    await disk?.refresh();
+    const node = {
+      id: cluster.nodes.nodeId,
+      replicas: sizes.shards.length,
+      data_bytes: sizes.shards.reduce((sum, { bytes }) => sum + bytes, 0),
+      log_bytes: data.stats.wal().bytes,
+      disk: disk?.read(),
+      memory_bytes: process.memoryUsage.rss(),
+      cpu: metricsHistory.points(3 * sampleMs, sampleMs).at(-1)?.cpu,
+    };
+    return { ...sizes, node };
+  },
+  statements: ({ statements }, { namespace }) => statements.statements(namespace),
+  slowQueries: ({ statements }, { namespace }) => statements.slowQueries(namespace),
+  async resetStatements({ statements }, { namespace }) {
+    statements.reset(namespace);
+    await statements.save();
+    return true as const;
+  },
+  diagnostics: async ({ cluster, config, metrics, metricsHistory, recentLog }) => ({
+    id: cluster.nodes.nodeId,
+    runtime: {
+      version,
+      node: process.version,
+      platform: `${process.platform} ${process.arch}`,
+      memory: process.memoryUsage(),
+    },
+    settings: redactedSettings(config),
+    metrics: await metrics.scrape({ withNames: true }),
+    history: metricsHistory.points(24 * hourMs, 60_000),
+    log: recentLog.lines,
+  }),
+};
+
+/** Makes the report that another node has asked for. That node has checked the caller's permissions. */
+export function reportForPeer(services: Services, asked: unknown): Promise<unknown> {
+  const { data } = request.safeParse(asked);
+  if (data !== undefined) return Promise.resolve(reports[data.report](services, data));
+  const message = 'this node does not know the requested report';
+  return Promise.reject(themisError('PROTOCOL_ERROR', { message }));
+}
+
+const deadlineMs = 10_000;
+
+/** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */
+export async function fromAllNodes<Name extends keyof Reports>(
+  services: Services,
+  report: Name,
+  argumentsFor: (node: number) => Partial<ReportArguments> = () => ({}),
+): Promise<{ readonly found: Reports[Name][]; readonly unreachable: number[] }> {
+  const { nodes } = services.cluster;
+  const { ids } = nodes;
+  const responses = await Promise.all(
+    ids.map(async (id) => {
+      const asked = { report, ...argumentsFor(id) };
+      try {
+        if (id === nodes.nodeId) return await reportForPeer(services, asked);
+        return nodes.peerOf(id)?.state === 'up'
+          ? await nodes.reportAt(id, asked, deadlineMs)
+          : null;
+      } catch (error) {
+        if (!isThemisError(error)) throw error;
+        return null;
+      }
+    }),
+  );
+  return {
+    found: responses.filter((response) => response !== null) as Reports[Name][],
+    unreachable: ids.filter((_, i) => responses[i] === null),
+  };
+}
+
+export const unreachableSchema: z.ZodType = z
+  .array(z.int())
+  .meta({ description: 'The nodes that did not respond, and whose figures are missing.' });

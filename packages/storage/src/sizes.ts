@@ -1,0 +1,50 @@
+import type { CollectionSize } from '@themisdb/protocol';
+import type { CollectionInfo } from './contract/catalog.ts';
+import type { Store } from './contract/store.ts';
+import { rangeOf, space, type Space } from './format/keys.ts';
+import type { ShardStore } from './store.ts';
+
+/** Counts the entities in a replica of one shard, and estimates the bytes of all its keys. */
+export async function sizeOfReplica(store: Store): Promise<{ rows: number; bytes: number }> {
+  const { engine, keys } = (store as ShardStore).context;
+  const catalog = store.catalog();
+  const rows = catalog
+    .namespaces()
+    .flatMap((namespace) => catalog.collections(namespace))
+    .reduce((sum, collection) => sum + store.approximateCount(collection), 0);
+  return { rows, bytes: await engine.approximateSize(rangeOf(keys.prefix())) };
+}
+
+/**
+ * Measures the part of a collection that a replica of one shard holds, without reading its data. The claims of unique
+ * indexes and the copies in global ones are ordered by ring token, so they count only towards `sizeOfReplica`.
+ */
+export async function sizeOfCollection(
+  store: Store,
+  collection: CollectionInfo,
+): Promise<CollectionSize> {
+  const { engine, keys } = (store as ShardStore).context;
+  const bytesOf = (of: Space, id: number): Promise<number> =>
+    engine.approximateSize(rangeOf(keys.owned(of, id)));
+  const { id, namespace, name, model } = collection;
+  const indexes = [];
+  for (const index of collection.indexes) {
+    const { inMemory } = store.indexStatistics(index);
+    const memory_bytes =
+      inMemory === undefined || inMemory.state === 'over-memory' ? 0 : inMemory.bytes;
+    indexes.push({
+      name: index.name,
+      bytes: await bytesOf(space.index, index.id),
+      memory_bytes: Math.round(memory_bytes),
+    });
+  }
+  const pointBytes = model === 'timeseries' ? await bytesOf(space.series, id) : 0;
+  return {
+    namespace,
+    name,
+    rows: store.approximateCount(collection),
+    data_bytes: (await bytesOf(space.record, id)) + pointBytes,
+    history_bytes: await bytesOf(space.history, id),
+    indexes,
+  };
+}

@@ -72,6 +72,15 @@ test('an import of text is repeated under its key; a stream only by the caller',
   expect(await clientOf(script).collection('c').import(line)).toEqual({ created: 1 });
 });
 
+test('an import of an array is refused before anything is sent', async () => {
+  const script = new Script();
+  const documents = [{ _key: 'a' }] as never;
+  await expect(clientOf(script).collection('c').import(documents)).rejects.toMatchObject({
+    code: 'INVALID_FIELD',
+  });
+  expect(script.sent).toBe(0);
+});
+
 const brokenBody: Reply = () =>
   response(200, () => Promise.reject(failed('CONNECTION_FAILED', true)));
 

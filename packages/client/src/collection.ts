@@ -181,7 +181,13 @@ export class Collection<T extends object = Record<string, unknown>> extends Coll
     lines: string | Uint8Array | AsyncIterable<Uint8Array>,
     options: ImportOptions = {},
   ): Promise<ImportResponse> {
+    if (Array.isArray(lines))
+      throw themisError('INVALID_FIELD', {
+        message:
+          'import takes newline-delimited JSON as a string, bytes or a stream, not an array; pass documents.map((d) => JSON.stringify(d)).join("\\n")',
+      });
     const { onDuplicate = 'error', key, errorsMax, idempotencyKey } = options;
+
     const query = new URLSearchParams({ on_duplicate: onDuplicate });
     if (key !== undefined) query.set('key', key);
     if (errorsMax !== undefined) query.set('errors_max', String(errorsMax));

@@ -21,6 +21,8 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   'shards-alone': ['/shards', 'text=All data is on one node'],
   metrics: ['/metrics', '.time-chart svg'],
   activity: ['/activity', 'text=No queries are running'],
+  sizes: ['/sizes', 'text=demo/flights'],
+  statements: ['/statements?namespace=demo', 'text=Slow queries'],
   settings: ['/settings', 'text=These settings are stored in this browser'],
 };
 
@@ -331,6 +333,21 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Nächste Seite' }).waitFor();
     expect(new URL(page.url()).pathname).toBe('/ui/browse/demo/movies');
+  });
+
+  test('an expensive statement is found afterwards, and its missing index is created', async () => {
+    const query = 'FOR f IN flights FILTER f.delay == 77 RETURN f';
+    expect((await api('POST', '/query/aql', { query })).status).toBe(200);
+    const page = await it.open('/statements?namespace=demo');
+    await page
+      .getByRole('link', { name: 'FOR f IN flights FILTER f.delay == ? RETURN f' })
+      .first()
+      .click();
+    await page.getByText('scan flights: full scan').waitFor();
+    await inspect(page, 'statement');
+    await page.getByRole('button', { name: 'Create the index' }).click();
+    await page.getByText('An index on delay').waitFor({ state: 'detached' });
+    expect(await (await api('GET', '/collections/flights/indexes')).text()).toContain('["delay"]');
   });
 
   test('the first load stays small', async () => {

@@ -25,6 +25,7 @@ export {
   moveOf,
   runningJob,
   storedMove,
+  mapRangesOf,
   type ClusterState,
   type Job,
   type StoredMove,

@@ -1,6 +1,6 @@
 import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
 
-import { ringRangeOfPrefix, sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { ringRangeOfPrefix, sizeOf, tokensEnd, ShardMap } from '@themisdb/sharding';
 import {
   attemptsMaxDefault,
   runTransaction,
@@ -171,6 +171,16 @@ export class Coordinator implements Store, ChangeFeed {
   /** The owners of the ring ranges as this node last saw them. See `refreshMap`. */
   get shardMap(): ShardMap {
     return this.#snapshots.map;
+  }
+
+  /**
+   * Replaces the shard map by one that was learned elsewhere. If it is wrong, the available shards correct it.
+   * Returns false, and changes nothing, if it names a shard that this node does not know yet.
+   */
+  suggestMap(ranges: ShardMap['ranges']): boolean {
+    if (!ranges.every(({ shard }) => this.#shards.has(shard))) return false;
+    this.#snapshots.map = new ShardMap(ranges, this.shardMap.version + 1);
+    return true;
   }
 
   /** Asks all shards which ring ranges they own. */

@@ -29,5 +29,10 @@ test('nodes that are added to a single shard fill by themselves', () => {
     // The first shard keeps only the system range.
     expect((await rangesOf())[1]!.first).toBe('0000000100000000');
     expect(await client.query('RETURN SUM(FOR item IN items RETURN 1)').all()).toEqual([1000]);
+
+    await client.request('POST', '/api/admin/rebalance/undo');
+    await operator.untilBalanced();
+    await cluster.sleep(15_000);
+    expect(await rangesOf()).toHaveLength(5);
   });
 }, 300_000);

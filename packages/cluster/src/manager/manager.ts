@@ -24,6 +24,8 @@ export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'
 }
 
 const addShardMsMax = 60_000;
+/** Nothing is split or merged automatically for this long after an operator has undone a job or merged shards. */
+const shrinkingMs = 3_600_000;
 
 /**
  * The control plane of a sharded cluster. Every node has an instance, but only the one on the leader of
@@ -246,7 +248,11 @@ export class Manager {
    * because all nodes then have to accept new shards and range moves that nobody has signed.
    */
   #isAutomatic(suggestion: Suggestion, { responses }: Survey): boolean {
-    const { settings, jobAuthorizer } = this.#context;
+    const { env, settings, jobAuthorizer } = this.#context;
+    // An operator who has undone a split or merged shards may be about to remove nodes.
+    const { type, isAutomatic, endedMs = 0 } = this.state?.jobs.at(-1) ?? {};
+    const isShrinking = (type === 'undo' || type === 'merge') && isAutomatic === false;
+    if (isShrinking && env.clock.nowMs() - endedMs < shrinkingMs) return false;
     if (settings.autoReshard) return true;
     if (!settings.autoSplit || jobAuthorizer !== undefined || suggestion.type !== 'split')
       return false;

@@ -1,4 +1,4 @@
-import { tokenText, type TokenRange } from '@themisdb/sharding';
+import { tokenText, type OwnedRange, type TokenRange } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from './node-address.ts';
 
@@ -52,7 +52,7 @@ export interface ClusterState {
   readonly isPaused: boolean;
   /** The most recent jobs, oldest first. Only the newest can be running. */
   readonly jobs: readonly Job[];
-  /** The shard map as the manager last saw it, for other programs that read the store. */
+  /** The shard map as the manager last saw it. Nodes route by it until the shards themselves correct it. */
   readonly map: readonly (StoredRange & { readonly shard: number })[];
 }
 
@@ -114,8 +114,17 @@ export function storedMove({ from, to, range }: RangeMove): StoredMove {
   return { from, to, ...storedRange(range) };
 }
 
-export function moveOf({ from, to, first, last }: StoredMove): RangeMove {
-  return { from, to, range: { start: BigInt(`0x${first}`), end: BigInt(`0x${last}`) + 1n } };
+/** Returns the stored shard map. It is empty until the manager has run once. */
+export function mapRangesOf({ map }: ClusterState): readonly OwnedRange[] {
+  return map.map(({ shard, ...stored }) => ({ ...rangeOf(stored), shard, epoch: 1 }));
+}
+
+export function moveOf({ from, to, ...stored }: StoredMove): RangeMove {
+  return { from, to, range: rangeOf(stored) };
+}
+
+function rangeOf({ first, last }: StoredRange): TokenRange {
+  return { start: BigInt(`0x${first}`), end: BigInt(`0x${last}`) + 1n };
 }
 
 /** Parses a stored state. Returns undefined if the text is malformed or has an unknown format. */

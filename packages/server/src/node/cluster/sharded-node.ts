@@ -3,6 +3,7 @@ import type { AuditLog } from '@themisdb/auth';
 import { isThemisError, type TimerHandle } from '@themisdb/base';
 import {
   Admissions,
+  mapRangesOf,
   ShardGuard,
   spreadShare,
   type Cluster,
@@ -65,6 +66,8 @@ export class ShardedNode {
   readonly #sizes: ShardSizes;
   readonly #disk: DiskGauge;
   #timer: TimerHandle | undefined;
+  /** The last shard map of the manager that the coordinator accepted, as JSON. */
+  #suggestedMap: string | undefined;
 
   constructor(deps: ShardedNodeDeps) {
     const { config, data, cluster, copy, external } = deps;
@@ -73,6 +76,7 @@ export class ShardedNode {
     this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
     this.#disk = new DiskGauge(config.data);
     copy.onAdopt((state) => this.#follow(state));
+    if (copy.state !== undefined) this.#suggestMap(copy.state);
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
     const embedded = cluster.embeddedMetadata;
     const [kind] = /^(etcd|postgres)/.exec(settings.metadata) ?? ['embedded'];
@@ -138,7 +142,17 @@ export class ShardedNode {
       if (replica !== undefined) this.#serve(shard, replica);
       cluster.track(shard);
     }
-    this.#addElectedShards();
+    this.#addElectedShards(state);
+  }
+
+  /**
+   * Routes by the manager's shard map whenever it has changed. Otherwise a node that has restarted, or was idle during
+   * a split, would send requests to the former owner of their data, and could not serve them while that shard is down.
+   */
+  #suggestMap(state: ClusterState): void {
+    const text = JSON.stringify(state.map);
+    if (text === this.#suggestedMap || state.map.length === 0) return;
+    if (this.#deps.data.coordinator.suggestMap(mapRangesOf(state))) this.#suggestedMap = text;
   }
 
   #serve(shard: number, replica: Replica): void {
@@ -181,18 +195,19 @@ export class ShardedNode {
    * Adds each new shard to the coordinator, but only after the shard has elected a leader. A read may
    * wait for every shard that the coordinator knows, so a shard without a leader would block reads.
    */
-  #addElectedShards(): void {
+  #addElectedShards(state: ClusterState): void {
     const { data, shards, cluster } = this.#deps;
     const ranges = data.coordinator;
     this.#timer?.cancel();
     for (let shard = ranges.shardCount + 1; shard <= shards.shards.size; shard++) {
       const { leader } = shards.leaderships.get(shard)!;
       if (leader === undefined && cluster.directory[shard] === undefined) {
-        this.#timer = data.env.timers.after(pollMs, () => this.#addElectedShards());
+        this.#timer = data.env.timers.after(pollMs, () => this.#addElectedShards(state));
         return;
       }
       ranges.addShard(shards.shards.get(shard)!);
     }
+    this.#suggestMap(state);
   }
 }
 

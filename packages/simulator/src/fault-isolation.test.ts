@@ -269,17 +269,20 @@ test.each([1, 2, 3])(
 );
 
 test('a node that restarts after a range move serves that range while its former owner is down', () =>
-  onCluster({ nodes: 3, shards: 3, settings: { 'cluster.replicas': 1 } }, async (cluster, client) => {
-    const move = { from: 'shard-002', to: 'shard-003' };
-    const moved = (await locate(client)).filter(({ shard }) => shard === move.from);
-    await client.request('POST', '/api/v1/reshard/merge', { json: move });
-    await untilBalanced(cluster, client);
-    await cluster.sleep(5000);
-    const [owner] = (await locate(client)).find(({ key }) => key === moved[0]!.key)!.nodes;
-    const restarted = cluster.servers[owner! - 1]!;
-    for (const server of cluster.servers) server.stop('kill');
-    restarted.start();
-    while (!(await cluster.isReady(restarted))) await cluster.sleep(100);
-    const direct = cluster.client({ urls: [urlOf(restarted.id)] });
-    for (const { key } of moved) await direct.put(key, { n: 1 });
-  }));
+  onCluster(
+    { nodes: 3, shards: 3, settings: { 'cluster.replicas': 1 } },
+    async (cluster, client) => {
+      const move = { from: 'shard-002', to: 'shard-003' };
+      const moved = (await locate(client)).filter(({ shard }) => shard === move.from);
+      await client.request('POST', '/api/v1/reshard/merge', { json: move });
+      await untilBalanced(cluster, client);
+      await cluster.sleep(5000);
+      const [owner] = (await locate(client)).find(({ key }) => key === moved[0]!.key)!.nodes;
+      const restarted = cluster.servers[owner! - 1]!;
+      for (const server of cluster.servers) server.stop('kill');
+      restarted.start();
+      while (!(await cluster.isReady(restarted))) await cluster.sleep(100);
+      const direct = cluster.client({ urls: [urlOf(restarted.id)] });
+      for (const { key } of moved) await direct.put(key, { n: 1 });
+    },
+  ));

@@ -39,7 +39,9 @@ test.each([false, true])(
   async (isSecured) => {
     const { cluster, first, must, placeOf } = await start(isSecured);
     await must('nodes', placeOf(first));
-    const second = await cluster.startUnlisted();
+    // A secured node accepts an introduction only from a peer that its configuration lists.
+    const peers = { 'cluster-peers': `1=${cluster.addressOf(first)}=${first.url}` };
+    const second = await cluster.startUnlisted(isSecured ? peers : {});
     await must('nodes', placeOf(second));
     await must('members', { type: 'add', id: 2 });
     await must('shards', { shard_id: 'shard-002' });

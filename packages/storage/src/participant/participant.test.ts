@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadTokenHash } from '@themisdb/sharding';
 import { makeSimEnv } from '@themisdb/testing';
+import { timestampOfMs } from '../format/timestamp.ts';
 import { ShardGroup } from '../testing/shard-group.ts';
 import { emptyWriteSet as nothing } from './write-set.ts';
 
@@ -58,5 +59,19 @@ test('where the end of a part is lost with its leader, all who asked for it hear
     // as ended.
     await group.replicas[0]!.machine.install(group.replicas[1]!.machine.hold().entries());
     expect(heard).toEqual(['failed', 'failed']);
+  });
+});
+
+test('a read may be retried if its leader is deposed while raising the read timestamp limit', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const group = await ShardGroup.open(env, 1, 2);
+    const { participant } = group.replicas[0]!.store;
+    const readTimestamp = timestampOfMs(env.clock.nowMs() + 1);
+    let elected: Promise<void> | undefined;
+    group.onAppend = () => void (elected ??= group.elect(1, 'none'));
+    await expect(participant.open(readTimestamp, [])).rejects.toMatchObject({ code: 'NOT_LEADER' });
+    expect(elected).toBeDefined();
+    await elected;
   });
 });

@@ -1,3 +1,5 @@
+import { hasCode } from '@themisdb/base';
+import { notLeading } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
@@ -30,7 +32,7 @@ export class ReadTimestampLimit {
 
   /**
    * Raises the limit if necessary, so that reads at `readTimestamp` may be served.
-   * @throws NOT_LEADER, UNKNOWN_OUTCOME
+   * @throws NOT_LEADER
    */
   async reach(readTimestamp: Timestamp): Promise<void> {
     const { views } = this.#context;
@@ -55,7 +57,12 @@ export class ReadTimestampLimit {
       return { command: command.finish(), written: [] };
     };
     this.raises++;
-    await pipeline.submit({ build, sizeHint: 64 });
+    try {
+      await pipeline.submit({ build, sizeHint: 64 });
+    } catch (error) {
+      // Whether the entry commits does not matter to the read, which can safely be retried on the next leader.
+      throw hasCode(error, 'UNKNOWN_OUTCOME') ? notLeading(undefined) : error;
+    }
     this.#reached = readLimit;
   }
 }

@@ -9,9 +9,7 @@ import type { Services } from '../../routing/services.ts';
 
 const request = z.object({
   report: z.enum(['sizes', 'statements', 'slowQueries', 'resetStatements', 'diagnostics']),
-
   namespace: z.string().default('*'),
-
   shards: z.array(z.int()).default([]),
 });
 
@@ -94,7 +92,7 @@ export async function fromAllNodes<Name extends keyof Reports>(
   argumentsFor: (node: number) => Partial<ReportArguments> = () => ({}),
 ): Promise<{ readonly found: Reports[Name][]; readonly unreachable: number[] }> {
   const { nodes } = services.cluster;
-  const { ids } = nodes;
+  const ids = nodes.memberIds;
   const responses = await Promise.all(
     ids.map(async (id) => {
       const asked = { report, ...argumentsFor(id) };

@@ -21,7 +21,7 @@ export function parseBindParameter(cursor: Cursor): BindParameter {
   return Object.freeze({ type: 'BindParameter', span: cursor.span(start), name });
 }
 
-/** The target of a data modification: a name, quoted or in a string, or `@@name`. */
+/** Parses the target collection of a data modification: an identifier, a string literal, or `@@name`. */
 export function parseTarget(cursor: Cursor): CollectionRef {
   const { start } = cursor;
   if (cursor.kind === T.Param) {

@@ -21,8 +21,8 @@ export const setupClock: Setup = (command, terminal, fail) => {
       'after',
       `
 A node cannot tell downtime from a clock that was set forward by mistake. To avoid deleting data too early, it
-puts retention on hold after either event: data expires as if the time had not jumped. The hold ends by itself
-after 1/24 of the jump, for example one hour after a jump of one day.
+postpones expiry after either event: data expires as if the clock had not jumped. This hold ends automatically
+after 1/24 of the jump's duration, for example one hour after a jump of one day.
 
 To end the hold sooner, check the cluster time with "status". If that time is correct, run "confirm". All data
 that has expired by that time is then deleted permanently.

@@ -9,7 +9,11 @@ const warningsExitCode = 3;
 
 export const setupDoctor: Setup = (command, terminal, fail) => {
   withUrl(command)
-    .option('-n, --namespace <name>', 'a namespace in which you have a role', 'default')
+    .option(
+      '-n, --namespace <name>',
+      'namespace of the requests; you must have a role in it',
+      'default',
+    )
     .option('--json', 'print the findings as JSON', false)
     .addHelpText(
       'after',

@@ -116,7 +116,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   debug: {
     usage: 'debug <action> [file]',
     description:
-      'Collect diagnostics of all nodes for a bug report, without secrets or user data: zip.',
+      'Collect diagnostics from all nodes into an archive for a bug report (zip). Secrets and user data are left out.',
     load: async () => (await import('./debug.ts')).setupDebug,
   },
   clock: {

@@ -13,7 +13,7 @@ export const setupSizes: Setup = (command, terminal, fail) => {
     .addHelpText(
       'after',
       `
-Collections and shards are counted once, however many replicas they have. Bytes are estimates of the storage engine.
+Collections and shards are counted once, however many replicas they have. The storage engine estimates the bytes.
 Exits with 1 if a node does not respond or a shard could not be measured.`,
     )
     .action((flags: ConnectionFlags & { readonly json: boolean }) =>

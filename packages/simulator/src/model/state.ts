@@ -67,7 +67,7 @@ export interface Command {
   readonly part: WriteSet;
 }
 
-/** A shard as one of its leaders knows it. */
+/** One leader's view of the shard's state. */
 export interface Leader {
   /** All proposed commands. The first `applied` of them are committed and visible. */
   readonly log: readonly Command[];

@@ -10,9 +10,9 @@ import { doc, idOf, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 
 // A leader proposes commands that span several log entries, and is deposed between any two entries. The
-// next leader commits some of the rest, and the old leader may crash before it leads again. Finally, its
-// engine must match that of a follower that applied the whole log at once, and must contain every
-// acknowledged write.
+// next leader commits some of the uncommitted entries, and the old leader may crash before it is re-elected.
+// At the end, the old leader's engine must match that of a follower that applied the whole log at once, and
+// must contain every acknowledged write.
 const seeds = Number(process.env['THEMIS_SEEDS'] ?? 8);
 const terms = 15;
 const options = { partBytesMax: 300, pageCacheBytes: 0 };

@@ -60,7 +60,7 @@ export const sizeRoutes: readonly Route[] = [
     runs: here,
     summary: 'Show the sizes of collections, indexes and shards, and the capacity of each node.',
     description:
-      'Collections and shards are counted once, however many replicas they have. Bytes are estimates of the storage engine. A caller sees the collections for which it has `collection:read`, or all of them if it has `server:observe` in all namespaces.',
+      'Collections and shards are counted once, however many replicas they have. Sizes in bytes are estimated by the storage engine. A caller sees the collections for which it has `collection:read`, or all of them if it has `server:observe` in all namespaces.',
     responses: { 200: { description: 'The sizes.', schema: sizes } },
     errors: [],
     handle: async (ctx) => json(200, await sizesOf(ctx)),

@@ -10,15 +10,10 @@ const shared = {
   tag: 'access',
   method: 'GET',
   query: z.strictObject({
-    collection: z
-      .string()
-      .min(1)
-      .max(256)
-      .optional()
-      .meta({
-        description:
-          'The collection to check. By default, a permission is listed if it applies to at least one collection.',
-      }),
+    collection: z.string().min(1).max(256).optional().meta({
+      description:
+        'The collection to check. By default, a permission is listed if it applies to at least one collection.',
+    }),
   }),
   responses: {
     200: {

@@ -187,7 +187,7 @@ function checkCount(ctx: RequestContext, count: number): void {
   });
 }
 
-/** The response is joined and encoded without yielding. */
+/** The maximum size of a batch response, which is limited because encoding it blocks the event loop. */
 const responseBytesMax = 64 * 1024 * 1024;
 
 /** Returns a function that raises the charge for a response to the given size of its entities. */

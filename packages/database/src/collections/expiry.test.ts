@@ -120,3 +120,15 @@ test('an invalid TTL index is rejected', () =>
         code: 'INVALID_INDEX',
       });
   }));
+
+test('an index that could have no effect is rejected', () =>
+  withDatabase({}, async ({ database }) => {
+    const columns = [{ name: 'at', type: 'bool' }] as const;
+    const table = await database.createCollection({ name: 't', model: 'relational', columns });
+    await expect(table.createIndex(ttl)).rejects.toThrow(/column at has the type bool/);
+    const series = await database.createCollection({ name: 's', model: 'timeseries' });
+    await expect(series.createIndex(ttl)).rejects.toThrow(/set its "retention"/);
+    await expect(series.createIndex({ fields: ['tags.host'], global: true })).rejects.toThrow(
+      /cannot be global/,
+    );
+  }));

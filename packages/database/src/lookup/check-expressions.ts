@@ -1,4 +1,4 @@
-import { mustHaveColumn } from '@themisdb/models';
+import { mustHaveColumn, ttlIndex } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { checkRowExpression } from '@themisdb/query';
 import {
@@ -41,6 +41,8 @@ export function attributesOfField(field: string): readonly string[] {
 
 /** Validates the fields of a new index against its collection. @throws INVALID_INDEX, UNKNOWN_COLUMN */
 export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): void {
+  const why = whyIneffective(collection, spec);
+  if (why !== undefined) throw themisError('INVALID_INDEX', { message: why });
   for (const field of [...spec.fields, ...(spec.storedValues ?? [])]) {
     const attributes = attributesOfField(field);
     for (const name of attributes) mustHaveColumn(collection, name);
@@ -56,4 +58,21 @@ export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): v
       if (encryptionOf(collection, name) !== undefined) throw invalid(`${name} is encrypted`);
     }
   }
+}
+
+const typesWithoutTime: ReadonlySet<string> = new Set(['bool', 'uuid', 'bytes', 'array', 'object']);
+
+/** Explains why an index would have no effect on this collection. Returns undefined if it would have one. */
+function whyIneffective(
+  { name, model, columns }: CollectionInfo,
+  { type, fields, global }: IndexSpec,
+): string | undefined {
+  if (model === 'timeseries' && global === true)
+    return `"${name}" is a time series collection, whose indexes cannot be global; leave out "global"`;
+  if (type !== ttlIndex.type) return undefined;
+  if (model === 'timeseries')
+    return `"${name}" is a time series collection; set its "retention" instead of creating a TTL index`;
+  const column = columns?.find((each) => each.name === fields[0]);
+  if (column === undefined || !typesWithoutTime.has(column.type)) return undefined;
+  return `column ${column.name} has the type ${column.type}, so no row would ever expire; index a timestamp, a date or a number`;
 }

@@ -4,6 +4,8 @@ import { participantOf, type OwnedRanges } from '@themisdb/storage';
 
 /** A shard that is being written is measured at most this often. */
 const everyMs = 10_000;
+/** The interval between visits to all replicas, for each replica, so that idle CPU time does not grow with their number. */
+const sweepMsPerReplica = 10;
 
 interface Measurement {
   readonly atMs: number;
@@ -17,6 +19,9 @@ export class ShardSizes {
   readonly #clock: Env['clock'];
   readonly #bytesMin: number;
   readonly #last = new Map<number, Measurement>();
+  /** The shards that were large enough to be reported when they were last measured. */
+  readonly #large = new Set<number>();
+  #sweptMs = -Infinity;
 
   /** @param bytesMin Smaller shards are not reported. */
   constructor(clock: Env['clock'], bytesMin: number) {
@@ -28,7 +33,11 @@ export class ShardSizes {
   report(replicas: ReadonlyMap<number, Replica>): Record<number, number> {
     const sizes: Record<number, number> = {};
     const atMs = this.#clock.monotonicMs();
-    for (const [shard, { store }] of replicas) {
+    const isSweep = atMs - this.#sweptMs >= sweepMsPerReplica * replicas.size;
+    if (isSweep) this.#sweptMs = atMs;
+    for (const shard of isSweep ? replicas.keys() : this.#large) {
+      const store = replicas.get(shard)?.store;
+      if (store === undefined) continue;
       const participant = participantOf(store);
       if (!participant.isLocal) continue;
       const { owned } = participant;
@@ -41,7 +50,11 @@ export class ShardSizes {
       const next: Measurement = { atMs, lastCommit: store.lastCommit, owned, bytes };
       this.#last.set(shard, next);
       participant.ownedBytes().then(
-        (measured) => (next.bytes = measured),
+        (measured) => {
+          next.bytes = measured;
+          if (measured >= this.#bytesMin) this.#large.add(shard);
+          else this.#large.delete(shard);
+        },
         (error: unknown) => {
           // The engine is closing or has failed, which its other users report.
           if (!isThemisError(error)) throw error;

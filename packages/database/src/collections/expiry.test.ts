@@ -128,7 +128,7 @@ test('an index that could have no effect is rejected', () =>
     await expect(table.createIndex(ttl)).rejects.toThrow(/column at has the type bool/);
     const series = await database.createCollection({ name: 's', model: 'timeseries' });
     await expect(series.createIndex(ttl)).rejects.toThrow(/set its "retention"/);
-    await expect(series.createIndex({ fields: ['tags.host'], global: true })).rejects.toThrow(
-      /cannot be global/,
-    );
+    await expect(
+      series.createIndex({ type: 'persistent', fields: ['tags.host'], global: true }),
+    ).rejects.toThrow(/cannot be global/);
   }));

@@ -126,7 +126,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     /**
      * Measures the cost of `request` with different keys. A sample is skipped if its keys happen to share a
      * shard, or lie on an unavailable shard. A sample is repeated if it raised a shard's read timestamp
-     * limit, because that occasional log write would distort the cost.
+     * limit, or may have queued behind the periodic save of shard 1's commit index, because those occasional
+     * log writes would distort the cost.
      */
     function expectCost(
       limits: Partial<Cost>,
@@ -136,13 +137,15 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         Object.entries(cost).filter(
           ([name, value]) => value > (limits[name as keyof Cost] ?? Infinity),
         );
+      const isDisturbed = ({ raises, syncs }: Cost): boolean =>
+        raises > 0 || syncs === (limits.syncs ?? Infinity) + 1;
       return cluster.run(async () => {
         let samples = 0;
         for (let attempt = 0; attempt < attemptsMax && samples < samplesWanted; attempt++) {
           const n = serial++;
           let cost = await measure(() => request(n));
           if (cost === undefined || cost.shards < (limits.shards ?? 0)) continue;
-          for (let repeats = 0; cost.raises > 0 && repeats < 3 && limits.shards !== 1; repeats++)
+          for (let repeats = 0; isDisturbed(cost) && repeats < 3 && limits.shards !== 1; repeats++)
             cost = (await measure(() => request(n)))!;
           expect(excessOf(cost)).toEqual([]);
           samples++;

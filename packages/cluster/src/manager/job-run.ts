@@ -1,7 +1,7 @@
 import { sizeOf } from '@themisdb/sharding';
 import type { MoveStep, RangeMove } from '@themisdb/coordinator';
 import { movesOfRange } from '../placement/range-moves.ts';
-import { moveOf, runningJob, withJob, type Job } from '../state/cluster-state.ts';
+import { moveOf, runningJob, storedMap, withJob, type Job } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext } from './context.ts';
 import { Throttle } from './throttle.ts';
 import { splitNodesOf } from './split-nodes.ts';
@@ -150,8 +150,11 @@ export class JobRun {
   async #store(end: Partial<Job>): Promise<void> {
     const { id } = this.job;
     const { entities, bytes, done } = this.progress;
-    await this.#context.keeper.change((state) =>
-      withJob(state, id, { entities, bytes, done, ...(runningJob(state)?.id === id ? end : {}) }),
-    );
+    // Nodes adopt the stored shard map, so it must not be older than a job that is reported as done.
+    const map = end.state === 'done' && { map: storedMap(this.#context.ranges.shardMap.ranges) };
+    await this.#context.keeper.change((state) => ({
+      ...withJob(state, id, { entities, bytes, done, ...(runningJob(state)?.id === id && end) }),
+      ...map,
+    }));
   }
 }

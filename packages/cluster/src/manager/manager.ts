@@ -5,7 +5,7 @@ import type { LogFollower } from '../directory/log-follower.ts';
 import { splitForSize, suggestionsFor, type Suggestion } from '../placement/advice.ts';
 import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
-import { runningJob, storedRange, type ClusterState } from '../state/cluster-state.ts';
+import { runningJob, storedMap, type ClusterState } from '../state/cluster-state.ts';
 import type { ManagerContext, WaitOptions } from './context.ts';
 import { DirectoryWriter } from './directory-writer.ts';
 import { PeriodicTask } from './periodic-task.ts';
@@ -210,7 +210,7 @@ export class Manager {
       nodes: state.nodes.filter(({ id }) => !isGone(id)),
       shards: Math.max(state.shards, shardCount),
       initialVoters: isFounded || shardCount > state.shards ? undefined : state.initialVoters,
-      map: shardMap.ranges.map((range) => ({ ...storedRange(range), shard: range.shard })),
+      map: storedMap(shardMap.ranges),
     };
   }
 

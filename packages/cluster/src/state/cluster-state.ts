@@ -114,6 +114,10 @@ export function storedMove({ from, to, range }: RangeMove): StoredMove {
   return { from, to, ...storedRange(range) };
 }
 
+export function storedMap(ranges: readonly OwnedRange[]): ClusterState['map'] {
+  return ranges.map((range) => ({ ...storedRange(range), shard: range.shard }));
+}
+
 /** Returns the stored shard map. It is empty until the manager has run once. */
 export function mapRangesOf({ map }: ClusterState): readonly OwnedRange[] {
   return map.map(({ shard, ...stored }) => ({ ...rangeOf(stored), shard, epoch: 1 }));

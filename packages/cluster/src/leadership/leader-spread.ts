@@ -64,6 +64,8 @@ export interface LeaderSpreadOptions {
 }
 
 const transfersPerRoundMax = 32;
+const pollMs = 5;
+const electionMsMax = 500;
 
 /**
  * Balances leadership by transferring shards, one at a time, to nodes that lead fewer. Shards hold their
@@ -137,7 +139,13 @@ export class LeaderSpread {
       shard,
       to,
     });
-    await shards.get(shard)!.replica.transferLeadership(to);
+    const leadership = shards.get(shard)!;
+    await leadership.replica.transferLeadership(to);
+    // No transfer is offered while a shard's leader is unknown, so the round would otherwise end here.
+    for (let waitedMs = 0; leadership.leader === undefined && waitedMs < electionMsMax;) {
+      await env.timers.sleep(pollMs);
+      waitedMs += pollMs;
+    }
     return true;
   }
 }

@@ -103,7 +103,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     /** Waits until the logs stop growing, which means that the leaders are balanced. */
     async function untilIdle(): Promise<void> {
       for (let before = await countersOf(cluster); ;) {
-        await cluster.sleep(3000);
+        // The longest interval between two rounds of leadership transfers is 4.5 s.
+        await cluster.sleep(5000);
         const after = await countersOf(cluster);
         if (costBetween(before, after, 0).entries === 0) return;
         before = after;
@@ -457,6 +458,18 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       await expectCost({ ...nothing, syncs: 0 }, () => aql('RETURN 1'));
       await expectCost(nothing, () => cluster.sleep(10_000));
     });
+
+    if (isWhole && nodes === 3)
+      test('leadership is balanced soon after the start', () =>
+        cluster.run(async () => {
+          const { ranges } = await client.request<{ ranges: { leader_url: string }[] }>(
+            'GET',
+            '/v1/shard-map',
+          );
+          const led = new Map<string, number>();
+          for (const { leader_url: url } of ranges) led.set(url, (led.get(url) ?? 0) + 1);
+          expect(Math.max(...led.values())).toBe(Math.ceil(shards / nodes));
+        }));
 
     if (!isWhole)
       test('writes that name no shard key are served, once each, if their data is available', () =>

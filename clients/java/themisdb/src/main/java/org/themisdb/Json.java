@@ -70,7 +70,7 @@ final class Json {
           ErrorCode.INVALID_FIELD,
           isOverflow(error)
               ? "a value contains itself or is nested too deeply; send a key instead of the"
-                    + " reference"
+                  + " reference"
               : "a value cannot be represented in JSON: " + error.getMessage());
     }
   }

@@ -125,13 +125,25 @@ export async function addShard(
     const foundedBefore = shards.get(1)!.replica.status().nextReplica;
     const { voters, learners } = seen.lastPlacementOf(near ?? 1);
     const holders = [...voters, ...learners];
-    const initialVoters = initialVotersOf({
+    const placement = {
       nodes: seen
         .placedNodes([...leaving, ...joining])
         .filter(({ id }) => near === undefined || holders.includes(id)),
       shards: [...shards.keys()].map((id) => seen.lastPlacementOf(id)),
       replicas: settings.replicas,
+    };
+    const initialVoters = initialVotersOf(placement);
+    const ifAllWereUp = initialVotersOf({
+      ...placement,
+      nodes: placement.nodes.map((node) => ({ ...node, isReachable: true })),
     });
+    // A shard that starts with two voters instead of three would not survive the loss of either.
+    if (initialVoters.length < ifAllWereUp.length) {
+      const { id } = placement.nodes.find(({ isReachable }) => !isReachable)!;
+      throw moveRefused(
+        `node ${id} is not responding, so ${shardName(shard)} would have only ${initialVoters.length} of ${ifAllWereUp.length} replicas: start or replace the node, and try again`,
+      );
+    }
     if (initialVoters.length === 0)
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
     await ranges.recordOwners();

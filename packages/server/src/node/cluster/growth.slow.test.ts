@@ -54,7 +54,8 @@ test('a node returns after all the members that it knew but one have changed, an
   await operator.addNode({ roles: 'manager,shard' });
   await operator.order('members', { type: 'remove', id: first.id });
   await cluster.stopNode(first);
-  await operator.order('/api/v1/reshard/split', { from: 'shard-002' });
+  await operator.order('shards', { shard_id: 'shard-003' });
+  await operator.order('rebalance', {});
   await operator.untilBalanced();
   // Restart the second node without the manager role. Leadership of shard 1 must then pass to one of
   // the new nodes, which the stopped node has never heard of.

@@ -103,7 +103,7 @@ export async function writeInBatches(
 function batchedInTransaction(): Error {
   return themisError('AQL_INVALID_OPTION', {
     message:
-      'A query with commitEvery commits by itself, so it cannot run in a transaction: remove the option, or send the query alone.',
+      'A query with commitEvery commits its own batches, so it cannot run in a transaction: remove the option, or send the query alone.',
     details: { option: 'commitEvery' },
   });
 }

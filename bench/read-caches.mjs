@@ -60,7 +60,6 @@ const afterWrite = (count, cache) => async (server) => {
   await asking('UPDATE "1" WITH { r: RAND() } IN c')(server);
   await Promise.all(Array.from({ length: count }, () => asking(groups, cache)(server)));
 };
-const getting = (server, n) => send(server, `/entity/c/${n % 500}`);
 
 try {
   const [one, eight] = [await start(), await start('--cluster-shards', '8')];
@@ -85,11 +84,6 @@ try {
   await compare(
     'one entity by a query',
     ...[false, true].map((cache) => [one, 1000, asking('RETURN DOCUMENT("c/7")', cache)]),
-  );
-  await compare(
-    'GET of an entity',
-    [await start('--cache-bytes', '1'), 3000, getting],
-    [one, 3000, getting],
   );
 } finally {
   await Promise.all(servers.map((server) => server.stop()));

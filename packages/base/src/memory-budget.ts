@@ -15,7 +15,11 @@ export class MemoryBudget {
   readonly bytesMax: number;
   readonly #holders = new Set<MemoryHolder>();
 
-  constructor(bytesMax: number) {
+  readonly #deductedBytes: (() => number) | undefined;
+
+  /** @param deductedBytes Returns the part of the limit that is in use by a consumer that cannot evict. */
+  constructor(bytesMax: number, deductedBytes?: () => number) {
+    this.#deductedBytes = deductedBytes;
     this.bytesMax = bytesMax;
   }
 
@@ -29,8 +33,9 @@ export class MemoryBudget {
 
   /** The current allowance of `holder` in bytes. The holder must have joined the budget. */
   bytesFor(holder: MemoryHolder): number {
-    let free = this.bytesMax;
+    const available = Math.max(0, this.bytesMax - (this.#deductedBytes?.() ?? 0));
+    let free = available;
     for (const other of this.#holders) if (other !== holder) free -= other.bytes;
-    return Math.max(free, this.bytesMax / this.#holders.size);
+    return Math.max(free, available / this.#holders.size);
   }
 }

@@ -26,6 +26,13 @@ export async function openNative(
     writeBufferSize: options.writeBufferBytes,
     tableBlockSize: options.blockBytes,
     maxBackgroundJobs: options.backgroundJobs,
+    // Filters and block indexes would fill the block cache, whose size is fixed, from about 3.5 GB of data on.
+    tableCacheIndexAndFilterBlocks: false,
+    // Ribbon filters are 30 % smaller than Bloom filters, but slower to build, so flushes keep the latter.
+    filterPolicy: new RocksDB.RibbonFilterPolicy(10, 1),
+    // With a finite limit, files are opened on first use instead of at startup.
+    maxOpenFiles: 50_000,
+    skipStatsUpdateOnOpen: true,
   });
   await database.ready();
   return database;

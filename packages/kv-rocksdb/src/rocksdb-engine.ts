@@ -5,6 +5,7 @@ import {
   type KvBatch,
   type KvEngine,
   type KvEntry,
+  type KvFileStats,
   type KvRange,
   type KvSnapshot,
   type KvStats,
@@ -111,6 +112,7 @@ class Engine implements KvEngine {
   #scans = 0;
   #batches = 0;
   #operations = 0;
+  #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
 
   constructor(session: NativeSession) {
     this.#session = session;
@@ -201,6 +203,16 @@ class Engine implements KvEngine {
       this.#stopUnlessFull(error as ThemisError);
       throw error;
     }
+    await this.#measureFiles();
+  }
+
+  async #measureFiles(): Promise<void> {
+    const read = async (name: string): Promise<number> =>
+      this.#stopped === undefined ? Number(await this.#session.getProperty(name)) : 0;
+    this.#files = {
+      indexBytes: await read('rocksdb.estimate-table-readers-mem'),
+      pendingCompactionBytes: await read('rocksdb.estimate-pending-compaction-bytes'),
+    };
   }
 
   async compact(range: KvRange = {}): Promise<void> {
@@ -228,6 +240,7 @@ class Engine implements KvEngine {
       batches: this.#batches,
       operations: this.#operations,
       snapshotsOpen: this.#snapshots.size,
+      files: this.#files,
     };
   }
 

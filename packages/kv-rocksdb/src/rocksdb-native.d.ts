@@ -11,6 +11,8 @@ declare module 'rocksdb-native' {
     skipStatsUpdateOnOpen?: boolean;
     avoidFlushDuringShutdown?: boolean;
     tableBlockSize?: number;
+    tableCacheIndexAndFilterBlocks?: boolean;
+    filterPolicy?: object;
     /** Enables the block cache. Its size is fixed at 32 MiB. */
     blockCache?: boolean;
     writeBufferSize?: number;
@@ -71,6 +73,7 @@ declare module 'rocksdb-native' {
   }
 
   export default class RocksDB {
+    static RibbonFilterPolicy: new (bitsPerKey: number, bloomBeforeLevel: number) => object;
     constructor(path: string, options?: NativeOptions);
     _columnFamily: { _handle: unknown };
     ready(): Promise<void>;

@@ -101,6 +101,15 @@ export interface KvStats {
   readonly snapshotsOpen: number;
   /** Present only if the engine has a read cache. */
   readonly cache?: KvCacheStats;
+  /** Present only if the engine stores files. The values are as of the last flush or compaction. */
+  readonly files?: KvFileStats;
+}
+
+export interface KvFileStats {
+  /** The memory for the filters and block indexes of the open files, which grows with the number of keys. */
+  readonly indexBytes: number;
+  /** The estimated number of bytes that compactions still have to rewrite. */
+  readonly pendingCompactionBytes: number;
 }
 
 export interface KvCacheStats {

@@ -43,7 +43,7 @@ export function chargeBody(memory: Lease, bytes: number): void {
 
 function bodyTooLarge({ quota: { leaseMax: max } }: Lease): Error {
   return themisError('BODY_TOO_LARGE', {
-    message: `processing the body would take more than ${max} bytes of memory; send it in smaller parts, or give the server a larger heap (--max-old-space-size)`,
+    message: `processing the body would take more than ${max} bytes of memory; send it in smaller parts, or raise the server's memoryBytes`,
     details: { limit: 'memory', max },
   });
 }

@@ -55,10 +55,11 @@ export class NodeReplicas {
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#transport = options.transport ?? noTransport;
     this.#logReader = new LogReader(options.wal);
+    const { pageCacheBytes: pages = 512 * mebibyte } = options;
     this.#budgets = {
       logCache: new MemoryBudget(options.logCacheBytes ?? 64 * mebibyte),
       pending: new MemoryBudget(options.pendingBytesMax ?? 128 * mebibyte),
-      pages: new MemoryBudget(options.pageCacheBytes ?? 512 * mebibyte),
+      pages: typeof pages === 'number' ? new MemoryBudget(pages) : pages,
     };
     this.#logStall = new LogStall(options.wal, options.env.log, this.#timing);
     this.#ticker = {

@@ -15,15 +15,16 @@ import { chunkBytesDefault } from './snapshot-chunks.ts';
 import { ticksOf, type Timing } from './timing.ts';
 
 /** Options shared by all replicas of a node. */
-export interface SharedOptions extends Pick<OpenMachineOptions, 'env' | 'engine'> {
+export interface SharedOptions extends Pick<
+  OpenMachineOptions,
+  'env' | 'engine' | 'pageCacheBytes' | 'recentWritesBytes'
+> {
   /** The caller opens the WAL, and closes it after the replicas. */
   readonly wal: Wal;
   /** The rate limit for sending a snapshot to one peer. Default 100 MB/s. */
   readonly snapshotBytesPerSecond?: number | undefined;
   /** Default 1 MiB. */
   readonly snapshotChunkBytes?: number | undefined;
-  /** The size of the page cache for scans. Default 512 MiB; 0 disables it. */
-  readonly pageCacheBytes?: number | undefined;
   /**
    * Memory for entries that lagging peers may need. A peer that lags further gets a snapshot. Default 64
    * MiB.

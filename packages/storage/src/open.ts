@@ -77,6 +77,11 @@ export interface OpenMachineOptions {
    * fit are evicted, and searching them fails with INDEX_MEMORY_EXCEEDED. Default 4 GiB.
    */
   readonly indexMemoryBytes?: number | MemoryBudget | undefined;
+  /**
+   * The memory for the keys against which open transactions are validated. A transaction that is older than the
+   * retained keys fails with WRITE_CONFLICT. Default 400 MB.
+   */
+  readonly recentWritesBytes?: MemoryBudget | undefined;
   /** Time between automatic checkpoints, if anything was logged. Default ten minutes. */
   readonly checkpointMs?: number | undefined;
   /**
@@ -193,7 +198,7 @@ function makeContext(
     keys,
     clock,
     views,
-    recent: new RecentWrites(),
+    recent: new RecentWrites(options.recentWritesBytes),
     retryPriority: new RetryPriority(env),
     limits,
     arena: new BodyArena(limits),

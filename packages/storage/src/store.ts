@@ -237,6 +237,7 @@ export class ShardStore implements Store {
     this.context.recentStates.clear();
     this.context.views.close();
     this.context.pages.close();
+    this.context.recent.close();
   }
 }
 

@@ -17,7 +17,9 @@ const using = (sources: typeof server, pattern: RegExp): string[] =>
 test.each([
   ['runs commands', /node:child_process/, ['encryption-keys.ts']],
   ['calls other sites', /await fetch\(/, ['audit-forwarder.ts', 'oidc-verifier.ts']],
-  ['evaluates text', /\beval\(|new Function\(|node:vm/, []],
+  ['evaluates text', /\beval\(|new Function\(|runIn\w+Context|compileFunction/, []],
+  // The guard takes `gc` from an empty context, and evaluates nothing.
+  ['imports node:vm', /node:vm/, ['memory-guard.ts']],
   // The key identifier of RFC 5280 is only a label, so its hash need not be secure.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
   // XAES derives its keys from single blocks.

@@ -57,20 +57,13 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Number of server processes, to use more CPU cores. The processes share one port, the memory budgets and the data. The number is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
   },
-  cacheBytes: {
+  memoryBytes: {
     type: 'bytes',
     default: 0,
     min: 0,
-    max: 64 * GiB,
-    summary: 'Size of the RocksDB read cache; 0 uses an eighth of the system memory, at most 1GiB.',
-  },
-  indexMemoryBytes: {
-    type: 'bytes',
-    default: 0,
-    min: 0,
-    max: 1024 * GiB,
+    max: 16_384 * GiB,
     summary:
-      'Memory for full-text indexes, vector indexes and graph adjacency lists; 0 uses a quarter of the system memory.',
+      'Memory of this node, which is divided among caches, queries, transactions and indexes; at least 640MiB for each process. 0 uses three quarters of the memory of the container or machine.',
   },
   roles: {
     type: 'texts',

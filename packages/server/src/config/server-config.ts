@@ -30,8 +30,7 @@ export interface ServerConfig {
   readonly data: string;
   readonly engine: 'rocksdb' | 'memory';
   readonly processes: number | 'auto';
-  readonly cacheBytes: number;
-  readonly indexMemoryBytes: number;
+  readonly memoryBytes: number;
   readonly roles: readonly Role[];
   readonly hosts: readonly string[];
   readonly origins: readonly string[];

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import type { NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { isRouter } from '../config/cluster.ts';
+import { processMemoryBytes } from '../config/memory.ts';
 import { hostOf } from '../config/peers.ts';
 import type { ClusterConfig, ServerConfig } from '../config/server-config.ts';
 import { Certificates } from '../env/certificates.ts';
 import { urlOf } from '../http/transport/http-front.ts';
-import { defaultCacheBytes, defaultIndexMemoryBytes } from '../node/storage/open.ts';
 import { processFolder } from '../node/storage/process-folders.ts';
 import { nodeIdsOf, nodeNumberMax, processNodeId } from '../config/process-ids.ts';
 
@@ -58,13 +58,11 @@ export function multiProcessError({ processes }: ServerConfig, why: string): Err
  * @throws CONFIG_INVALID
  */
 export function processConfig(config: MultiProcessConfig, slot: ProcessSlot): ServerConfig {
-  const share = (bytes: number): number => Math.ceil(bytes / config.processes);
   return {
     ...config,
     port: isRouter(config) ? config.port : portAfter(config.port, slot.process),
     data: join(config.data, processFolder(slot.process)),
-    cacheBytes: share(config.cacheBytes || defaultCacheBytes()),
-    indexMemoryBytes: share(config.indexMemoryBytes || defaultIndexMemoryBytes()),
+    memoryBytes: processMemoryBytes(config.memoryBytes, config.processes),
     cluster:
       config.cluster.node === 0 ? standaloneConfig(config, slot) : clusteredConfig(config, slot),
   };

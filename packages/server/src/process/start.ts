@@ -1,5 +1,7 @@
 import { isRouter } from '../config/cluster.ts';
+import { processMemoryBytes } from '../config/memory.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { guardMemory } from '../env/memory-guard.ts';
 import { tuneGarbageCollector } from '../env/tune-gc.ts';
 import { HttpFront } from '../http/transport/http-front.ts';
 import { DatabaseNode } from '../node/node.ts';
@@ -27,6 +29,7 @@ export async function startInThisProcess(
   // The watchdog option implies that the server owns the process, so it may change V8's flags.
   if (watchdog) tuneGarbageCollector();
   if (isRouter(config)) return startRouter(config, options);
+  const memoryBytes = processMemoryBytes(config.memoryBytes);
   const node = await DatabaseNode.open(
     config,
     nodeOptions,
@@ -50,6 +53,7 @@ export async function startInThisProcess(
     throw error;
   }
   node.serveAt(front.url);
+  const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
   return {
     url: front.url,
     port: front.port,
@@ -63,6 +67,7 @@ export async function startInThisProcess(
       await siblings?.untilAllDrained();
       await node.close();
       timer.cancel();
+      stopGuard?.();
     }),
   };
 }

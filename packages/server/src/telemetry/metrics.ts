@@ -248,6 +248,16 @@ export class ServerMetrics {
       '1 if RocksDB is waiting to compact files, otherwise 0.',
       () => Number(this.#isCompactionPending),
     );
+    registry.gauge(
+      'themis_rocksdb_compaction_pending_bytes',
+      'Bytes that RocksDB still had to compact at the last checkpoint.',
+      () => stats.engine().files?.pendingCompactionBytes ?? 0,
+    );
+    registry.gauge(
+      'themis_rocksdb_table_readers_bytes',
+      'Memory for the filters and block indexes of RocksDB at the last checkpoint.',
+      () => stats.engine().files?.indexBytes ?? 0,
+    );
     this.#askEngine = () => stats.isCompactionPending();
     watchCaches(registry, {
       entities: () => stats.engine().cache,

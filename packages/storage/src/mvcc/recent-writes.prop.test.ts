@@ -1,7 +1,10 @@
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { Prng } from '@themisdb/base';
+import { MemoryBudget, Prng } from '@themisdb/base';
 import type { KeyText } from '../format/keys.ts';
-import { RecentWrites, type Written, type WrittenKeys } from './recent-writes.ts';
+import { RecentWrites, writtenKeyBytes, type Written, type WrittenKeys } from './recent-writes.ts';
 
 // Compares commits, rollbacks and pruning with a model that keeps a plain list of all writes.
 test.each([1, 2, 3, 4, 5, 6])('agrees with a list of all writes, seed %i', (seed) => {
@@ -60,6 +63,7 @@ test.each([1, 2, 3, 4, 5, 6])('agrees with a list of all writes, seed %i', (seed
 
 function inOne(keys: readonly KeyText[]): Written {
   const all: WrittenKeys = {
+    bytes: 0,
     count: keys.length,
     has: (text) => keys.includes(text),
     forEach: (visit) => keys.forEach(visit),
@@ -68,7 +72,7 @@ function inOne(keys: readonly KeyText[]): Written {
 }
 
 test('past the limit the oldest commits are forgotten', () => {
-  const recent = new RecentWrites(10);
+  const recent = new RecentWrites(new MemoryBudget(10 * writtenKeyBytes));
   for (let index = 1; index <= 5; index++) {
     const keys = Array.from({ length: 4 }, (_, i) => ({ text: `${index}.${i}` as KeyText }));
     recent.record(index, keys, []);
@@ -77,4 +81,20 @@ test('past the limit the oldest commits are forgotten', () => {
   expect(recent.isForgotten(2)).toBe(true);
   expect(recent.isForgotten(3)).toBe(false);
   expect(recent.changedSince('5.0' as KeyText, 4)).toBe(true);
+});
+
+test('the buffers of bulk writes count against the budget, and are freed with their commit', async () => {
+  const recent = new RecentWrites(new MemoryBudget(2_500_000));
+  const commits = [1, 2, 3].map((index) => {
+    const all = { count: 1, bytes: 1_000_000, has: () => false, forEach: () => {} };
+    recent.record(index, [{ text: 'k' as KeyText, all }], []);
+    return new WeakRef(all);
+  });
+  expect([recent.isForgotten(0), recent.isForgotten(1)]).toEqual([true, false]);
+  // A weak reference keeps its target until the current task ends.
+  await setImmediate();
+  setFlagsFromString('--expose-gc');
+  (runInNewContext('gc') as () => void)();
+  expect(commits.map((each) => each.deref() !== undefined)).toEqual([false, true, true]);
+  expect(recent.size).toBe(2);
 });

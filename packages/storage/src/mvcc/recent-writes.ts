@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, MemoryBudget } from '@themisdb/base';
 import type { KeyText, TextRange } from '../format/keys.ts';
 import { SortedTexts } from './sorted-texts.ts';
 
@@ -12,6 +12,8 @@ export interface Written {
 /** The keys of a bulk write, with their own lookup structure. */
 export interface WrittenKeys {
   readonly count: number;
+  /** The size of the buffers that this object keeps alive. */
+  readonly bytes: number;
   /** May return a false positive for another key of the same entity. */
   has(text: KeyText): boolean;
   forEach(visit: (text: KeyText) => void): void;
@@ -20,26 +22,33 @@ export interface WrittenKeys {
 interface Commit {
   readonly index: number;
   readonly count: number;
+  readonly bytes: number;
   written: readonly Written[];
   readonly ranges: readonly TextRange[];
 }
 
+const nothingWritten: readonly Written[] = [];
 const unstrippedKeysMax = 500;
+/** The memory for one key, including its entries in the lookup structures. */
+export const writtenKeyBytes = 200;
+/** The budget is consulted only above this size, because that takes a step for each shard. */
+const uncheckedBytes = 1024 * 1024;
 
 /**
  * Records the keys that recent commits wrote, for as long as an older transaction is open. Optimistic
  * validation uses it to find out whether a key or range was written after a given log index.
  *
  * Commits are kept as lists, and are added to a hash map or a sorted map only when a key or range is
- * first looked up. A bulk load without concurrent transactions pays for neither. Beyond `keysMax` keys,
+ * first looked up. A bulk load without concurrent transactions pays for neither. Beyond the memory budget,
  * the oldest commits are dropped, and transactions that began before them can no longer commit.
  */
 export class RecentWrites {
-  readonly #keysMax: number;
+  readonly #budget: MemoryBudget;
   /** The retained commits, oldest first. Entries before `#head` have been dropped. */
   #commits: Commit[] = [];
   #head = 0;
   #size = 0;
+  #bytes = 0;
   readonly #latest = new Map<KeyText, number>();
   readonly #sorted = new SortedTexts<number>();
   /** The positions in `#commits` up to which commits have been added to `#latest` and to `#sorted`. */
@@ -53,8 +62,19 @@ export class RecentWrites {
   /** Commits up to this log index have been reduced to their keys, to save memory; see `#strip`. */
   #strippedIndex = 0;
 
-  constructor(keysMax = 2_000_000) {
-    this.#keysMax = keysMax;
+  /** @param budget May be shared with the other shards of the node. */
+  constructor(budget: MemoryBudget = new MemoryBudget(2_000_000 * writtenKeyBytes)) {
+    this.#budget = budget;
+    budget.join(this);
+  }
+
+  close(): void {
+    this.#budget.leave(this);
+  }
+
+  /** The estimated memory in use. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** The number of retained keys. A key is counted once for each commit that wrote it. */
@@ -70,12 +90,17 @@ export class RecentWrites {
   record(index: number, written: readonly Written[], ranges: readonly TextRange[]): void {
     assert(index > this.lastIndex, 'commits are remembered in log order');
     const count = countOf(written);
-    const commit = { index, count, written, ranges };
+    let bytes = count * writtenKeyBytes;
+    for (const { all } of written) if (all !== undefined) bytes += all.bytes;
+    const commit = { index, count, bytes, written, ranges };
     this.#commits.push(commit);
     this.#size += count;
+    this.#bytes += bytes;
     if (ranges.length > 0) this.#withRanges.push(commit);
     if (count > written.length) this.#withKeys.push(commit);
-    while (this.#size > this.#keysMax && this.#commits.length - this.#head > 1) {
+    if (this.#bytes <= Math.min(uncheckedBytes, this.#budget.bytesMax)) return;
+    const bytesMax = this.#budget.bytesFor(this);
+    while (this.#bytes > bytesMax && this.#commits.length - this.#head > 1) {
       this.forget(this.#commits[this.#head]!.index);
     }
   }
@@ -85,6 +110,7 @@ export class RecentWrites {
     this.#commits = this.#commits.slice(this.#head).filter((commit) => commit.index < index);
     this.#head = this.#mappedUpTo = this.#sortedUpTo = 0;
     this.#size = this.#commits.reduce((sum, { count }) => sum + count, 0);
+    this.#bytes = this.#commits.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#latest.clear();
     this.#sorted.clear();
     this.#withRanges = this.#withRanges.filter((commit) => commit.index < index);
@@ -180,8 +206,12 @@ export class RecentWrites {
     this.#sortedUpTo = this.#commits.length;
   }
 
-  #drop({ index, count, written }: Commit): void {
+  #drop(commit: Commit): void {
+    const { index, count, bytes, written } = commit;
+    // The commit stays in `#commits` for a while, and must not keep its documents alive.
+    commit.written = nothingWritten;
     this.#size -= count;
+    this.#bytes -= bytes;
     assert(this.#size >= 0, 'a commit is forgotten once');
     if (this.#head < this.#mappedUpTo) {
       for (const { text, all } of written)

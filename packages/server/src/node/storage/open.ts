@@ -1,6 +1,5 @@
 import { firstReplicaOf } from '@themisdb/cluster';
-import { getHeapStatistics } from 'node:v8';
-import { tmpdir, totalmem } from 'node:os';
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { MemoryBudget, type Env, type Log } from '@themisdb/base';
 import { ClusterClock } from '@themisdb/cluster';
@@ -36,6 +35,7 @@ import {
   type Shard,
 } from '@themisdb/storage';
 import { openWal, type Wal } from '@themisdb/wal';
+import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
 import { makeNodeEnv } from '../../env/index.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
@@ -49,10 +49,11 @@ export interface OpenOptions {
   readonly namespace?: string | undefined;
   /** The storage engine. `memory` writes no files and loses all data on close. Default `rocksdb`. */
   readonly engine?: 'rocksdb' | 'memory' | undefined;
-  /** The size of RocksDB's read cache. Default (0): an eighth of the machine's memory, at most 1 GiB. */
-  readonly cacheBytes?: number | undefined;
-  /** The memory budget for full-text and vector indexes. Default (0): a quarter of the machine's memory. */
-  readonly indexMemoryBytes?: number | undefined;
+  /**
+   * The memory that is divided among caches, queries, transactions and indexes; at least 640 MiB. Default (0): three
+   * quarters of the container's or the machine's memory.
+   */
+  readonly memoryBytes?: number | undefined;
   readonly log?: Log | undefined;
   /** Replaces the real environment, for example by a simulated clock and disk. `path` is then ignored. */
   readonly env?: Env | undefined;
@@ -136,6 +137,7 @@ const embeddedLimits: DatabaseLimits = {
 export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
   const cipher = new DocumentCipher(given.rootKeys);
   const isMemory = given.engine === 'memory';
+  const memory = planMemory(processMemoryBytes(given.memoryBytes ?? 0));
   const machine = envOf(path, given);
   if (!isMemory && given.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
@@ -143,12 +145,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const env = { ...machine, clock };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
-  const {
-    openEngine = async () =>
-      isMemory ? makeMemoryEngine() : openRocks(env, options.cacheBytes ?? 0),
-  } = options;
+  const { openEngine = async () => (isMemory ? makeMemoryEngine() : openRocks(env, memory)) } =
+    options;
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
-    openReplicasOn(env, engine, { ...options, rebuild });
+    openReplicasOn(env, engine, { ...options, rebuild, memory });
   // `members` cannot be used here, because it is empty on a node that joined later.
   const hasPeers = (options.member?.peers.length ?? 0) > 0;
   // A damaged engine is discarded only if other nodes have replicas of its shards.
@@ -161,8 +161,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const replica = shards.get(1)!;
   const store = openCoordinator(env, held, firstMap, options);
   cipher.keyrings.followCatalogOf(store);
-  const memoryBytesTotalMax = Math.floor(oldSpaceBytes() * workingHeapShare);
-  const limits = { memoryBytesTotalMax, ...options.queryLimits };
+  const limits = { memoryBytesTotalMax: memory.workingBytes, ...options.queryLimits };
   const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
   if (spill !== undefined) await removeSpillFiles(spill);
   const { onTimeSlice, onFinish } = options;
@@ -231,18 +230,6 @@ function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number
   return new Map([...replicas].map(([shard, { store }]) => [shard, participantOf(store)]));
 }
 
-/** The share of the heap for request bodies, queries and transactions. Garbage and caches need the rest. */
-const workingHeapShare = 0.5;
-
-/**
- * Estimates the size of V8's old generation. The heap limit also includes up to 192 MiB for the young
- * generation.
- */
-function oldSpaceBytes(): number {
-  const limit = getHeapStatistics().heap_size_limit;
-  return Math.max(limit / 3, limit - 192 * 2 ** 20);
-}
-
 interface OnEngine {
   readonly wal: Wal;
   readonly held: NodeShards;
@@ -251,10 +238,10 @@ interface OnEngine {
 async function openReplicasOn(
   env: Env,
   engine: KvEngine,
-  options: WithRules & { readonly rebuild: boolean },
+  options: WithRules & { readonly rebuild: boolean; readonly memory: MemoryPlan },
 ): Promise<OnEngine> {
   const isMemory = options.engine === 'memory';
-  const { rules, rebuild, retention, member, shards: wanted } = options;
+  const { rules, rebuild, retention, member, memory, shards: wanted } = options;
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = await (options.openLog?.() ??
     (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log' })));
@@ -263,12 +250,18 @@ async function openReplicasOn(
       env,
       engine,
       wal,
+      logCacheBytes: memory.logCacheBytes,
+      pendingBytesMax: memory.pendingBytes,
+      pageCacheBytes: new MemoryBudget(
+        memory.pageCacheBytes,
+        () => engine.stats().files?.indexBytes ?? 0,
+      ),
+      recentWritesBytes: new MemoryBudget(memory.recentWritesBytes),
       ...member,
       ...options.replication,
       onUnopened: (shard) => held.join(shard),
     });
-    const { indexMemoryBytes: given = 0 } = options;
-    const indexMemoryBytes = new MemoryBudget(given > 0 ? given : defaultIndexMemoryBytes());
+    const indexMemoryBytes = new MemoryBudget(memory.indexBytes);
     await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes }, env.log);
     return { wal, held };
   } catch (error) {
@@ -284,18 +277,11 @@ export function envOf(path: string, { engine, env, log }: OpenOptions): Env {
   return makeNodeEnv(log === undefined ? { dataRoot } : { dataRoot, log });
 }
 
-function openRocks(env: Env, cacheBytes: number): Promise<KvEngine> {
+function openRocks(env: Env, memory: MemoryPlan): Promise<KvEngine> {
   return openRocksDB({
     path: env.disk.nativePath('state'),
-    cacheBytes: cacheBytes > 0 ? cacheBytes : defaultCacheBytes(),
+    cacheBytes: memory.readCacheBytes,
+    writeBufferBytes: memory.memtableBytes,
     regionPrefixBytes: ownedPrefixBytes,
   });
-}
-
-export function defaultCacheBytes(): number {
-  return Math.min(2 ** 30, Math.floor(totalmem() / 8));
-}
-
-export function defaultIndexMemoryBytes(): number {
-  return Math.floor(totalmem() / 4);
 }

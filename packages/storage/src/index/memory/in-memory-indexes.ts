@@ -261,7 +261,7 @@ export class InMemoryIndexes implements MemoryHolder {
     if (isTight && !this.#wasTight)
       env.log.write(
         'warn',
-        'indexes take more than 80 % of the memory that indexMemoryBytes allows',
+        'indexes take more than 80 % of the memory that memoryBytes leaves for them',
         { allowed: memory.bytesMax },
       );
     this.#wasTight = isTight;
@@ -298,7 +298,7 @@ export class InMemoryIndexes implements MemoryHolder {
     const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
     const { bytesMax } = this.#deps.memory;
     return themisError('INDEX_MEMORY_EXCEEDED', {
-      message: `index "${index.name}" needs about ${mebibytes(bytesNeeded)} of memory, and all indexes in memory may take ${mebibytes(bytesMax)}; allow more with indexMemoryBytes, or drop what is not needed`,
+      message: `index "${index.name}" needs about ${mebibytes(bytesNeeded)} of memory, and all indexes in memory may take ${mebibytes(bytesMax)}; raise memoryBytes, or drop an index`,
       details: { index: index.name, needed: bytesNeeded, allowed: bytesMax },
     });
   }

@@ -177,6 +177,7 @@ export class BulkInsert implements BulkWrites {
       },
       all: {
         count,
+        bytes: bytes.length,
         has: (text) => prefixes.some((each) => text.startsWith(each)) && table.hasOwnerOf(text),
         forEach(visit) {
           for (let i = 0; i < count; i++) visit(textOf(i));

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { startServer } from '../server.ts';
+import { makeConfig } from './config.ts';
+import { memoryBytesMin, planMemory, processMemoryBytes } from './memory.ts';
+
+const GiB = 2 ** 30;
+
+test('the default follows the available memory, and processes share it', () => {
+  expect(processMemoryBytes(0, 1, 4 * GiB)).toBe(3 * GiB);
+  expect(processMemoryBytes(0, 3, 4 * GiB)).toBe(GiB);
+  expect(processMemoryBytes(8 * GiB, 2, 4 * GiB)).toBe(4 * GiB);
+  expect(processMemoryBytes(0, 1, GiB / 2)).toBe(memoryBytesMin);
+});
+
+test('a value that is too small is refused with the minimum', async () => {
+  expect(() => processMemoryBytes(GiB, 4)).toThrow('4 processes need at least 2560MiB');
+  await expect(
+    startServer(makeConfig({ engine: 'memory', port: 0, memoryBytes: 100_000_000 })),
+  ).rejects.toMatchObject({
+    code: 'CONFIG_INVALID',
+    message: expect.stringContaining('a node needs at least 640MiB') as string,
+  });
+});
+
+test.each([0.625, 1, 4, 64, 1024])('the parts of %d GiB leave room for the runtime', (size) => {
+  const plan = planMemory(size * GiB, 4 * GiB);
+  const parts = Object.values(plan) as number[];
+  expect(Math.min(...parts)).toBeGreaterThan(4 * 2 ** 20);
+  expect(parts.reduce((sum, bytes) => sum + bytes, plan.memtableBytes)).toBeLessThan(
+    0.75 * size * GiB,
+  );
+  expect(plan.workingBytes).toBeLessThanOrEqual(2 * GiB);
+});

@@ -1,0 +1,82 @@
+import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
+import { themisError } from '@themisdb/protocol';
+
+const MiB: number = 2 ** 20;
+
+/** The smallest `memoryBytes` with which one process can work. */
+export const memoryBytesMin: number = 640 * MiB;
+/** Node.js itself, the program's code and V8's young generation. */
+const runtimeBytes = 288 * MiB;
+/** The size of RocksDB's block cache, which the binding fixes. */
+const blockCacheBytes = 32 * MiB;
+
+/** The division of one process's `memoryBytes`. The page "Size a node" explains the shares. */
+export interface MemoryPlan {
+  /** The size of one of RocksDB's two memtables. */
+  readonly memtableBytes: number;
+  /** The pool for request bodies, queries, cursors and transactions. */
+  readonly workingBytes: number;
+  /** The engine's cache of keys and short ranges. */
+  readonly readCacheBytes: number;
+  /** The cache of scanned records. RocksDB's filters and block indexes are deducted from it. */
+  readonly pageCacheBytes: number;
+  /** Log entries that are kept for followers. */
+  readonly logCacheBytes: number;
+  /** Commands that are proposed but not yet applied. */
+  readonly pendingBytes: number;
+  /** The keys against which open transactions are validated. */
+  readonly recentWritesBytes: number;
+  /** Full-text indexes, vector indexes and graph adjacency lists. */
+  readonly indexBytes: number;
+}
+
+/**
+ * Resolves the setting `memoryBytes` to the share of one process. The default, 0, stands for three quarters of the
+ * container's or the machine's memory, which leaves the rest to the operating system's file cache.
+ *
+ * @throws CONFIG_INVALID if the setting is too small.
+ */
+export function processMemoryBytes(
+  setting: number,
+  processes = 1,
+  availableBytes: number = availableMemoryBytes(),
+): number {
+  const bytes = Math.floor((setting || availableBytes * 0.75) / processes);
+  if (setting === 0 || bytes >= memoryBytesMin) return Math.max(bytes, memoryBytesMin);
+  const subject = processes === 1 ? 'a node needs' : `${processes} processes need`;
+  throw themisError('CONFIG_INVALID', {
+    message: `memoryBytes is ${setting} bytes, but ${subject} at least ${(processes * memoryBytesMin) / MiB}MiB; raise it, or remove it to use three quarters of the available memory`,
+  });
+}
+
+/** Divides the memory of one process. `heapBytes` is the size of V8's old generation. */
+export function planMemory(memoryBytes: number, heapBytes: number = oldSpaceBytes()): MemoryPlan {
+  const usable = memoryBytes - runtimeBytes - blockCacheBytes;
+  const share = (fraction: number, bytesMax = Infinity): number =>
+    Math.floor(Math.min(usable * fraction, bytesMax));
+  const parts = {
+    memtableBytes: share(0.04, 64 * MiB),
+    // Garbage and caches need the other half of the heap.
+    workingBytes: share(0.25, heapBytes / 2),
+    readCacheBytes: share(0.08, heapBytes / 2),
+    pageCacheBytes: share(0.14),
+    logCacheBytes: share(0.02, 64 * MiB),
+    pendingBytes: share(0.03, 128 * MiB),
+    recentWritesBytes: Math.max(share(0.03, 400 * MiB), 16 * MiB),
+  };
+  const assigned = Object.values(parts).reduce((sum, bytes) => sum + bytes, parts.memtableBytes);
+  // A quarter is left for garbage and for the fragmentation of the allocator.
+  return { ...parts, indexBytes: share(0.75) - assigned };
+}
+
+/** Without a container limit, Node.js reports 0 or a huge number, depending on its version. */
+function availableMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** The heap limit also includes up to 192 MiB for the young generation. */
+function oldSpaceBytes(): number {
+  const limit = getHeapStatistics().heap_size_limit;
+  return Math.max(limit / 3, limit - 192 * MiB);
+}

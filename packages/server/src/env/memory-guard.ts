@@ -1,0 +1,47 @@
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { constants, createContext } from 'node:vm';
+import type { Log } from '@themisdb/base';
+
+const checkMs = 50;
+/** Below this share of the limit, V8 alone decides when to collect garbage. */
+const guardedShare = 0.7;
+/** The growth, as a share of the limit, that triggers the next collection. */
+const growthShare = 1 / 24;
+const warnEveryMs = 600_000;
+
+/**
+ * Keeps garbage from raising the resident memory of this process above `memoryBytes`. The budgets of `MemoryPlan`
+ * bound only live data. V8 lets its heap grow to several times that size, and its limit cannot be changed
+ * after startup, so the guard requests full collections near the limit.
+ *
+ * @returns A function that stops the guard.
+ */
+export function guardMemory(memoryBytes: number, log: Log): () => void {
+  setFlagsFromString('--expose-gc');
+  // The flag adds `gc` only to contexts that are created afterwards. No code runs in this one.
+  const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as () => void;
+  const growthBytes = memoryBytes * growthShare;
+  let [lowestResident, lowestRetained, warnedMs] = [0, 0, -Infinity];
+  const timer = setInterval(() => {
+    const resident = process.memoryUsage.rss();
+    if (resident < memoryBytes * guardedShare) return;
+    const retained = retainedBytes();
+    lowestResident = Math.min(lowestResident, resident);
+    lowestRetained = Math.min(lowestRetained, retained);
+    if (resident - lowestResident < growthBytes && retained - lowestRetained < growthBytes) return;
+    collectGarbage();
+    [lowestResident, lowestRetained] = [process.memoryUsage.rss(), retainedBytes()];
+    if (lowestResident <= memoryBytes || performance.now() - warnedMs < warnEveryMs) return;
+    warnedMs = performance.now();
+    const fields = { residentBytes: lowestResident, memoryBytes };
+    log.write('warn', 'the process uses more memory than memoryBytes allows', fields);
+  }, checkMs).unref();
+  return () => clearInterval(timer);
+}
+
+/** The old generation and all buffers. V8 collects the young generation often enough. */
+function retainedBytes(): number {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return used_heap_size + external_memory - (young?.space_used_size ?? 0);
+}

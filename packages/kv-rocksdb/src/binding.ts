@@ -38,6 +38,19 @@ export async function openNative(
   return database;
 }
 
+/**
+ * Compacts a range down to the last level, which drops its tombstones. The binding's public `compactRange`
+ * mistakes an end key in bytes for its options, and would compact to the end of the database.
+ */
+export function compactRange(
+  session: NativeSession,
+  gte: Uint8Array,
+  lt: Uint8Array,
+): Promise<void> {
+  const bottommostLevelCompaction = RocksDB.constants.bottommostLevelCompaction.FORCE;
+  return session._state.compactRange(session, gte, lt, { bottommostLevelCompaction });
+}
+
 /** The result for one key: its value, undefined if it is absent, or an error. */
 export type ReadResult = Uint8Array | undefined | Error;
 
@@ -129,6 +142,8 @@ export interface CursorOptions {
   readonly reverse: boolean;
   readonly keysOnly: boolean;
   readonly capacity: number;
+  /** Entries with such keys are left out. */
+  readonly isHidden?: ((key: Uint8Array) => boolean) | undefined;
 }
 
 /**
@@ -139,13 +154,17 @@ export interface CursorOptions {
 export class Cursor {
   readonly #iterator: NativeIterator;
   readonly #keysOnly: boolean;
+  readonly #isHidden: CursorOptions['isHidden'];
   #entries: KvEntry[] = [];
+  /** The number of entries that the last native read left out. */
+  #hidden = 0;
   /** The promise of the most recent call on the iterator, which may still be pending. */
   #last: Promise<void>;
   #closed: Promise<void> | undefined;
 
   constructor(session: NativeSession, options: CursorOptions) {
     this.#keysOnly = options.keysOnly;
+    this.#isHidden = options.isHidden;
     this.#iterator = session.iterator(
       {
         ...(options.gte === undefined ? {} : { gte: options.gte }),
@@ -161,12 +180,20 @@ export class Cursor {
   /** Reads the next `count` entries (at most the capacity). Returns fewer only at the end. */
   async read(count: number): Promise<KvEntry[]> {
     await this.#last;
+    this.#entries = [];
+    for (let missing = count; missing > 0; missing = this.#hidden) {
+      const before = this.#entries.length;
+      await this.#readNative(missing);
+      if (this.#entries.length - before + this.#hidden < missing) break;
+    }
+    return this.#entries;
+  }
+
+  #readNative(count: number): Promise<void> {
     // Reading from a closed native iterator would fail with an obscure "invalid argument" error.
     if (this.#closed !== undefined) throw new Error('Cursor session is closed');
     this.#iterator._limit = count;
-    this.#last = settled((done) => this.#iterator._read(done));
-    await this.#last;
-    return this.#entries;
+    return (this.#last = settled((done) => this.#iterator._read(done)));
   }
 
   close(): Promise<void> {
@@ -187,12 +214,14 @@ export class Cursor {
     iterator._pendingRead = null;
     iterator._db._state.io.dec();
     if (error) return done(error);
-    const entries: KvEntry[] = [];
+    const entries = this.#entries;
+    this.#hidden = 0;
     for (let i = 0; i < keys.length; i++) {
       const value = this.#keysOnly ? emptyBytes : new Uint8Array(values[i]!);
-      entries.push({ key: new Uint8Array(keys[i]!), value });
+      const key = new Uint8Array(keys[i]!);
+      if (this.#isHidden?.(key) === true) this.#hidden++;
+      else entries.push({ key, value });
     }
-    this.#entries = entries;
     done();
   }
 }

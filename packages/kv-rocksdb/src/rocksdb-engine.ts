@@ -13,8 +13,10 @@ import {
   type ScanOptions,
 } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { Cursor, openNative, type NativeSession } from './binding.ts';
+import { compactRange, Cursor, openNative, type NativeSession } from './binding.ts';
+import { Compactor } from './compactor.ts';
 import { fromNative } from './errors.ts';
+import { isGuard, type RegionBytes } from './guard-keys.ts';
 import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
 
@@ -28,6 +30,10 @@ export interface RocksDBOptions {
   readonly cacheBytes?: number;
   /** See `ReadCacheOptions`. */
   readonly regionPrefixBytes?: number;
+  /** If given, the engine compacts deleted ranges in the background (see `Compactor`), and keeps guard keys. */
+  readonly regionBytes?: RegionBytes;
+  /** The interval at which deleted ranges are examined. Default 1000. */
+  readonly compactorRoundMs?: number;
   /** The size of the memtable. Default 64 MiB. */
   readonly writeBufferBytes?: number;
   /** The size of a data block. Default 8 KiB. */
@@ -58,7 +64,7 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
       backgroundJobs: options.backgroundJobs ?? 2,
     }),
   );
-  const engine = new Engine(session);
+  const engine = new Engine(session, options);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
   const { regionPrefixBytes } = options;
   return cacheBytes > 0
@@ -101,6 +107,8 @@ class Engine implements KvEngine {
   readonly #session: NativeSession;
   readonly #reader: Reader;
   readonly #writer: Writer;
+  readonly #compactor: Compactor | undefined;
+  readonly #isGuard: ((key: Uint8Array) => boolean) | undefined;
   readonly #snapshots = new Set<Snapshot>();
   /** The native snapshot that includes every write that has resolved, if one is open. */
   #newest: SharedSession | undefined;
@@ -114,12 +122,26 @@ class Engine implements KvEngine {
   #operations = 0;
   #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
 
-  constructor(session: NativeSession) {
+  constructor(session: NativeSession, { regionBytes, compactorRoundMs = 1000 }: RocksDBOptions) {
     this.#session = session;
     this.#reader = new Reader(session);
     this.#writer = new Writer(session, {
-      onWritten: () => (this.#newest = undefined),
+      onWritten: (batch) => {
+        this.#newest = undefined;
+        this.#compactor?.noteWritten(batch);
+      },
       onFailure: (failure) => this.#stopUnlessFull(failure),
+    });
+    if (regionBytes === undefined) return;
+    this.#isGuard = (key) => isGuard(key, regionBytes);
+    this.#compactor = new Compactor({
+      engine: this,
+      regionBytes,
+      roundMs: compactorRoundMs,
+      watchSnapshots: () => {
+        const open = [...this.#snapshots];
+        return () => open.every(({ released }) => released);
+      },
     });
   }
 
@@ -138,6 +160,7 @@ class Engine implements KvEngine {
   async *scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
     const session = this.#view(options);
     this.#scans++;
+    this.#compactor?.noteScan(range.gte);
     const { limit = Infinity, batchEntries = 256 } = options;
     // The binding treats an empty bound as no bound.
     if (limit <= 0 || range.lt?.length === 0) return;
@@ -147,6 +170,7 @@ class Engine implements KvEngine {
       reverse: options.reverse ?? false,
       keysOnly: options.keysOnly ?? false,
       capacity: Math.min(limit, batchEntries),
+      isHidden: this.#isGuard,
     });
     this.#cursors.add(cursor);
     try {
@@ -220,8 +244,9 @@ class Engine implements KvEngine {
     const { gte = emptyBytes, lt = highKey } = range;
     const isWhole = range.gte === undefined && range.lt === undefined;
     await native('compacting', () =>
-      isWhole ? this.#session.compact() : this.#session.compactRange(gte, lt),
+      isWhole ? this.#session.compact() : compactRange(this.#session, gte, lt),
     );
+    await this.#measureFiles();
   }
 
   async approximateSize(range: KvRange): Promise<number> {
@@ -258,7 +283,7 @@ class Engine implements KvEngine {
   async #close(): Promise<void> {
     this.#stopped ??= 'it is closed';
     this.#reader.send(this.#session);
-    await this.#writer.close();
+    await Promise.all([this.#compactor?.close(), this.#writer.close()]);
     for (const snapshot of this.#snapshots) snapshot.release();
     await Promise.all([...this.#cursors].map((cursor) => cursor.close()));
     await native('closing', () => this.#session.close({ force: true }));

@@ -76,6 +76,15 @@ declare module 'rocksdb-native' {
     static RibbonFilterPolicy: new (bitsPerKey: number, bloomBeforeLevel: number) => object;
     constructor(path: string, options?: NativeOptions);
     _columnFamily: { _handle: unknown };
+    static constants: { bottommostLevelCompaction: { FORCE: number } };
+    _state: {
+      compactRange(
+        session: RocksDB,
+        start: Uint8Array,
+        end: Uint8Array,
+        options: { bottommostLevelCompaction: number },
+      ): Promise<void>;
+    };
     ready(): Promise<void>;
     close(options?: { force?: boolean }): Promise<void>;
     snapshot(): RocksDB;
@@ -84,7 +93,6 @@ declare module 'rocksdb-native' {
     write(options?: NativeBatchOptions): NativeWriteBatch;
     flush(): Promise<void>;
     compact(): Promise<void>;
-    compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
     approximateSize(
       start: Uint8Array,
       end: Uint8Array,

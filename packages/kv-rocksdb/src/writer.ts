@@ -6,7 +6,7 @@ import { atEndOfTurn } from './turn.ts';
 
 export interface WriterEvents {
   /** Called after each native batch, before its writes resolve. */
-  onWritten(): void;
+  onWritten(batch: KvBatch): void;
   onFailure(failure: ThemisError): void;
 }
 
@@ -74,7 +74,7 @@ export class Writer {
     const operations = group.flatMap(({ batch }) => batch.filter(isEffective));
     try {
       if (operations.length > 0) await this.#batches.write(operations);
-      this.#events.onWritten();
+      this.#events.onWritten(operations);
       for (const { resolve } of group) resolve();
     } catch (error) {
       const failure = fromNative(error, 'writing');

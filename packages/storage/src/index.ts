@@ -59,7 +59,7 @@ export {
   type VerifyReport,
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
-export { ownedPrefixBytes } from './format/keys.ts';
+export { ownedPrefixBytes, regionBytesOf } from './format/keys.ts';
 export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';
 
 export type * from './participant/shard.ts';

@@ -1,4 +1,4 @@
-import { assert, hasCode } from '@themisdb/base';
+import { assert, compareBytes, hasCode } from '@themisdb/base';
 import type {
   KvBatch,
   KvEngine,
@@ -10,6 +10,7 @@ import type {
   ScanOptions,
 } from '../engine.ts';
 import { putCount, putKey } from '../puts.ts';
+import { Gaps } from './gaps.ts';
 import { hashKey, PointMap } from './point-map.ts';
 import { Prewarmer } from './prewarmer.ts';
 import { Remainder, type RunSource, type View } from './remainder.ts';
@@ -26,7 +27,7 @@ export interface ReadCacheOptions {
    * never yields.
    */
   readonly pause?: (() => Promise<void>) | undefined;
-  /** The length of the key prefix that defines a region for the `Prewarmer`. Default: no prewarming. */
+  /** The length of the key prefix that defines a region for `Prewarmer` and `Gaps`. Default: neither is used. */
   readonly regionPrefixBytes?: number | undefined;
 }
 
@@ -96,6 +97,7 @@ class CachedEngine implements KvEngine {
   readonly #runs: RunMap;
   readonly #points: PointMap;
   readonly #prewarmer: Prewarmer | undefined;
+  readonly #gaps: Gaps | undefined;
   readonly #log = new WriteLog();
   #writesCalled = 0;
   #writesResolved = 0;
@@ -114,8 +116,9 @@ class CachedEngine implements KvEngine {
     this.#points = new PointMap(options.bytesMax * pointsShare);
     const { regionPrefixBytes: prefixBytes, pause } = options;
     const freeBytes = (): number => (this.#isOff ? 0 : this.#runs.freeBytes);
-    if (prefixBytes !== undefined)
-      this.#prewarmer = new Prewarmer({ engine: this, prefixBytes, freeBytes, pause });
+    if (prefixBytes === undefined) return;
+    this.#gaps = new Gaps(prefixBytes);
+    this.#prewarmer = new Prewarmer({ engine: this, prefixBytes, freeBytes, pause });
   }
 
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
@@ -334,9 +337,14 @@ class CachedEngine implements KvEngine {
     const isFilling = !rest.keysOnly;
     let isStopped = true;
     let entries = 0;
+    // Without a snapshot, the engine could see a put that arrives after the gap was looked up.
+    const gaps = rest.reverse || view.snapshot === undefined ? undefined : this.#gaps;
+    const start = gaps?.skip(gte, view.since) ?? gte;
+    const range = { gte: lt !== undefined && compareBytes(start, lt) > 0 ? lt : start, lt };
     try {
       const below = { ...options, limit: rest.left, snapshot: view.snapshot };
-      for await (const batch of this.#engine.scan({ gte, lt }, below)) {
+      for await (const batch of this.#engine.scan(range, below)) {
+        if (entries === 0) this.#noteEmpty(gaps, gte, batch[0]!.key, view.since);
         this.#misses++;
         rest.left -= batch.length;
         entries += batch.length;
@@ -344,6 +352,8 @@ class CachedEngine implements KvEngine {
         yield batch;
       }
       isStopped = rest.left <= 0;
+      if (!isStopped && entries === 0 && lt !== undefined)
+        this.#noteEmpty(gaps, gte, lt, view.since);
     } finally {
       if (isFilling && isStopped) filler.stop();
       else if (isFilling) filler.finish();
@@ -353,6 +363,11 @@ class CachedEngine implements KvEngine {
     if (resume === undefined) rest.finish();
     else if (rest.reverse) rest.hi = resume;
     else rest.lo = resume;
+  }
+
+  #noteEmpty(gaps: Gaps | undefined, gte: Uint8Array, lt: Uint8Array, since: number): void {
+    if (gaps?.isWanted(gte) === true && !this.#log.touchedSince(since, gte, lt))
+      gaps.learn(gte, lt, since);
   }
 
   /** Finds the first key after a gap from which enough consecutive entries are cached. */
@@ -369,10 +384,18 @@ class CachedEngine implements KvEngine {
       if (operation.type === 'deleteRange') {
         this.#runs.dropRange(operation.gte, operation.lt);
         this.#points.dropRange(operation.gte, operation.lt, number);
-      } else if (operation.type !== 'puts') this.#dropKey(operation.key);
-      else if (!this.#runs.isEmpty || this.#points.bytes > 0)
-        for (let i = 0; i < putCount(operation); i++) this.#dropKey(putKey(operation, i));
+      } else if (operation.type === 'delete') {
+        this.#gaps?.noteDelete(operation.key);
+        this.#dropKey(operation.key);
+      } else if (operation.type === 'put') this.#notePut(operation.key);
+      else if (!this.#runs.isEmpty || this.#points.bytes > 0 || this.#gaps?.isEmpty === false)
+        for (let i = 0; i < putCount(operation); i++) this.#notePut(putKey(operation, i));
     }
+  }
+
+  #notePut(key: Uint8Array): void {
+    this.#gaps?.notePut(key);
+    this.#dropKey(key);
   }
 
   #dropKey(key: Uint8Array): void {

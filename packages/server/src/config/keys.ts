@@ -349,6 +349,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Retention period of old document versions, for time-travel reads (`asOf`) and incremental backups. With 0, the disk space of deleted documents is freed at the next checkpoint.',
   },
+  'store.historyBytesMax': {
+    type: 'bytes',
+    default: 0,
+    min: 0,
+    max: 1024 * 1024 * GiB,
+    summary:
+      'Maximum size of the old document versions on this node. Above it, the oldest are deleted before `store.historyMs` has passed. 0 uses a quarter of the disk.',
+  },
   'store.changesMs': {
     type: 'duration',
     default: 24 * hourMs,

@@ -61,6 +61,7 @@ export interface OidcConfig {
 
 export interface StoreConfig {
   readonly historyMs: number;
+  readonly historyBytesMax: number;
   readonly changesMs: number;
 }
 

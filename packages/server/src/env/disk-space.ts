@@ -1,5 +1,25 @@
 import { statfs } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
 import type { DiskSpace } from '@themisdb/protocol';
+import type { ServerConfig } from '../config/server-config.ts';
+
+/** Resolves `store.historyBytesMax` to the share of one process. Returns undefined if no limit applies. */
+export async function historyBytesMaxOf({
+  store,
+  engine,
+  data,
+  processes,
+}: ServerConfig): Promise<number | undefined> {
+  const count = processes === 'auto' ? 1 : processes;
+  if (store.historyBytesMax > 0) return store.historyBytesMax / count;
+  if (engine === 'memory') return undefined;
+  // The data folder may not exist yet.
+  for (let path = resolve(data); ; path = dirname(path)) {
+    const found = await statfs(path).catch(() => undefined);
+    if (found !== undefined) return (found.blocks * found.bsize) / 4 / count || undefined;
+    if (path === dirname(path)) return undefined;
+  }
+}
 
 /** Tracks the free space of the file system that holds a folder. Readers never wait, because the disk may hang. */
 export class DiskGauge {

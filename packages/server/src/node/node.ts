@@ -41,7 +41,7 @@ import { isSafeUrl } from '../config/external-urls.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
-import { DiskGauge } from '../env/disk-space.ts';
+import { DiskGauge, historyBytesMaxOf } from '../env/disk-space.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
@@ -240,6 +240,7 @@ export class DatabaseNode {
         memoryBytes: config.memoryBytes,
         queryLimits: config.query,
         retention: { historyMs, changesMs },
+        historyBytesMax: await historyBytesMaxOf(config),
         member: memberOf(nodes, config),
         replication: replicationOf(nodes, config),
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,

@@ -294,6 +294,17 @@ export function uuidOffsetInRecordKey(): number {
   return uuidOffset;
 }
 
+/**
+ * Returns the length of the prefix that a key shares with the other keys of its collection or index, or else of its key
+ * space. Every stored key is longer than this prefix.
+ */
+export function regionBytesOf(key: Uint8Array): number {
+  const of = key[4];
+  const isOwned =
+    of === space.record || of === space.index || of === space.history || of === space.series;
+  return isOwned ? ownedPrefixBytes : prefixBytes;
+}
+
 /** The space byte of a key. */
 export function spaceOf(key: Uint8Array): number {
   return key[4]!;

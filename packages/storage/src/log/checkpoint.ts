@@ -22,6 +22,7 @@ export interface CheckpointOptions {
 export class Checkpointer {
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
+  readonly #garbage: GarbageCollector;
   readonly #collectors: readonly { run(): Promise<void> }[];
   #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
@@ -34,8 +35,9 @@ export class Checkpointer {
   constructor(context: StoreContext, options: CheckpointOptions) {
     this.#context = context;
     this.#options = options;
+    this.#garbage = new GarbageCollector(context);
     this.#collectors = [
-      new GarbageCollector(context),
+      this.#garbage,
       new ExpiredIdempotencyRecords(context),
       new ObsoleteClaimCollector(context),
       new ExpiredPoints(context),
@@ -102,7 +104,11 @@ export class Checkpointer {
     await sharedFlush(engine);
     if (isOvertaken()) return;
     await pipeline.release(index);
-    if (!isOvertaken()) this.flushedIndex = index;
+    if (isOvertaken()) return;
+    this.flushedIndex = index;
+    // Old versions must expire even if nothing more is written.
+    if (pipeline.isLeading && (await this.#garbage.hasHistory()) && !this.#isClosed)
+      this.#timer ??= this.#context.env.timers.after(this.#options.everyMs, () => this.#start());
   }
 
   /**

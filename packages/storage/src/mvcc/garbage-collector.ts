@@ -12,6 +12,16 @@ import type { BuiltCommand, ShardState } from './shard-state.ts';
 
 /** The maximum number of deletes per command, kept small so that writers are not delayed. */
 const deletesMax = 2000;
+/** One run measures at most this much history, so that the checkpoint is not delayed for long. */
+const measuredBytesMax = 256 * 1024 * 1024;
+/** Younger versions are kept regardless of their size, for reads and change feeds that are in progress. */
+const historyMsMin = 10_000;
+
+/** The versions that a run of consecutive commands superseded, and the watermarks after their deletion. */
+interface Step {
+  readonly keys: Uint8Array[];
+  readonly next: Retained;
+}
 
 /**
  * MVCC garbage collection: deletes old versions and change log entries that are past their retention.
@@ -25,7 +35,8 @@ const deletesMax = 2000;
  * 1. Delete expired versions that arrived with a range move (see `moved-history.ts`).
  * 2. Read the change log from `historyIndex` up to the cutoff, and delete the versions that those
  * changes superseded.
- * 3. Trim the change log by age and by length.
+ * 3. If the history exceeds its size limit, repeat steps 1 and 2 with a later cutoff.
+ * 4. Trim the change log by age and by length.
  *
  * Each command carries its deletes together with the new `Retained` watermarks, and is its own commit
  * point. After a crash or leader change at any step, the next run resumes from the stored watermarks.
@@ -39,6 +50,12 @@ const deletesMax = 2000;
  */
 export class GarbageCollector {
   readonly #context: ShardState;
+  /**
+   * The sizes of the oldest versions, in log order. The engine's estimate cannot replace them, because it includes
+   * deleted versions until they are compacted. Empty while the history is well below its limit.
+   */
+  #measured: { readonly index: number; readonly timestamp: Timestamp; readonly bytes: number }[] =
+    [];
 
   constructor(context: ShardState) {
     this.#context = context;
@@ -49,21 +66,70 @@ export class GarbageCollector {
   }
 
   async run(): Promise<void> {
-    await this.#collectHistory();
+    await this.#collectHistory(this.#ago(this.#context.retention.historyMs));
+    const cutoff = await this.#cutoffBySize();
+    if (cutoff !== undefined) await this.#collectHistory(cutoff);
     await this.#trimChanges();
+  }
+
+  /** Whether old versions remain, which a later run must delete. */
+  async hasHistory(): Promise<boolean> {
+    const { engine, keys } = this.#context;
+    const range = rangeOf(keys.whole(space.history));
+    for await (const _ of engine.scan(range, { limit: 1, keysOnly: true })) return true;
+    return false;
   }
 
   #ago(ms: number): Timestamp {
     return timestampOfMs(Math.max(0, retentionNowMs(this.#context.env.clock) - ms));
   }
 
-  async #collectHistory(): Promise<void> {
-    const cutoff = this.#ago(this.#context.retention.historyMs);
+  /** Returns the timestamp up to which the history must be deleted to fit its size limit, if it is too large. */
+  async #cutoffBySize(): Promise<Timestamp | undefined> {
+    const { engine, keys, retention } = this.#context;
+    const bytesMax = retention.historyBytesMax?.();
+    if (bytesMax === undefined) return undefined;
+    const estimate = await engine.approximateSize(rangeOf(keys.whole(space.history)));
+    const { historyIndex } = this.#retained;
+    this.#measured = this.#measured.filter(
+      ({ index }) => index > historyIndex && estimate > bytesMax / 2,
+    );
+    if (estimate > bytesMax / 2) await this.#measure();
+    if (estimate <= bytesMax) return undefined;
+    let excess = this.#measured.reduce((sum, { bytes }) => sum + bytes, -bytesMax);
+    if (excess <= 0) return undefined;
+    const { timestamp } = this.#measured.find(({ bytes }) => (excess -= bytes) <= 0)!;
+    const latest = this.#ago(historyMsMin);
+    return timestamp < latest ? timestamp : latest;
+  }
+
+  async #measure(): Promise<void> {
+    const { engine } = this.#context;
+    const now = this.#context.views.current.timestamp;
+    for (let total = 0; total < measuredBytesMax;) {
+      const after = this.#measured.at(-1)?.index ?? this.#retained.historyIndex;
+      const step = await this.#supersededAfter(after, now);
+      if (step === undefined) return;
+      let bytes = 0;
+      // Versions are read in groups of about 4 MB, whatever their size.
+      for (let at = 0, count = 1; at < step.keys.length;) {
+        const keys = step.keys.slice(at, (at += count));
+        for (const [i, value] of (await engine.multiGet(keys)).entries())
+          if (value !== undefined) bytes += keys[i]!.length + value.length;
+        count = Math.ceil(Math.min(4 * count, 256, (4e6 * at) / (bytes + 1)));
+      }
+      const { historyIndex: index, historyStart: timestamp } = step.next;
+      this.#measured.push({ index, timestamp, bytes });
+      total += bytes;
+    }
+  }
+
+  async #collectHistory(cutoff: Timestamp): Promise<void> {
     // First delete the old versions that arrived with a range move, because they are the oldest. If a newer
     // version were deleted first, a historical read would wrongly find the older one in its place.
     if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
     for (;;) {
-      const step = await this.#tooOldHistory(cutoff);
+      const step = await this.#supersededAfter(this.#retained.historyIndex, cutoff);
       if (step === undefined) return;
       await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
     }
@@ -81,12 +147,10 @@ export class GarbageCollector {
     return historyStart > now.historyStart ? { ...now, historyStart } : now;
   }
 
-  /** Returns the keys of the versions that the next few commands before `cutoff` superseded. */
-  async #tooOldHistory(
-    cutoff: Timestamp,
-  ): Promise<{ readonly keys: Uint8Array[]; readonly next: Retained } | undefined> {
+  /** Finds the versions that the next few commands between a log index and `cutoff` superseded. */
+  async #supersededAfter(index: number, cutoff: Timestamp): Promise<Step | undefined> {
     const { engine, keys, views } = this.#context;
-    const gte = keys.change(this.#retained.historyIndex + 1);
+    const gte = keys.change(index + 1);
     const found: Uint8Array[] = [];
     let next: Retained | undefined;
     for await (const batch of engine.scan({ gte, lt: rangeOf(keys.whole(space.change)).lt })) {

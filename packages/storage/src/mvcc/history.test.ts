@@ -164,3 +164,44 @@ test('a read at a timestamp between the last commit and now is repeatable', asyn
     expect(await stateAt(store, collection, readTimestamp)).toEqual({ a: { _key: 'a', n: 1 } });
   });
 });
+
+test('history above its size limit loses its oldest versions, and no more', () =>
+  withStore(
+    1,
+    async ({ store, env, engine }) => {
+      const collection = await store.createCollection('default', { name: 'c' });
+      const rows = (n: number): ReturnType<typeof doc>[] =>
+        Array.from({ length: 2000 }, (_, i) => doc({ _key: `k${i}`, n }));
+      const commits: Timestamp[] = [];
+      for (let n = 0; n < 8; n++) {
+        await write(store, async (t) => {
+          for (const row of rows(n)) await t.put(collection, row);
+        });
+        commits.push(store.lastCommit);
+      }
+      const size = (): Promise<number> =>
+        engine.approximateSize(rangeOf(store.context.keys.whole(space.history)));
+      await store.checkpoint();
+      expect(await size(), 'recent versions are exempt').toBeGreaterThan(800_000);
+      await env.timers.sleep(60_000);
+      await store.checkpoint();
+      await store.checkpoint();
+      expect(await size()).toBeLessThanOrEqual(500_000);
+      expect(await size()).toBeGreaterThan(300_000);
+      expect(() => store.begin({ asOf: commits[1]! })).toThrow(
+        expect.objectContaining({ code: 'SNAPSHOT_TOO_OLD' }),
+      );
+      const t = store.begin({ asOf: commits[6]! });
+      expect(plain(await t.get(collection, idOf(collection, 'k1')))).toEqual({ _key: 'k1', n: 6 });
+      t.rollback();
+    },
+    { retention: { historyBytesMax: () => 500_000 } },
+  ));
+
+test('history expires in a database that receives no more writes', () =>
+  withStore(1, async ({ store, env, engine }) => {
+    const collection = await store.createCollection('default', { name: 'c' });
+    await changeAtRandom(store, collection, env.prng, 5);
+    await env.timers.sleep(25 * 3_600_000);
+    expect(await allOf(engine.scan(rangeOf(store.context.keys.whole(space.history))))).toEqual([]);
+  }));

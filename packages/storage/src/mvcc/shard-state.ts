@@ -81,6 +81,8 @@ export interface ShardState {
 /** The retention periods of old versions, changes and idempotency records. */
 export interface Retention {
   readonly historyMs: number;
+  /** Returns the current size limit for the shard's old versions. Default: no limit. */
+  readonly historyBytesMax?: (() => number) | undefined;
   readonly changesMs: number;
   /** The maximum length of the change log, in log entries. */
   readonly changesMax: number;

@@ -30,6 +30,7 @@ import { Coordinator } from '@themisdb/coordinator';
 import {
   ownedPrefixBytes,
   participantOf,
+  regionBytesOf,
   type Retention,
   type RulesFactory,
   type Shard,
@@ -62,7 +63,9 @@ export interface OpenOptions {
   readonly rootKeys?: (() => RootKeys) | undefined;
   readonly queryLimits?: Partial<QueryLimits> | undefined;
   /** How long old versions and changes are kept. Default: 24 hours. */
-  readonly retention?: Partial<Retention> | undefined;
+  readonly retention?: Partial<Omit<Retention, 'historyBytesMax'>> | undefined;
+  /** The size above which the oldest versions are deleted early. The shards share it equally. Default: no limit. */
+  readonly historyBytesMax?: number | undefined;
 }
 
 export interface OpenDataOptions extends OpenOptions {
@@ -241,7 +244,7 @@ async function openReplicasOn(
   options: WithRules & { readonly rebuild: boolean; readonly memory: MemoryPlan },
 ): Promise<OnEngine> {
   const isMemory = options.engine === 'memory';
-  const { rules, rebuild, retention, member, memory, shards: wanted } = options;
+  const { rules, rebuild, historyBytesMax, member, memory, shards: wanted } = options;
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = await (options.openLog?.() ??
     (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log' })));
@@ -262,6 +265,12 @@ async function openReplicasOn(
       onUnopened: (shard) => held.join(shard),
     });
     const indexMemoryBytes = new MemoryBudget(memory.indexBytes);
+    const retention: Partial<Retention> = {
+      ...options.retention,
+      ...(historyBytesMax !== undefined && {
+        historyBytesMax: () => historyBytesMax / Math.max(1, held.replicas.size),
+      }),
+    };
     await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes }, env.log);
     return { wal, held };
   } catch (error) {
@@ -283,5 +292,6 @@ function openRocks(env: Env, memory: MemoryPlan): Promise<KvEngine> {
     cacheBytes: memory.readCacheBytes,
     writeBufferBytes: memory.memtableBytes,
     regionPrefixBytes: ownedPrefixBytes,
+    regionBytes: regionBytesOf,
   });
 }

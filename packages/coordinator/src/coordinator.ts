@@ -17,6 +17,7 @@ import {
   type GraphOptions,
   type GraphSpec,
   type IdempotencyRecord,
+  type IndexBuildProgress,
   type IndexInfo,
   type IndexSpec,
   type IndexStatistics,
@@ -36,6 +37,7 @@ import {
   type TransactionOptions,
 } from '@themisdb/storage';
 import {
+  BuildPositions,
   checkInsert,
   claimOf,
   isFarAhead,
@@ -142,6 +144,7 @@ export class Coordinator implements Store, ChangeFeed {
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
       context: this.#context,
+      positions: new BuildPositions(first.context),
       map: () => this.shardMap,
     });
     this.#schema = this.#makeSchema(new SchemaCommitter({ env, shards, first, snapshots }));
@@ -150,7 +153,10 @@ export class Coordinator implements Store, ChangeFeed {
       env,
       shards,
       stores: this.#replicas,
-      recoverSchema: () => this.#schema.migrations.recover(),
+      recoverSchema: () => {
+        this.#schema.resumeBuilds(env);
+        return this.#schema.migrations.recover();
+      },
     });
     this.fragments = new Fragments({
       shardCount: () => this.shardMap.shards.length,
@@ -395,6 +401,11 @@ export class Coordinator implements Store, ChangeFeed {
     if (this.#isSelfContained) return this.#first.indexStatistics(index);
     const parts = this.#held.map((store) => store.indexStatistics(index));
     return statisticsOver(parts, (here) => this.#estimate(here));
+  }
+
+  async indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress> {
+    const done = (await new BuildPositions(this.#first.context).get(index))?.done ?? 0;
+    return { done, total: Math.max(done, this.#countOf(index.collectionId)) };
   }
 
   estimateSearch(index: IndexInfo, query: Value): number | undefined {

@@ -566,6 +566,8 @@ export interface IndexBody extends IndexSpecBody {
   readonly name: string;
   readonly type: string;
   readonly state: 'building' | 'ready';
+  /** The entities indexed so far, and their estimated total. Only in the list of indexes, during a build. */
+  readonly progress?: { readonly done: number; readonly total: number };
   readonly entries: number;
   /** The number of distinct keys divided by the number of entries. It is 1 if all keys are unique. */
   readonly selectivity: number;

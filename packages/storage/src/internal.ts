@@ -90,3 +90,4 @@ export { TransactionState } from './transaction/state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
 
 export { checkInsert } from './transaction/check-insert.ts';
+export { BuildPositions } from './log/build-positions.ts';

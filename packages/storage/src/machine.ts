@@ -1,6 +1,5 @@
-import { assert, concatBytes, hasCode } from '@themisdb/base';
+import { assert, concatBytes } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
-import type { SchemaChanges } from './catalog/schema-changes.ts';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {
   AppliedPosition,
@@ -11,7 +10,6 @@ import type {
   StateMachine,
 } from './contract/command-log.ts';
 import { metaName, rangeOf } from './format/keys.ts';
-import { isWholeRing } from './format/owned-ranges.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { readPrepared, recover } from './log/recovery.ts';
@@ -24,7 +22,6 @@ const zero = new Uint8Array(1);
 /** Implements `StateMachine`, the interface through which the log drives a shard. */
 export class ShardMachine implements StateMachine {
   readonly #context: StoreContext;
-  readonly #schema: SchemaChanges;
   readonly #changes: ChangeLog;
   readonly #checkpointer: Checkpointer;
 
@@ -34,13 +31,11 @@ export class ShardMachine implements StateMachine {
     context: StoreContext,
     parts: {
       readonly participant: Participant;
-      readonly schema: SchemaChanges;
       readonly changes: ChangeLog;
       readonly checkpointer: Checkpointer;
     },
   ) {
     this.#context = context;
-    this.#schema = parts.schema;
     this.#changes = parts.changes;
     this.#checkpointer = parts.checkpointer;
 
@@ -61,9 +56,6 @@ export class ShardMachine implements StateMachine {
 
   async lead(): Promise<void> {
     this.#context.pipeline.lead();
-    // A shard may change the catalog alone only if no other shard owns data.
-    if (this.#context.keys.shard !== 1 || !isWholeRing(this.#participant.owned)) return;
-    await this.#removeUnfinishedIndexes();
   }
 
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void {
@@ -157,35 +149,4 @@ export class ShardMachine implements StateMachine {
     pipeline.restart(applied, recovered.membership);
     this.#changes.noteApplied(await lastChange(engine, keys));
   }
-
-  /** Removes indexes whose build was interrupted. Their creation was never acknowledged. */
-  async #removeUnfinishedIndexes(): Promise<void> {
-    const { views, env } = this.#context;
-    for (const collection of views.current.catalog.all()) {
-      // The unfinished indexes of a migration are removed by `Migrations.recover` instead.
-      if (collection.state !== undefined) continue;
-      for (const index of collection.indexes) {
-        if (index.state === 'ready') continue;
-        env.log.write('warn', 'removing an index whose build was interrupted', {
-          collection: collection.name,
-          index: index.name,
-        });
-        await this.#schema.removeIndex(index).catch((error: unknown) => {
-          // The index stays unused until a repeated `createIndex` finishes it or the next leader
-          // removes it.
-          if (!hasCode(error, ...transientErrors)) throw error;
-        });
-      }
-    }
-  }
 }
-
-const transientErrors = [
-  'DISK_FULL',
-  'NOT_LEADER',
-  'UNKNOWN_OUTCOME',
-  'SHUTTING_DOWN',
-  'STORE_FAILED',
-  'INDEX_NOT_FOUND',
-  'COLLECTION_NOT_FOUND',
-] as const;

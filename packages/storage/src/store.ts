@@ -229,7 +229,7 @@ export class ShardStore implements Store {
     await this.context.sealer.close();
     await this.context.pipeline.close();
     await this.context.splits.suspend();
-    // A running index build fails at its next commit. Its index is removed when the store reopens.
+    // A running index build fails at its next commit. The next leader resumes it.
     await this.schema.idle();
     await this.#checkpointer.close();
     this.participant.close();

@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { concatBytes, hasCode } from '@themisdb/base';
 import type { ShardMap } from '@themisdb/sharding';
 import type { BackfillRequest, IndexedBatch, IndexInfo, Shard } from '@themisdb/storage';
 import {
@@ -11,6 +11,7 @@ import {
   ringRangeOf,
   space,
   virtualShard,
+  type BuildPositions,
   type CatalogView,
   type KeyRange,
   type TransactionContext,
@@ -20,6 +21,7 @@ import { allOrFirstError } from '../read/distributed-view.ts';
 export interface IndexBuilderDeps {
   readonly context: TransactionContext;
   readonly shards: ReadonlyMap<number, Shard>;
+  readonly positions: BuildPositions;
   map(): ShardMap;
   catalog(): CatalogView;
   syncCatalog(): Promise<void> | undefined;
@@ -27,6 +29,9 @@ export interface IndexBuilderDeps {
 
 /** The number of ring ranges that are backfilled at a time, which bounds the load of a build. */
 const concurrentRangesMax = 8;
+/** The interval at which the position is saved, which bounds the work that a resumed build repeats. */
+const saveEveryMs = 1000;
+const zero = new Uint8Array(1);
 
 /**
  * Backfills an index on the leaders of the shards; see `buildIndex` for the protocol. The node that changes
@@ -34,6 +39,8 @@ const concurrentRangesMax = 8;
  *
  * A batch is an ordinary transaction of that leader's node, so it is correct on any node and may be
  * repeated. If the shard map is out of date or the leader changes, the batch merely reads remotely.
+ *
+ * The positions are saved periodically, and always after the batches that they cover have committed.
  */
 export class IndexBuilder {
   readonly #deps: IndexBuilderDeps;
@@ -44,26 +51,35 @@ export class IndexBuilder {
 
   /** @param onProgress Receives the number of records that have been indexed so far. */
   async fill(index: IndexInfo, onProgress: (done: number) => void): Promise<void> {
-    const { context, map } = this.#deps;
-    const { gte, lt } = rangeOf(context.keys.owned(space.record, index.collectionId));
-    const waiting = partsOfRange(map(), gte, lt);
-    let done = 0;
+    const { context, map, positions } = this.#deps;
+    const { clock } = context.env;
+    const saved = await positions.get(index);
+    const all = rangeOf(context.keys.owned(space.record, index.collectionId));
+    const waiting = (saved?.remaining ?? [all])
+      .flatMap(({ gte, lt }) => partsOfRange(map(), gte, lt))
+      .map(({ gte, lt }) => ({ gte: onShard(gte, virtualShard), lt: onShard(lt, virtualShard) }));
+    const remaining = new Set(waiting);
+    let done = saved?.done ?? 0;
+    let savedMs = clock.monotonicMs();
     let failure: { readonly error: unknown } | undefined;
-    const runBatch = async (range: KeyRange, rows: number): Promise<IndexedBatch | undefined> => {
-      if (failure !== undefined) throw failure.error;
-      const batch = await this.#send(index, range, rows);
-      if (batch !== undefined) onProgress((done += batch.rows));
-      return batch;
-    };
+    const fillPart = (part: (typeof waiting)[number]): Promise<void> =>
+      backfillRange(clock, part, async (range, rows) => {
+        if (failure !== undefined) throw failure.error;
+        const batch = await this.#send(index, range, rows);
+        if (batch === undefined) return undefined;
+        if (batch.last === undefined) remaining.delete(part);
+        else part.gte = concatBytes(batch.last, zero);
+        onProgress((done += batch.rows));
+        if (clock.monotonicMs() - savedMs >= saveEveryMs) {
+          savedMs = clock.monotonicMs();
+          await positions.save(index, { done, remaining: [...remaining] });
+        }
+        return batch;
+      });
     const work = async (): Promise<void> => {
       try {
-        for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {
-          const range = {
-            gte: onShard(part.gte, virtualShard),
-            lt: onShard(part.lt, virtualShard),
-          };
-          await backfillRange(context.env.clock, range, runBatch);
-        }
+        for (let part = waiting.shift(); part !== undefined; part = waiting.shift())
+          await fillPart(part);
       } catch (error) {
         throw (failure ??= { error }).error;
       }

@@ -333,7 +333,7 @@ const markedLines: ReadonlySet<string> = new Set([
   'the log has no space left; trying again',
   'a snapshot could not be fetched',
   'the event loop stalled; transferring leadership',
-  'removing an index whose build was interrupted',
+  'resuming an index build',
   'cut an incomplete batch off the end of the log',
   'lost leadership',
 ]);

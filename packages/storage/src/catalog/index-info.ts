@@ -40,3 +40,10 @@ export function indexInfo(
     storedPaths: storedValues.map(parseAttributePath),
   };
 }
+
+/** Whether this version of the collection has the index in state `building`. */
+export function isBuilding(collection: CollectionInfo | undefined, index: IndexInfo): boolean {
+  return (
+    collection?.indexes.some(({ id, state }) => id === index.id && state === 'building') ?? false
+  );
+}

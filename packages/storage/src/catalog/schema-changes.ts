@@ -1,4 +1,4 @@
-import type { ValueObject } from '@themisdb/base';
+import { hasCode, isThemisError, type Env, type ValueObject } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
 import type {
   AlterableSpec,
@@ -24,12 +24,16 @@ import {
   isSameIndex,
 } from './definition.ts';
 import { defineGraph, isSameGraph } from './graphs.ts';
+import { isBuilding } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
 import { Migrations, mustNotBeMigrating } from './migrations.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { hasPlacedEntries } from './persistent-index.ts';
 import { afterChange, afterInternalStep } from './schema-version.ts';
+
+/** The pause after a resumed index build has failed. */
+const resumePauseMs = 3000;
 
 /** The writes of a schema change in addition to the catalog entry. */
 export type SideEffects = Pick<Extract<SchemaStep, { type: 'collection' }>, 'clear' | 'change'>;
@@ -63,6 +67,7 @@ export class SchemaChanges {
   readonly migrations: Migrations;
   readonly #deps: SchemaChangesDeps;
   readonly #builds = new Map<number, Promise<IndexInfo>>();
+  #resumeAfterMs = -Infinity;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(deps: SchemaChangesDeps) {
@@ -204,7 +209,30 @@ export class SchemaChanges {
     onProgress?: IndexProgress,
   ): Promise<IndexInfo> {
     const index = await this.#addIndex(collection, spec);
-    if (index.state === 'ready') return index;
+    return index.state === 'ready' ? index : this.#buildOnce(index, onProgress);
+  }
+
+  /** Resumes, in the background, the index builds that are in the catalog but not running. Call it on the leader. */
+  resumeBuilds({ clock, log }: Pick<Env, 'clock' | 'log'>): void {
+    if (clock.monotonicMs() < this.#resumeAfterMs) return;
+    for (const { name, state, indexes } of this.#catalog.all()) {
+      // The unfinished indexes of a migration are removed by `Migrations.recover` instead.
+      if (state !== undefined) continue;
+      for (const index of indexes) {
+        if (index.state === 'ready' || this.#builds.has(index.id)) continue;
+        const fields = { collection: name, index: index.name };
+        log.write('info', 'resuming an index build', fields);
+        void this.#buildOnce(index, undefined).catch((error: unknown) => {
+          if (!isThemisError(error)) throw error;
+          this.#resumeAfterMs = clock.monotonicMs() + resumePauseMs;
+          // The message may quote the values of an entity, which must not be logged.
+          log.write('warn', 'a resumed index build has failed', { ...fields, code: error.code });
+        });
+      }
+    }
+  }
+
+  #buildOnce(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<IndexInfo> {
     let build = this.#builds.get(index.id);
     if (build === undefined) {
       build = this.#build(index, onProgress).finally(() => this.#builds.delete(index.id));
@@ -218,10 +246,12 @@ export class SchemaChanges {
       await this.#fill(index, onProgress);
       return await this.#finishIndex(index);
     } catch (error) {
-      const collection = this.#catalog.byId(index.collectionId);
-      const isThere = collection?.indexes.some(({ id }) => id === index.id);
-      // If this replica no longer leads, the next leader removes the unfinished index.
-      if (isThere && this.#deps.isLeading()) await this.removeIndex(index);
+      const isUnfinished = isBuilding(this.#catalog.byId(index.collectionId), index);
+      // An index that is not removed here is resumed later, by this leader or the next.
+      if (isUnfinished && !isInterruption(error) && this.#deps.isLeading())
+        await this.removeIndex(index).catch((failure: unknown) => {
+          if (!isThemisError(failure)) throw failure;
+        });
       throw error;
     }
   }
@@ -429,6 +459,12 @@ export class SchemaChanges {
       return entry === undefined ? [] : [nextVersion(entry, entry)];
     });
   }
+}
+
+/** Whether a build may succeed later. On a full disk it is abandoned instead, which frees the space of its entries. */
+function isInterruption(error: unknown): boolean {
+  if (!isThemisError(error) || error.code === 'DISK_FULL') return false;
+  return error.retryable || hasCode(error, 'UNKNOWN_OUTCOME', 'STORE_FAILED');
 }
 
 function withIndexes(entry: CatalogEntry, indexes: readonly IndexInfo[]): CatalogEntry {

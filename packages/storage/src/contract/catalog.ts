@@ -247,6 +247,13 @@ export interface AttributePath {
   readonly expression?: string | undefined;
 }
 
+export interface IndexBuildProgress {
+  /** The number of entities that have been indexed. */
+  readonly done: number;
+  /** The estimated number of entities in the collection. */
+  readonly total: number;
+}
+
 export interface IndexStatistics {
   /**
    * The estimated number of entries. `selectivity` is the number of distinct keys divided by the number

@@ -9,6 +9,7 @@ import type {
   GraphInfo,
   GraphOptions,
   GraphSpec,
+  IndexBuildProgress,
   IndexInfo,
   IndexSpec,
   IndexStatistics,
@@ -134,6 +135,8 @@ export interface Store {
   /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
   approximateCount(collection: CollectionInfo): number;
   indexStatistics(index: IndexInfo): IndexStatistics;
+  /** The last saved progress of an index in state `building`. Absent if the store does not save it. */
+  indexBuildProgress?(index: IndexInfo): Promise<IndexBuildProgress>;
   /** Estimates the number of hits in an in-memory index. Returns undefined if there is no estimate. */
   estimateSearch(index: IndexInfo, query: Value): number | undefined;
 

@@ -78,6 +78,8 @@ export const metaName = {
   count: 'c',
   /** `s` + index u32: index statistics, local to this node. */
   statistics: 's',
+  /** `b` + index u32: the position of an unfinished index build (`log/build-positions.ts`). */
+  indexBuild: 'b',
   /** The watermarks of garbage collection (`retained.ts`). */
   retention: 'r',
   /** Members of the shard's group as of the applied index; encoded by the replicated log. */

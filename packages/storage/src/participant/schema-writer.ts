@@ -2,6 +2,7 @@ import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
+import { isBuilding } from '../catalog/index-info.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
 import {
   catalogAfter,
@@ -110,6 +111,7 @@ export class SchemaWriter {
       ids.noteTaken('collection', id + 1);
       for (const index of indexes) ids.noteTaken('index', Math.max(index.id, index.claimsId) + 1);
       this.#startKeyFilters(entry);
+      this.#endBuilds(command, entry);
       return { text: keyText(key) };
     });
     command.put(keys.meta(metaName.ids), ids.encode());
@@ -155,6 +157,14 @@ export class SchemaWriter {
     const indexes = this.#context.views.current.catalog.entry(id)?.info.indexes ?? [];
     if (clear === undefined || clear === 'collection') return clear === undefined ? [] : indexes;
     return indexes.filter((index) => clear.includes(index.id));
+  }
+
+  /** Deletes the positions of the index builds that the new definition completes or abandons. */
+  #endBuilds(command: CommandWriter, { info, isDropped }: CatalogEntry): void {
+    const { keys, pipeline } = this.#context;
+    for (const index of pipeline.catalog.byId(info.id)?.indexes ?? [])
+      if (index.state === 'building' && (isDropped || !isBuilding(info, index)))
+        command.delete(keys.meta(metaName.indexBuild, index.id));
   }
 
   /** Starts Bloom filters for new collections and unique indexes, which are known to be empty. */

@@ -131,7 +131,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('writes continue during a build, seed %i', (
 );
 
 test.each([1, 2, 3, 4, 5, 6])(
-  'a crash during a build leaves no trace of it, seed %i',
+  'a build that a crash interrupted can be finished, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
     const first = await env.run(async () => {
@@ -150,10 +150,6 @@ test.each([1, 2, 3, 4, 5, 6])(
     await env.run(async () => {
       const { store } = await openTestStore(env, engine);
       const c = store.catalog().find('default', 'c')!;
-      expect(c.indexes.every(({ state }) => state === 'ready')).toBe(true);
-      const range = { gte: store.context.keys.whole(4), lt: store.context.keys.whole(5) };
-      const entries = await allOf(engine.scan(range));
-      expect(entries.length).toBe(c.indexes.length * 3000);
       await store.createIndex(c, byN);
       expect((await verify(store)).faults).toEqual([]);
     });

@@ -47,7 +47,8 @@ const zero = new Uint8Array(1);
  * 3. Set the state to `ready`. This is the commit point.
  *
  * If the build fails, the index is removed. After a crash or leader change between steps 1 and 3, the
- * index remains in state `building`, unused by queries, until the next leader removes it.
+ * index remains in state `building`, unused by queries. The coordinator of the next leader resumes step 2 from
+ * the last saved position (`IndexBuilder`). Repeating a batch is harmless.
  *
  * Invariants:
  * 1. Queries read only indexes that are `ready` in their snapshot.

@@ -136,6 +136,10 @@ export const indexResponse: z.ZodObject = z
     name: z.string(),
     type: z.string(),
     state: z.enum(['building', 'ready']),
+    progress: z.object({ done: z.int(), total: z.int() }).optional().meta({
+      description:
+        'The entities indexed so far, and their estimated total. Only in the list of indexes, during a build.',
+    }),
     entries: z.number(),
     selectivity: z.number(),
     inMemory: z

@@ -312,7 +312,8 @@ export const collectionRoutes: readonly Route[] = [
     runs: leader,
     permission: 'collection:manage',
     summary: 'Create an index and build it.',
-    description: 'If an index with the same definition exists, it is returned with status 200.',
+    description:
+      'If an index with the same definition exists, it is returned with status 200 once it is built. A build continues if the request ends, and resumes after a restart or a change of leader. The list of indexes shows its progress.',
     params: name,
     body: { schema: indexSpec },
     responses: {
@@ -363,11 +364,15 @@ export const collectionRoutes: readonly Route[] = [
       },
     },
     errors: notFound,
-    handle(ctx, { params }) {
+    async handle(ctx, { params }) {
       const { store } = ctx.services.database;
       const collection = collectionsOf(ctx).get(params['name']!);
-      const indexes = collection.indexes.map((index) => describeIndex(store, collection, index));
-      return json(200, { indexes });
+      const indexes = collection.indexes.map(async (index) => {
+        const described = describeIndex(store, collection, index);
+        const progress = index.state === 'building' && (await store.indexBuildProgress?.(index));
+        return progress ? { ...described, progress } : described;
+      });
+      return json(200, { indexes: await Promise.all(indexes) });
     },
   }),
   defineRoute({

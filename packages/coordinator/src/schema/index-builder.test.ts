@@ -1,0 +1,103 @@
+import { expect, test } from 'vitest';
+import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import { runTransaction, verify, type IndexInfo, type Store } from '@themisdb/storage';
+import { allOf, doc, longTime } from '@themisdb/storage/testing';
+import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { openWal } from '@themisdb/wal';
+import { openLocalShards, type LocalShards } from '../local-shards.ts';
+
+const count = 3000;
+const byN = { type: 'persistent', fields: ['n'] };
+
+/** Opens shards whose scans take 5 ms for each entry, so that a build lasts several simulated seconds. */
+async function open(env: SimEnv, engine: KvEngine, shards: number): Promise<LocalShards> {
+  const scan = engine.scan.bind(engine);
+  engine.scan = async function* (range, options) {
+    for await (const batch of scan(range, options)) {
+      await env.timers.sleep(5 * batch.length);
+      yield batch;
+    }
+  };
+  const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+  return openLocalShards({ env, engine, wal }, shards);
+}
+
+async function fill(store: Store): Promise<void> {
+  const made = await store.createCollection('default', { name: 'c' });
+  const rows = Array.from({ length: count }, (_, n) => doc({ _key: `k${n}`, n }));
+  await runTransaction(store, {}, (t) => t.insertMany(made, rows));
+}
+
+const collectionOf = (store: Store) => store.catalog().find('default', 'c')!;
+const indexOf = (store: Store): IndexInfo | undefined => collectionOf(store).indexes[0];
+
+async function doneOf({ store }: LocalShards): Promise<number> {
+  const index = indexOf(store);
+  return index === undefined ? 0 : (await store.indexBuildProgress(index)).done;
+}
+
+test.each([1, 3])('a build resumes from its position after a crash, %i shards', async (shards) => {
+  const env = makeSimEnv(shards);
+  const engine = makeMemoryEngine({ crashable: true });
+  const done = await env.run(async () => {
+    const opened = await open(env, engine, shards);
+    await fill(opened.store);
+    opened.store.createIndex(collectionOf(opened.store), byN).catch(() => undefined);
+    while ((await doneOf(opened)) < count / 3) await env.timers.sleep(1);
+    return doneOf(opened);
+  }, longTime);
+  env.crash();
+  await env.run(async () => {
+    const opened = await open(env, engine.crash(env.prng), shards);
+    const { store, stores } = opened;
+    expect(await store.indexBuildProgress(indexOf(store)!)).toEqual({ done, total: count });
+    while (indexOf(store)!.state === 'building') {
+      expect(await doneOf(opened)).toBeGreaterThanOrEqual(done);
+      await env.timers.sleep(100);
+    }
+    expect(await doneOf(opened), 'the position is deleted').toBe(0);
+    const { result } = await runTransaction(store, { readOnly: true }, (t) =>
+      allOf(t.scanIndex(collectionOf(store), indexOf(store)!, { equal: [] })),
+    );
+    expect(result).toHaveLength(count);
+    expect((await verify(...stores.values())).faults).toEqual([]);
+    await opened.close();
+  }, longTime);
+});
+
+test('a disk that fills during a build fails it with DISK_FULL, and loses nothing', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const opened = await open(env, makeMemoryEngine(), 1);
+    const { store, stores } = opened;
+    await fill(store);
+    env.disk.setCapacity(env.disk.usedBytes() + 70_000);
+    const spec = { ...byN, storedValues: ['_key'], unique: true };
+    await expect(store.createIndex(collectionOf(store), spec)).rejects.toMatchObject({
+      code: 'DISK_FULL',
+    });
+    env.disk.setCapacity(Infinity);
+    expect((await store.createIndex(collectionOf(store), spec)).state).toBe('ready');
+    expect((await verify(...stores.values())).faults).toEqual([]);
+    await opened.close();
+  }, longTime);
+});
+
+test.each([1, 3])('writers with the default retries survive a build, %i shards', async (shards) => {
+  const env = makeSimEnv(shards);
+  await env.run(async () => {
+    const opened = await open(env, makeMemoryEngine(), shards);
+    const { store, stores } = opened;
+    await fill(store);
+    const write = async (): Promise<void> => {
+      for (let n = count; indexOf(store)?.state !== 'ready'; n++) {
+        const row = doc({ _key: `k${env.prng.below(count)}`, n });
+        await runTransaction(store, {}, (t) => t.put(t.catalog.find('default', 'c')!, row));
+        await env.timers.sleep(200 * env.prng.float());
+      }
+    };
+    await Promise.all([write(), write(), store.createIndex(collectionOf(store), byN)]);
+    expect((await verify(...stores.values())).faults).toEqual([]);
+    await opened.close();
+  }, longTime);
+});

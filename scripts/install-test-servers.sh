@@ -38,6 +38,16 @@ else
   say "NOT installed: PostGIS, which needs micromamba, conda-forge and the right to write $postgis"
 fi
 
+# SeaweedFS is the S3 server for the tests of backups.
+seaweedfs=/opt/themisdb-seaweedfs
+if [ -x "$seaweedfs/bin/weed" ]; then
+  say 'SeaweedFS is installed'
+elif timeout 300 micromamba create --yes --quiet --prefix "$seaweedfs" --channel conda-forge seaweedfs >/dev/null 2>&1; then
+  say 'installed SeaweedFS'
+else
+  say "NOT installed: SeaweedFS, which needs micromamba, conda-forge and the right to write $seaweedfs"
+fi
+
 missing=()
 for line in "${wanted[@]}"; do
   read -r program package purpose <<<"$line"

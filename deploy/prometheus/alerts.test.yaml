@@ -100,6 +100,18 @@ tests:
         eval_time: 29h
         exp_samples:
           - { labels: '{alertname="BackupTooOld"}', value: 1 }
+  - name: scheduled backups fail after ten minutes
+    interval: 1m
+    input_series:
+      - { series: 'themis_backup_due_timestamp_seconds{job="themisdb", instance="a"}', values: '360+60x10 960x30' }
+      - { series: 'themis_backup_failing{job="themisdb", instance="a"}', values: '0x10 1x30' }
+    promql_expr_test:
+      - { expr: *firing , eval_time: 19m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="BackupTooOld"}', value: 1 }
+          - { labels: '{alertname="BackupFailing"}', value: 1 }
   - name: no backup was ever taken
     interval: 5m
     input_series:

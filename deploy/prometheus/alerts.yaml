@@ -65,14 +65,23 @@ groups:
           runbook: docs/how-to/troubleshoot.md#movestuck
       - alert: BackupTooOld
         expr: >-
-          time() - max by (job) (max_over_time(themis_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
+          time() - max by (job) (themis_backup_due_timestamp_seconds) > 0
+          or ((time() - max by (job) (max_over_time(themis_backup_last_success_timestamp_seconds[7d])) > 26 * 3600
           or (max by (job) (themis_process_start_time_seconds offset 26h)
-          unless max by (job) (max_over_time(themis_backup_last_success_timestamp_seconds[7d])))
+          unless max by (job) (max_over_time(themis_backup_last_success_timestamp_seconds[7d]))))
+          unless max by (job) (themis_backup_due_timestamp_seconds))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The newest backup of {{ $labels.job }} is older than its schedule allows, or than 26 hours without a schedule.'
+          runbook: docs/how-to/troubleshoot.md#backuptooold
+      - alert: BackupFailing
+        expr: max by (job) (themis_backup_failing) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'No backup of {{ $labels.job }} has been taken for 26 hours.'
-          runbook: docs/how-to/troubleshoot.md#backuptooold
+          summary: 'Backups of {{ $labels.job }} are failing.'
+          runbook: docs/how-to/troubleshoot.md#backupfailing
       - alert: ServerErrors
         expr: >-
           sum by (job) (rate(themis_http_requests_total{status=~"5..", route!~"/readyz|/health"}[5m]))

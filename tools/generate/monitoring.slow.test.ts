@@ -73,14 +73,14 @@ describe.skipIf(!hasPrometheus)(
       folder = mkdtempSync(join(tmpdir(), 'themis-prometheus-'));
       cluster = await TestCluster.start(
         3,
-        { engine: 'rocksdb', 'cluster-shards': 2 },
+        { engine: 'rocksdb', 'cluster-shards': 2, 'backup-target': join(folder, 'backups') },
         { clockErrorMs: (id) => (id === 1 ? clockErrorMs : 0) },
       );
       const [node] = cluster.nodes as [TestNode];
       await untilDone(node, 'POST', '/collections?if_not_exists', { name: 'c' });
       await untilDone(node, 'POST', '/collections/c/indexes', { fields: ['n'] });
       await untilDone(node, 'PUT', '/entity/c/a', { n: 1 });
-      await untilDone(node, 'GET', '/api/admin/backup');
+      await untilDone(node, 'PUT', '/api/admin/backups/schedule', {});
       await node.aql('RETURN unknown');
       // The files as shipped, but with these nodes, short intervals, and no waiting before an alert fires.
       const targets = JSON.stringify(cluster.nodes.map((each) => new URL(each.url).host));

@@ -305,6 +305,14 @@ pub enum ErrorCode {
     FolderNotEmpty,
     /// Part of the backup is corrupt. Restore from another copy.
     BackupCorrupt,
+    /// The backup target has no backup, or none from before the requested time.
+    BackupNotFound,
+    /// The passphrase of a backup is wrong or missing, or one was given for a backup that is not
+    /// encrypted.
+    BackupKeyMismatch,
+    /// The folder or S3 bucket for backups cannot be used. details.reason is denied, full,
+    /// unavailable or invalid.
+    BackupTargetFailed,
     /// A setting has an invalid value. The message says where it was set.
     ConfigInvalid,
     /// Without certificates, the server listens only on loopback addresses. Create certificates
@@ -458,6 +466,9 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::RestoreIncomplete, "RESTORE_INCOMPLETE", ErrorKind::Invalid, false),
     (ErrorCode::FolderNotEmpty, "FOLDER_NOT_EMPTY", ErrorKind::Invalid, false),
     (ErrorCode::BackupCorrupt, "BACKUP_CORRUPT", ErrorKind::Corruption, false),
+    (ErrorCode::BackupNotFound, "BACKUP_NOT_FOUND", ErrorKind::NotFound, false),
+    (ErrorCode::BackupKeyMismatch, "BACKUP_KEY_MISMATCH", ErrorKind::Invalid, false),
+    (ErrorCode::BackupTargetFailed, "BACKUP_TARGET_FAILED", ErrorKind::Unavailable, false),
     (ErrorCode::ConfigInvalid, "CONFIG_INVALID", ErrorKind::Invalid, false),
     (ErrorCode::UnsafeBind, "UNSAFE_BIND", ErrorKind::Denied, false),
     (ErrorCode::ConnectionFailed, "CONNECTION_FAILED", ErrorKind::Unavailable, true),

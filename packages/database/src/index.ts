@@ -25,7 +25,13 @@ export {
   type Role,
   type RoleName,
 } from './access/roles.ts';
-export { backUp } from './backup/backup.ts';
+export { backUp, BackupSnapshot, documentsAsOf } from './backup/backup.ts';
+export {
+  copyRestored,
+  mustBeVacant,
+  type CopyLedger,
+  type CopyRequest,
+} from './backup/copy-restored.ts';
 export type { BackupEnd, BackupHead } from './backup/format.ts';
 export { Restore, type RestoreOptions } from './backup/restore.ts';
 export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';

@@ -801,6 +801,23 @@ export const errorCatalog = {
     status: 500,
     meaning: 'Part of the backup is corrupt. Restore from another copy.',
   },
+  BACKUP_NOT_FOUND: {
+    kind: 'not-found',
+    status: 404,
+    meaning: 'The backup target has no backup, or none from before the requested time.',
+  },
+  BACKUP_KEY_MISMATCH: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'The passphrase of a backup is wrong or missing, or one was given for a backup that is not encrypted.',
+  },
+  BACKUP_TARGET_FAILED: {
+    kind: 'unavailable',
+    status: 503,
+    meaning:
+      'The folder or S3 bucket for backups cannot be used. details.reason is denied, full, unavailable or invalid.',
+  },
   CONFIG_INVALID: {
     kind: 'invalid',
     status: 400,

@@ -25,3 +25,4 @@ export { version } from './version.ts';
 export { asBodyTooLarge, asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
 export * from './columns.ts';
 export { jsonUnitsLeft } from './json-size.ts';
+export type * from './backups.ts';

@@ -1,5 +1,10 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
+export { gapWarning } from './backup/jobs/restore-online.ts';
+export { peekHead } from './backup/repository/files.ts';
+export type { Manifest } from './backup/repository/manifest.ts';
+export { openRepository } from './backup/repository/open-repository.ts';
+export type { BackupRepository, ChainSummary } from './backup/repository/repository.ts';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {
   configKeys,

@@ -16,14 +16,18 @@ const using = (sources: typeof server, pattern: RegExp): string[] =>
 // Review docs/reference/asvs.md before adding a file to one of these lists.
 test.each([
   ['runs commands', /node:child_process/, ['encryption-keys.ts']],
-  ['calls other sites', /await fetch\(/, ['audit-forwarder.ts', 'oidc-verifier.ts']],
+  [
+    'calls other sites',
+    /await fetch\(/,
+    ['s3-client.ts', 'audit-forwarder.ts', 'oidc-verifier.ts'],
+  ],
   ['evaluates text', /\beval\(|new Function\(|runIn\w+Context|compileFunction/, []],
   // The guard takes `gc` from an empty context, and evaluates nothing.
   ['imports node:vm', /node:vm/, ['memory-guard.ts']],
   // The key identifier of RFC 5280 is only a label, so its hash need not be secure.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
-  // XAES derives its keys from single blocks.
-  ['chooses a cipher mode', /createCipheriv|publicEncrypt/, ['xaes.ts']],
+  // Backup files exceed the size limit of GCM, and XAES derives its keys from single blocks.
+  ['chooses a cipher mode', /createCipheriv|publicEncrypt/, ['backup-keys.ts', 'xaes.ts']],
   ['makes key pairs other than P-256', /generateKeyPair\w*\((?!'ec', \{ namedCurve: 'P-256')/, []],
 ])('only known code of the server %s', (_, pattern, allowed) => {
   expect(using(server, pattern)).toEqual(allowed);

@@ -865,6 +865,26 @@ class BackupCorrupt(CorruptionError):
     code = "BACKUP_CORRUPT"
 
 
+class BackupNotFound(NotFoundError):
+    """The backup target has no backup, or none from before the requested time."""
+
+    code = "BACKUP_NOT_FOUND"
+
+
+class BackupKeyMismatch(InvalidError):
+    """The passphrase of a backup is wrong or missing, or one was given for a backup that is not
+    encrypted."""
+
+    code = "BACKUP_KEY_MISMATCH"
+
+
+class BackupTargetFailed(UnavailableError):
+    """The folder or S3 bucket for backups cannot be used. details.reason is denied, full,
+    unavailable or invalid."""
+
+    code = "BACKUP_TARGET_FAILED"
+
+
 class ConfigInvalid(InvalidError):
     """A setting has an invalid value. The message says where it was set."""
 
@@ -1033,6 +1053,9 @@ _classes: tuple[type[ThemisError], ...] = (
     RestoreIncomplete,
     FolderNotEmpty,
     BackupCorrupt,
+    BackupNotFound,
+    BackupKeyMismatch,
+    BackupTargetFailed,
     ConfigInvalid,
     UnsafeBind,
     ConnectionFailed,
@@ -1072,6 +1095,9 @@ __all__ = [
     "AqlVariableRedeclared",
     "AqlWarning",
     "BackupCorrupt",
+    "BackupKeyMismatch",
+    "BackupNotFound",
+    "BackupTargetFailed",
     "BadJson",
     "BadRequest",
     "BadUtf8",

@@ -80,6 +80,10 @@ async function run(
   return { code, out: await text(stdout), err: await text(stderr) };
 }
 
+function filesIn(path: string): string[] {
+  return readdirSync(path, { recursive: true, encoding: 'utf8' }).sort();
+}
+
 async function restored(name: string, ...flags: readonly string[]): Promise<Database> {
   const data = join(folder, name);
   const { code, err } = await run('restore', target, '--data', data, ...flags);
@@ -111,7 +115,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   const first = await run('backup', target);
   isOver = true;
   await buying;
-  expect(first.out).toMatch(/000001-full\.jsonl\.gz: [\d,]+ documents, as of 20/);
+  expect(first.out).toMatch(/^full backup: [\d,]+ documents, .*, as of 20/);
 
   await client.query('FOR i IN 3001..5000 REMOVE CONCAT("u", i) IN users').all();
   await client.collection('users').patch('u2', { n: -2 });
@@ -123,7 +127,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   await client.createCollection({ name: 'later' });
   await client.collection('later').put('x', {});
   const second = await run('backup', target);
-  expect(second.out).toMatch(/000002-changes\.jsonl\.gz: 2,\d+ changes/);
+  expect(second.out).toMatch(/^incremental backup: 2,\d+ changes/);
 
   const now = await restored('now');
   const load = [
@@ -165,7 +169,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
 test('damaged or missing files and an occupied target are rejected before anything is written', async () => {
   const file = join(
     target,
-    readdirSync(target).find((name) => name.includes('full'))!,
+    filesIn(target).find((name) => name.includes('full'))!,
   );
   const whole = readFileSync(file);
   const broken = Buffer.from(whole);
@@ -173,7 +177,13 @@ test('damaged or missing files and an occupied target are rejected before anythi
   writeFileSync(file, broken);
   const data = join(folder, 'never');
   expect((await run('restore', target, '--data', data)).err).toContain('its checksum differs');
+  expect((await run('backup', 'verify', target)).err).toContain('BACKUP_CORRUPT');
+  rmSync(file);
+  expect((await run('restore', target, '--data', data)).err).toContain(`${file} is missing`);
+  expect((await run('backup', target)).err).toContain('is missing or truncated');
   writeFileSync(file, whole);
+  expect((await run('backup', 'verify', target)).out).toContain('Verified 2 backups');
+  expect((await run('backup', 'list', target)).out).toMatch(/Z +1 +[\d.]+kB +no\n$/);
   const early = await run('restore', target, '--data', data, '--to', '2001-01-01');
   expect(early.err).toContain('the oldest full backup is from 20');
   const taken = await run('restore', target, '--data', join(folder, 'now'));
@@ -181,9 +191,7 @@ test('damaged or missing files and an occupied target are rejected before anythi
   expect((await run('restore', folder, '--data', data)).err).toContain(
     `there is no backup in ${folder};`,
   );
-  expect((await run('backup', file)).err).toContain(
-    `cannot write ${file}: a file with that name exists`,
-  );
+  expect((await run('backup', file)).err).toContain('BACKUP_TARGET_FAILED');
   expect(readdirSync(folder)).not.toContain('never');
 });
 
@@ -236,11 +244,9 @@ test('a backup is private to its owner, and can be encrypted', async () => {
   ];
   writeFileSync(good, 'correct horse battery\n', { mode: 0o600 });
   writeFileSync(bad, 'another horse battery\n', { mode: 0o600 });
-  expect((await run('backup', secret, '--passphrase-file', good)).out).toContain('.jsonl.gz.enc');
-  const modes = ['', ...readdirSync(secret)].map(
-    (name) => statSync(join(secret, name)).mode & 0o777,
-  );
-  if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o600, 0o600]);
+  expect((await run('backup', secret, '--passphrase-file', good)).code).toBe(0);
+  const modes = ['', ...filesIn(secret)].map((name) => statSync(join(secret, name)).mode & 0o777);
+  if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o700, 0o600, 0o600]);
   expect((await run('backup', secret)).err).toContain('is encrypted');
   const restore = ['restore', secret, '--data', join(folder, 'decrypted'), '--passphrase-file'];
   expect((await run(...restore, bad)).err).toContain('the passphrase is wrong');

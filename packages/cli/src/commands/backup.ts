@@ -1,109 +1,191 @@
-import { mkdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { hasCode } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
-import { passphraseOption, protectionOf, readPassphrase } from '../backup/encryption.ts';
-import {
-  partsUpTo,
-  readManifest,
-  writeManifest,
-  type BackupPart,
-  type Manifest,
-} from '../backup/manifest.ts';
-import { readPart } from '../backup/read-part.ts';
-import { writePart } from '../backup/write-part.ts';
-import { cannotWrite } from '../output/target.ts';
-import { connect, type ConnectionFlags } from '../connection.ts';
-import { Progress } from '../render/progress.ts';
-import { plural } from '../render/words.ts';
-import { progressSink, type Terminal } from '../terminal.ts';
+import { suggest } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import type { BackupJob, BackupStatus } from '@themisdb/protocol';
+import type { ChainSummary } from '@themisdb/server';
+import { chainsText, jobsText, resultText, statusText } from '../backup/backup-text.ts';
+import { downloadBackup } from '../backup/download.ts';
+import { backupsPath, runJob } from '../backup/jobs.ts';
+import { refuseFlags, repositoryAt, withTarget, type TargetFlags } from '../backup/target-flags.ts';
+import { withClient, type ConnectionFlags } from '../connection.ts';
+import { parseDuration } from '../duration.ts';
+import { byteSize, plural } from '../render/words.ts';
+import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
+import { withUrl } from './login.ts';
 
-interface BackupFlags extends ConnectionFlags {
+interface BackupFlags extends ConnectionFlags, TargetFlags {
   readonly full: boolean;
-  readonly passphraseFile?: string;
+  readonly latest: boolean;
+  readonly every?: number;
+  readonly fullEvery?: number;
+  readonly keep?: number;
+  readonly off: boolean;
 }
 
+interface Context {
+  readonly client: ThemisClient;
+  readonly terminal: Terminal;
+  readonly flags: BackupFlags;
+}
+
+interface Action {
+  readonly flags: readonly (keyof BackupFlags)[];
+  /** Each returns the output. `onCluster` receives the argument if the action takes no target. */
+  onCluster(context: Context, argument: string | undefined): Promise<string>;
+  onTarget?(context: Context, target: string): Promise<string>;
+}
+
+const actions: Readonly<Record<string, Action>> = {
+  run: {
+    flags: ['full'],
+    onCluster: async (context) =>
+      resultText((await runJob(context, '', { full: context.flags.full })).result!),
+    async onTarget({ client, terminal, flags }, target) {
+      const repository = await repositoryAt(target, flags, terminal);
+      const { number, count, files, timeMs } = await downloadBackup(
+        { client, repository, terminal },
+        flags.full,
+      );
+      const kind = number === 1 ? 'full' : 'incremental';
+      return resultText({ kind, count, bytes: files[0]!.bytes, time_ms: timeMs });
+    },
+  },
+  schedule: {
+    flags: ['every', 'fullEvery', 'keep', 'off'],
+    async onCluster({ client, flags: { every, fullEvery, keep, off } }) {
+      const path = `${backupsPath}/schedule`;
+      if (off) return statusText(await client.request<BackupStatus>('DELETE', path));
+      // A flag that is left out keeps its value, so that changing an interval cannot shorten the retention.
+      const { schedule } = await client.request<BackupStatus>('GET', `${backupsPath}/status`);
+      const json = {
+        every_ms: every ?? schedule?.every_ms,
+        full_every_ms: fullEvery ?? schedule?.full_every_ms,
+        keep_ms: keep ?? schedule?.keep_ms,
+      };
+      return statusText(await client.request<BackupStatus>('PUT', path, { json }));
+    },
+  },
+  status: {
+    flags: [],
+    async onCluster({ client }) {
+      const { jobs } = await client.request<{ jobs: BackupJob[] }>('GET', `${backupsPath}/jobs`);
+      return (
+        statusText(await client.request<BackupStatus>('GET', `${backupsPath}/status`)) +
+        jobsText(jobs)
+      );
+    },
+  },
+  list: {
+    flags: [],
+    async onCluster({ client }) {
+      const { target, chains } = await client.request<{ target: string; chains: ChainSummary[] }>(
+        'GET',
+        backupsPath,
+      );
+      return chainsText(target, chains);
+    },
+    async onTarget({ flags, terminal }, target) {
+      const repository = await repositoryAt(target, flags, terminal);
+      return chainsText(repository.target.description, await repository.list());
+    },
+  },
+  verify: {
+    flags: ['latest'],
+    async onCluster(context) {
+      const { result } = await runJob(context, '/verify', { latest: context.flags.latest });
+      return verifiedText(result!.count, result!.bytes!);
+    },
+    async onTarget({ flags, terminal }, target) {
+      const repository = await repositoryAt(target, flags, terminal);
+      let bytes = 0;
+      const count = await repository.verify({
+        isLatestOnly: flags.latest,
+        onBytes: (more) => (bytes += more),
+      });
+      return verifiedText(count, bytes);
+    },
+  },
+  cancel: {
+    flags: [],
+    async onCluster({ client }, id) {
+      const job = await client.request<BackupJob>(
+        'DELETE',
+        `${backupsPath}/jobs/${encodeURIComponent(id!)}`,
+      );
+      return `Job ${job.id}: ${job.state}.\n`;
+    },
+  },
+};
+
 export const setupBackup: Setup = (command, terminal) => {
-  command
-    .option('-u, --url <url>', 'address of the server (or THEMIS_URL)')
-    .option('--full', 'take a full backup even if an incremental one is possible', false)
-    .option(passphraseOption, 'encrypt the backup with the passphrase in this file')
+  withTarget(withUrl(command))
+    .option('--full', 'run: take a full backup even if an incremental one is possible', false)
+    .option(
+      '--every <duration>',
+      'schedule: interval between incremental backups (at first 30s)',
+      parseDuration,
+    )
+    .option(
+      '--full-every <duration>',
+      'schedule: interval between full backups (at first 1d)',
+      parseDuration,
+    )
+    .option(
+      '--keep <duration>',
+      'schedule: how far back the data stays restorable (at first 7d)',
+      parseDuration,
+    )
+    .option('--off', 'schedule: remove the schedule, and keep the existing backups', false)
+    .option('--latest', 'verify: only the newest full backup and its incremental backups', false)
     .addHelpText(
       'after',
       `
-The first backup in a folder is a full backup; later ones are incremental. Reads and writes continue meanwhile.
+The actions are run, schedule, status, list, verify and cancel <job>. They use the target in the server's setting
+backup.target. With run, list and verify, you can instead name a folder or s3://bucket/prefix, which this command
+then accesses. "backup <target>" is short for "backup run <target>".
 
 Examples:
-  $ npx themisdb backup /backups/shop
-  $ npx themisdb restore /backups/shop --data ./restored`,
+  $ npx themisdb backup schedule --every 30s --full-every 1d --keep 7d
+  $ npx themisdb backup list
+  $ npx themisdb backup /backups/shop`,
     )
-    .action(async (folder: string, flags: BackupFlags) => {
-      const part = await backUpInto(folder, flags, terminal);
-      const what = part.kind === 'full' ? 'document' : 'change';
-      terminal.stdout.write(
-        `${folder}/${part.file}: ${plural(part.count, what)}, as of ${part.time}\n`,
-      );
+    .action(async (first: string, second: string | undefined, flags: BackupFlags) => {
+      const names = Object.keys(actions);
+      const isAction = names.includes(first);
+      if (
+        !isAction &&
+        (second !== undefined || (/^\w+$/.test(first) && suggest(first, names) !== undefined))
+      )
+        command.error(
+          `error: no such action: ${first}; allowed: ${names.join(', ')}. For a folder, write ./${first}`,
+        );
+      const [name, argument] = isAction ? [first, second] : ['run', first];
+      const action = actions[name]!;
+      const others = Object.values(actions).flatMap((each) => (each === action ? [] : each.flags));
+      refuseFlags(command, others, `does not apply to ${name}`);
+      if (name === 'cancel' && argument === undefined) command.error('error: which job?');
+      if (name !== 'cancel' && action.onTarget === undefined && argument !== undefined)
+        command.error(
+          `error: ${name} uses the server's setting backup.target, and takes no target`,
+        );
+      const isDirect = argument !== undefined && action.onTarget !== undefined;
+      if (!isDirect)
+        refuseFlags(
+          command,
+          ['passphraseFile'],
+          'needs a target; the server uses its setting backup.passphraseFile',
+        );
+      await withClient(flags, terminal, async (client) => {
+        const context = { client, terminal, flags };
+        terminal.stdout.write(
+          await (isDirect
+            ? action.onTarget!(context, argument)
+            : action.onCluster(context, argument)),
+        );
+      });
     });
 };
 
-async function backUpInto(
-  folder: string,
-  flags: BackupFlags,
-  terminal: Terminal,
-): Promise<BackupPart> {
-  try {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-  } catch (error) {
-    throw cannotWrite(folder, error as NodeJS.ErrnoException);
-  }
-  const manifest = readManifest(folder);
-  const passphrase = readPassphrase(flags.passphraseFile);
-  const after = flags.full ? undefined : await incrementalBackupStart(folder, manifest, passphrase);
-  const client = connect(flags, terminal);
-  const copy = async (after: string | undefined): Promise<BackupPart> => {
-    const progress = new Progress(progressSink(terminal), 'documents');
-    const number = manifest.parts.length + 1;
-    const target = { folder, number, protection: protectionOf(passphrase) };
-    const part = await writePart(target, client.backup({ after }), (count, expected) =>
-      progress.update(count, expected === undefined ? undefined : Math.min(1, count / expected)),
-    );
-    progress.end();
-    writeManifest(folder, { ...manifest, parts: [...manifest.parts, part] });
-    return part;
-  };
-  try {
-    try {
-      return await copy(after);
-    } catch (error) {
-      if (after === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
-      terminal.stderr.write(
-        'The changes since the last backup are no longer retained; taking a full backup.\n',
-      );
-      return await copy(undefined);
-    }
-  } finally {
-    await client.close();
-  }
-}
-
-/**
- * Returns the resume token from which an incremental backup continues. It first checks that the backup
- * could be restored: the earlier files must be present and use the same passphrase.
- */
-async function incrementalBackupStart(
-  folder: string,
-  { parts }: Manifest,
-  passphrase: string | undefined,
-): Promise<string | undefined> {
-  const last = parts.at(-1);
-  if (last === undefined) return undefined;
-  for (const { file, bytes } of partsUpTo(folder, undefined)) {
-    if (statSync(join(folder, file), { throwIfNoEntry: false })?.size === bytes) continue;
-    throw themisError('BACKUP_CORRUPT', {
-      message: `${join(folder, file)} is missing or truncated: take a new full backup with --full`,
-    });
-  }
-  if (passphrase !== undefined || last.salt !== undefined) await readPart(folder, last, passphrase);
-  return last.to;
+function verifiedText(count: number, bytes: number): string {
+  return `Verified ${plural(count, 'backup')} with ${byteSize(bytes)}. All files are present and intact.\n`;
 }

@@ -65,13 +65,14 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     load: async () => (await import('./alter.ts')).setupDropNamespace,
   },
   backup: {
-    usage: 'backup <folder>',
-    description: 'Take a consistent full or incremental backup of a running server.',
+    usage: 'backup <action> [target]',
+    description: 'Take, schedule, list and verify backups in a folder or in S3.',
     load: async () => (await import('./backup.ts')).setupBackup,
   },
   restore: {
-    usage: 'restore <folder>',
-    description: 'Restore a backup into an empty folder, optionally to a point in time.',
+    usage: 'restore [target]',
+    description:
+      'Restore a collection, a namespace or everything, into the running cluster or an empty folder, up to a point in time.',
     load: async () => (await import('./restore.ts')).setupRestore,
   },
   shell: {

@@ -1,101 +1,151 @@
 import { createReadStream, statSync } from 'node:fs';
-
-import { themisError } from '@themisdb/protocol';
+import { hasCode } from '@themisdb/base';
+import { themisError, type RestoreRequest } from '@themisdb/protocol';
 import { InvalidArgumentError } from 'commander';
-import { passphraseOption, readPassphrase } from '../backup/encryption.ts';
-import { partsUpTo } from '../backup/manifest.ts';
-import { readPart } from '../backup/read-part.ts';
+import { runJob } from '../backup/jobs.ts';
+import {
+  refuseFlags,
+  repositoryAt,
+  timeText,
+  withTarget,
+  type TargetFlags,
+} from '../backup/target-flags.ts';
+import { withClient } from '../connection.ts';
 import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
-import { progressSink } from '../terminal.ts';
+import { progressSink, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
 import type { Setup } from './index.ts';
+import { withUrl } from './login.ts';
 
-interface RestoreFlags {
+interface RestoreFlags extends TargetFlags {
+  readonly url?: string;
+  readonly to?: number;
+  readonly collection?: string;
+  readonly namespace?: string;
+  readonly as?: string;
+  readonly all: boolean;
   readonly data: string;
-  readonly to?: Date;
   readonly shards?: number;
-  readonly passphraseFile?: string;
 }
 
 export const setupRestore: Setup = (command, terminal) => {
-  command
-    .option('-d, --data <folder>', 'empty or new folder for the database', './data')
+  withTarget(withUrl(command))
     .option('--to <time>', 'point in time to recover to, such as 2026-12-17T18:00:00Z', parseTime)
+    .option('-c, --collection <name>', 'restore one collection into the running cluster')
+    .option('-n, --namespace <name>', 'restore this namespace, or the collection from it')
+    .option('--as <name>', 'new name of the restored collection or namespace')
+    .option('--all', 'restore all namespaces and users into the running, empty cluster', false)
+    .option('-d, --data <folder>', 'with a target: empty or new folder for the database', './data')
     .option(
       '--shards <count>',
-      'number of shards of the restored database, independent of the original (default: 1)',
+      'with a target: number of shards of the restored database, independent of the original (default: 1)',
       whole(1, 1024),
     )
-    .option(passphraseOption, 'file with the passphrase of an encrypted backup')
     .addHelpText(
       'after',
       `
-Every file is verified before anything is written. Afterwards, start a server on the data folder.
-Instead of a backup folder, you can pass a file downloaded from the web console; such a file has no checksum.
+Without a target, the running cluster restores from its setting backup.target, and never overwrites a collection.
+With a folder or s3://bucket/prefix as the target, this command writes a new data folder for a server. The target
+can also be a file downloaded from the web console. Except for such a file, all checksums are verified first.
 
-Example:
-  $ npx themisdb restore /backups/shop --data ./restored --to 2026-12-17T18:00:00Z`,
+Examples:
+  $ npx themisdb restore --collection orders --to 2026-12-17T18:00:00Z
+  $ npx themisdb restore --namespace shop --as shop_yesterday --to 2026-12-16T18:00:00Z
+  $ npx themisdb restore /backups/shop --data ./restored`,
     )
-    .action(async (folder: string, flags: RestoreFlags) => {
-      const isFile = statSync(folder, { throwIfNoEntry: false })?.isFile() === true;
-      const { streams, expected, time } = isFile
-        ? fromFile(folder, flags.to)
-        : await fromFolder(folder, flags);
-      // Imported lazily, because other commands do not need the server.
-      const { restoreInto, timestampOfMs, formatTimestamp } = await import('@themisdb/server');
-      const progress = new Progress(progressSink(terminal), 'documents');
-      const upTo =
-        flags.to === undefined
-          ? undefined
-          : formatTimestamp(timestampOfMs(flags.to.getTime() + 1) - 1n);
-      const count = await restoreInto(flags.data, streams, {
-        upTo,
-        shards: flags.shards,
-        onProgress: (done) => progress.update(done, expected && Math.min(1, done / expected)),
-        onExpired: (name, points) =>
-          terminal.stderr.write(`${name}: left out ${plural(points, 'expired point')}\n`),
-        onIndex: (name) => terminal.stderr.write(`building index ${name}\n`),
-      });
-      progress.end();
-      const wanted = flags.to?.toISOString() ?? time;
-      if (wanted !== time)
-        terminal.stderr.write(`the backup does not have the changes from ${time} to ${wanted}\n`);
-      const when = time === undefined ? '' : `, as of ${time}`;
-      terminal.stdout.write(`${flags.data}: ${plural(count, 'record')}${when}\n`);
+    .action(async (target: string | undefined, flags: RestoreFlags) => {
+      if (target !== undefined) {
+        const reason = 'applies only to a restore into the running cluster; leave out the target';
+        refuseFlags(command, ['collection', 'namespace', 'as', 'all', 'url'], reason);
+        return restoreIntoFolder(target, flags, terminal);
+      }
+      refuseFlags(command, ['data', 'shards', 'passphraseFile'], 'needs a target to restore from');
+      if (flags.all)
+        refuseFlags(command, ['collection', 'namespace', 'as'], 'cannot be combined with --all');
+      else if ((flags.collection ?? flags.namespace) === undefined)
+        command.error('error: give --collection, --namespace or --all, or a target with --data');
+      return restoreIntoCluster(flags, terminal);
     });
 };
 
-interface Source {
-  readonly streams: readonly AsyncIterable<Uint8Array>[];
-  /** The number of records and the backup's time, if a manifest provides them. */
-  readonly expected?: number;
-  readonly time?: string;
+function restoreIntoCluster(flags: RestoreFlags, terminal: Terminal): Promise<void> {
+  const { collection, as, to: to_ms, all } = flags;
+  const namespace = all ? undefined : (flags.namespace ?? 'default');
+  const request: RestoreRequest = { namespace, collection, as, to_ms };
+  return withClient({ ...flags, namespace: 'default' }, terminal, async (client) => {
+    let isSubmitted = false;
+    try {
+      const { result } = await runJob(
+        { client, terminal },
+        '/restore',
+        request,
+        () => (isSubmitted = true),
+      );
+      const name = as ?? collection ?? namespace ?? 'all namespaces';
+      report(terminal, { name, count: result!.count, timeMs: result!.time_ms, wantedMs: to_ms });
+    } catch (error) {
+      // Restoring the users is the last step, and ends anonymous access.
+      if (!all || !isSubmitted || !hasCode(error, 'UNAUTHENTICATED')) throw error;
+      terminal.stdout.write(
+        'The data and the users were restored. Log in, and run "themisdb backup status" for details.\n',
+      );
+    }
+  });
 }
 
-async function fromFolder(folder: string, { to, passphraseFile }: RestoreFlags): Promise<Source> {
-  const parts = partsUpTo(folder, to);
-  const passphrase = readPassphrase(passphraseFile);
-  const streams = [];
-  for (const part of parts) streams.push(await readPart(folder, part, passphrase));
-  const reached = parts.at(-1)!.time;
-  return {
-    streams,
-    expected: parts.reduce((sum, { count }) => sum + count, 0),
-    time: to !== undefined && to < new Date(reached) ? to.toISOString() : reached,
-  };
+async function restoreIntoFolder(
+  target: string,
+  flags: RestoreFlags,
+  terminal: Terminal,
+): Promise<void> {
+  const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+  const plan = isFile
+    ? undefined
+    : await (await repositoryAt(target, flags, terminal)).plan(flags.to);
+  const { gapWarning, restoreInto } = await import('@themisdb/server');
+  const progress = new Progress(progressSink(terminal), 'documents');
+  const note = (text: string): void => void terminal.stderr.write(`${text}\n`);
+  const count = await restoreInto(flags.data, plan?.parts ?? [readDownload(target, flags)], {
+    ...plan?.bounds,
+    shards: flags.shards,
+    onProgress: (done) => progress.update(done, plan && Math.min(1, done / plan.count)),
+    onExpired: (name, points) => note(`${name}: left out ${plural(points, 'expired point')}`),
+    onGap: (name, version) => note(`warning: ${gapWarning(name, version)}`),
+    onIndex: (name) => note(`building index ${name}`),
+  });
+  progress.end();
+  report(terminal, { name: flags.data, count, timeMs: plan?.timeMs, wantedMs: flags.to });
+}
+
+interface Outcome {
+  readonly name: string;
+  readonly count: number;
+  /** The time that was reached, if it is known, and the time that was requested. */
+  readonly timeMs: number | undefined;
+  readonly wantedMs: number | undefined;
+}
+
+function report({ stdout, stderr }: Terminal, { name, count, timeMs, wantedMs }: Outcome): void {
+  if (timeMs !== undefined && wantedMs !== undefined && timeMs < wantedMs)
+    stderr.write(
+      `the backup does not have the changes from ${timeText(timeMs)} to ${timeText(wantedMs)}\n`,
+    );
+  stdout.write(
+    `${name}: ${plural(count, 'record')}${timeMs === undefined ? '' : `, as of ${timeText(timeMs)}`}\n`,
+  );
 }
 
 /** Reads a full backup in the server's stream format, as downloaded from the web console. */
-function fromFile(path: string, to: Date | undefined): Source {
-  if (to === undefined && path.endsWith('.jsonl')) return { streams: [createReadStream(path)] };
+function readDownload(path: string, { to }: RestoreFlags): AsyncIterable<Uint8Array> {
+  if (to === undefined && path.endsWith('.jsonl')) return createReadStream(path);
   throw themisError('INVALID_FIELD', {
     message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to`,
   });
 }
 
-function parseTime(text: string): Date {
-  const time = new Date(text);
-  if (!Number.isNaN(time.getTime())) return time;
+function parseTime(text: string): number {
+  const ms = Date.parse(text);
+  if (ms >= 0) return ms;
   throw new InvalidArgumentError('Give a date and time, for example 2026-12-17T18:00:00Z.');
 }

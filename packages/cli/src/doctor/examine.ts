@@ -1,12 +1,24 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import { checkHealth, type CheckedTopology, type HealthFinding } from '@themisdb/protocol';
+import {
+  checkHealth,
+  type BackupStatus,
+  type CheckedTopology,
+  type HealthFinding,
+} from '@themisdb/protocol';
 import type { Balance } from '../balance/balance-text.ts';
+import { durationText } from '../duration.ts';
 import { plural } from '../render/words.ts';
 
 export interface Finding extends Pick<HealthFinding, 'severity' | 'title' | 'advice'> {
-  readonly check: HealthFinding['check'] | 'MoveStuck' | 'HotShard' | 'EmptyShard';
+  readonly check:
+    | HealthFinding['check']
+    | 'MoveStuck'
+    | 'HotShard'
+    | 'EmptyShard'
+    | 'BackupTooOld'
+    | 'BackupFailing';
 }
 
 export interface Topology extends CheckedTopology {
@@ -30,6 +42,9 @@ const managerTimeoutMs = 10_000;
 export async function examine(client: ThemisClient): Promise<Examination> {
   const topology = await topologyOf(client);
   const findings: Finding[] = checkHealth(topology);
+  findings.push(
+    ...backupFindings(await client.request<BackupStatus>('GET', '/api/admin/backups/status')),
+  );
   let balance: Balance | undefined;
   // The manager is the leader of the first shard.
   if (topology.shards[0]!.leader !== null) {
@@ -59,6 +74,21 @@ async function topologyOf(client: ThemisClient): Promise<Topology> {
       return topology;
     await sleep(retryMs);
   }
+}
+
+function backupFindings({ last_ms, due_ms = Infinity, now_ms, failure }: BackupStatus): Finding[] {
+  const advice = failure?.message ?? 'Run "themisdb backup status" to see the jobs.';
+  if (now_ms > due_ms) {
+    const title =
+      last_ms === undefined
+        ? 'No scheduled backup has finished yet'
+        : `The newest backup is ${durationText(now_ms - last_ms)} old`;
+    return [{ check: 'BackupTooOld', severity: 'warning', title, advice }];
+  }
+  const title = 'The latest backup failed';
+  return failure === undefined
+    ? []
+    : [{ check: 'BackupFailing', severity: 'warning', title, advice }];
 }
 
 function balanceFindings(

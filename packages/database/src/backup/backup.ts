@@ -9,6 +9,9 @@
 // 4. Write all time series points, which the change log does not contain.
 // 5. Write the `$end` line. This is the commit point: restore rejects a part without it.
 //
+// The shards can share step 3 of a full part: each writes its documents as of the header's version, as a
+// piece of its own (see `documentsAsOf`).
+//
 // A backup writes nothing to the database, so a crash at any step leaves only an incomplete part.
 //
 // Invariants:
@@ -20,8 +23,10 @@
 
 import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
+import type { TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
+  tryTimestamp,
   type Change,
   type ChangesRequest,
   type ResumeToken,
@@ -33,11 +38,13 @@ import {
 import { mustNotBeAheadOfLog } from '../changes/changes.ts';
 import { indexSpecOf, specOf } from '../collections/declarations.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
 import type { Session } from '../session/session.ts';
 import {
   backupFormat,
   type BackedUpChange,
   type BackedUpCollection,
+  type BackupEnd,
   type BackupHead,
 } from './format.ts';
 
@@ -56,34 +63,154 @@ export async function* backUp(
   session: Session,
   after: ResumeToken | undefined,
 ): AsyncGenerator<string> {
-  for await (const piece of chunksOf(session, after)) {
-    yield piece;
-    // With cached records and a fast reader, this loop would otherwise never yield to the event loop.
-    await session.database.env.timers.yield();
+  const snapshot = await BackupSnapshot.open(session.database, { after });
+  try {
+    yield* snapshot.whole();
+  } finally {
+    snapshot.close();
   }
 }
 
-async function* chunksOf(session: Session, after: ResumeToken | undefined): AsyncGenerator<string> {
-  // B1: there must be no `await` between opening the snapshot and taking the token.
-  session.database.mustBeOpen();
-  const { store } = session.database;
-  if (after !== undefined) mustNotBeAheadOfLog(store, after);
-  // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
-  // collection grants.
-  const transaction = await store.beginSnapshot({ readOnly: true });
-  try {
-    const to = await store.changesEnd(transaction);
+export interface BackupOptions {
+  /** The `to` token of the previous part. Undefined for a full backup. */
+  readonly after?: ResumeToken | undefined;
+  /**
+   * Whether writes that a later drop or truncation has erased are recorded as a gap. By default, they require a
+   * full backup.
+   */
+  readonly acceptsGaps?: boolean | undefined;
+}
 
-    if (after !== undefined) await mustBeReplayable(store, after, to);
-    const collections = allCollections(transaction);
-    yield line({ $backup: headOf(store, transaction, { collections, after, to }) });
-    const count = yield* after === undefined
-      ? documentsOf(transaction, collections)
-      : changesOf(store, after, to);
-    const points = yield* pointsOf(transaction, collections);
-    yield line({ $end: { count: count + points } });
+/** The share of a full backup that one shard writes. */
+export interface DocumentsRequest {
+  /** The version in the backup's header. */
+  readonly version: string;
+  /** The ids of the collections in the header, in the same order. */
+  readonly collectionIds: readonly number[];
+  readonly ringRanges: readonly TokenRange[];
+}
+
+type Lines<Result = void> = AsyncGenerator<string, Result>;
+
+/** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
+export class BackupSnapshot {
+  readonly head: BackupHead;
+  readonly #database: OpenDatabase;
+  readonly #transaction: Transaction;
+  readonly #collections: readonly CollectionInfo[];
+  readonly #erased: Erasures;
+
+  private constructor(
+    database: OpenDatabase,
+    transaction: Transaction,
+    { erased, ...bounds }: HeadBounds & { readonly erased: Erasures },
+  ) {
+    this.#database = database;
+    this.#transaction = transaction;
+    this.#collections = allCollections(transaction);
+    this.#erased = erased;
+    this.head = headOf(database.store, transaction, bounds);
+  }
+
+  /** @throws The errors of `backUp`. */
+  static async open(
+    database: OpenDatabase,
+    { after, acceptsGaps = false }: BackupOptions,
+  ): Promise<BackupSnapshot> {
+    database.mustBeOpen();
+    const { store, env } = database;
+    if (after !== undefined) mustNotBeAheadOfLog(store, after);
+    const timeMs = env.clock.nowMs();
+    // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
+    // collection grants.
+    const transaction = await store.beginSnapshot({ readOnly: true });
+    try {
+      const to = await store.changesEnd(transaction);
+      const erased =
+        after === undefined ? new Map() : await findErasures(store, { after, to, acceptsGaps });
+      return new BackupSnapshot(database, transaction, { after, to, timeMs, erased });
+    } catch (error) {
+      transaction.rollback();
+      throw error;
+    }
+  }
+
+  /** The ids of the collections in the header, in the same order. */
+  get collectionIds(): readonly number[] {
+    return this.#collections.map(({ id }) => id);
+  }
+
+  /** Yields the whole part. */
+  whole({ omitsPoints = false }: { readonly omitsPoints?: boolean } = {}): Lines {
+    return asPiece(this.#database, this.#body(omitsPoints));
+  }
+
+  /** Yields the first piece of a divided part, which has only the header. */
+  *header(): Generator<string> {
+    yield line({ $backup: this.head }) + line({ $end: { count: 0 } });
+  }
+
+  /** Yields a piece with the documents in some ranges of the hash ring. */
+  documents(ringRanges: readonly TokenRange[]): Lines {
+    const lines = documentsOf(this.#transaction, this.#collections, ringRanges);
+    return asPiece(this.#database, lines);
+  }
+
+  /** Yields a piece with all time series points. */
+  points(): Lines {
+    return asPiece(this.#database, pointsOf(this.#transaction, this.#collections));
+  }
+
+  close(): void {
+    this.#transaction.rollback();
+  }
+
+  async *#body(omitsPoints: boolean): Lines<BackupEnd> {
+    const { from, to } = this.head;
+    yield line({ $backup: this.head });
+    const { count } = yield* from === undefined
+      ? documentsOf(this.#transaction, this.#collections)
+      : changesOf(this.#database.store, { after: from, upTo: to }, this.#erased);
+    if (omitsPoints) return { count };
+    const { count: points } = yield* pointsOf(this.#transaction, this.#collections);
+    return { count: count + points, points };
+  }
+}
+
+/**
+ * Yields the same piece as `BackupSnapshot.documents`, but on any node, by reading the history.
+ *
+ * @throws SNAPSHOT_TOO_OLD if the version is no longer retained, or a collection has since been dropped or truncated.
+ */
+export async function* documentsAsOf(
+  database: OpenDatabase,
+  { version, collectionIds, ringRanges }: DocumentsRequest,
+): Lines {
+  database.mustBeOpen();
+  const transaction = await database.store.beginSnapshot({ asOf: tryTimestamp(version)! });
+  try {
+    const collections = collectionIds.map((id) => {
+      const found = transaction.catalog.byId(id);
+      if (found !== undefined) return found;
+      throw themisError('SNAPSHOT_TOO_OLD', {
+        message: 'a collection was dropped during the backup',
+      });
+    });
+    yield* asPiece(database, documentsOf(transaction, collections, ringRanges));
   } finally {
     transaction.rollback();
+  }
+}
+
+/** Yields the lines, followed by the `$end` line. */
+async function* asPiece({ env }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
+  const withEnd = async function* (): Lines {
+    yield line({ $end: yield* lines });
+  };
+  for await (const chunk of withEnd()) {
+    yield chunk;
+    // With cached records and a fast reader, this loop would otherwise never yield to the event loop.
+    await env.timers.yield();
   }
 }
 
@@ -95,16 +222,15 @@ function allCollections({ catalog }: Transaction): readonly CollectionInfo[] {
   return catalog.namespaces().flatMap((namespace) => catalog.collections(namespace));
 }
 
-function headOf(
-  store: Store,
-  { catalog, readTimestamp }: Transaction,
-  parts: {
-    readonly collections: readonly CollectionInfo[];
-    readonly after: ResumeToken | undefined;
-    readonly to: ResumeToken;
-  },
-): BackupHead {
-  const { after, to } = parts;
+interface HeadBounds {
+  readonly after: ResumeToken | undefined;
+  readonly to: ResumeToken;
+  readonly timeMs: number;
+}
+
+function headOf(store: Store, transaction: Transaction, bounds: HeadBounds): BackupHead {
+  const { catalog, readTimestamp } = transaction;
+  const { after, to, timeMs } = bounds;
   const graphs = catalog.namespaces().flatMap((namespace) =>
     catalog.graphs(namespace).map(({ name, edgeDefinitions, orphanCollections }) => ({
       namespace,
@@ -119,7 +245,8 @@ function headOf(
     ...(after === undefined ? {} : { from: after }),
     to,
     version: formatTimestamp(readTimestamp),
-    collections: parts.collections.map((collection) => declarationOf(store, collection)),
+    timeMs,
+    collections: allCollections(transaction).map((collection) => declarationOf(store, collection)),
     graphs,
     analyzers: catalog.namespaces().flatMap((namespace) => catalog.analyzers(namespace)),
     colocated: catalog.namespaces().filter((namespace) => catalog.isColocated(namespace)),
@@ -138,25 +265,26 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
 async function* documentsOf(
   transaction: Transaction,
   collections: readonly CollectionInfo[],
-): AsyncGenerator<string, number> {
+  ringRanges?: readonly TokenRange[],
+): Lines<BackupEnd> {
   let count = 0;
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    for await (const batch of inSmallBatches(transaction.scan(collection))) {
+    for await (const batch of inSmallBatches(transaction.scan(collection, { ringRanges }))) {
       let piece = '';
       for (const record of batch) piece += line(withoutDerived(record.document()));
       count += batch.length;
       yield piece;
     }
   }
-  return count;
+  return { count };
 }
 
 async function* pointsOf(
   transaction: Transaction,
   collections: readonly CollectionInfo[],
-): AsyncGenerator<string, number> {
+): Lines<BackupEnd> {
   let count = 0;
   for (const [n, collection] of collections.entries()) {
     if (collection.model !== 'timeseries') continue;
@@ -171,14 +299,14 @@ async function* pointsOf(
       }
     }
   }
-  return count;
+  return { count, points: count };
 }
 
 /**
  * The document without derived attributes. `_key` comes first, which distinguishes documents from other
  * lines.
  */
-function withoutDerived(document: ValueObject): ValueObject {
+export function withoutDerived(document: ValueObject): Record<string, Value> {
   const out = makeObject();
   assert(document['_key'] !== undefined, 'B3: a backed-up document has no _key');
   out['_key'] = document['_key']!;
@@ -190,22 +318,42 @@ function withoutDerived(document: ValueObject): ValueObject {
 
 /**
  * The URN prefix of entities in time series collections. Changes to these entities are left out of a
- * backup, because every part of the backup contains all points anyway.
+ * backup, because points are backed up separately.
  */
 const series = 'urn:themis:timeseries:';
 
+/** The version of the last drop or truncation of each collection, by `namespace/name`. */
+type Erasures = ReadonlyMap<string, bigint>;
+
 async function* changesOf(
   store: Store & ChangeFeed,
-  after: ResumeToken,
-  upTo: ResumeToken,
-): AsyncGenerator<string, number> {
+  request: Pick<ChangesRequest, 'after' | 'upTo'>,
+  erased: Erasures,
+): Lines<BackupEnd> {
   let count = 0;
-  for await (const changes of pagesOf(store, { after, upTo })) {
-    if (changes.length > 0)
-      yield changes.map((change) => line({ $change: changeOf(change) })).join('');
-    count += changes.length;
+  const inGap = new Set<string>();
+  for await (const changes of pagesOf(store, request)) {
+    let chunk = '';
+    for (const change of changes) {
+      const { namespace, collection, timestamp, uuid } = change;
+      const name = `${namespace}/${collection}`;
+      if (uuid === undefined) inGap.delete(name);
+      else if (inGap.has(name)) continue;
+      const isErased = lacksDocument(change) && timestamp < (erased.get(name) ?? 0n);
+      if (isErased) inGap.add(name);
+      const $change: BackedUpChange = isErased
+        ? { namespace, collection, version: formatTimestamp(timestamp), operation: 'gap' }
+        : changeOf(change);
+      chunk += line({ $change });
+      count++;
+    }
+    if (chunk !== '') yield chunk;
   }
-  return count;
+  return { count };
+}
+
+function lacksDocument({ operation, document }: Change): boolean {
+  return (operation === 'insert' || operation === 'update') && document === undefined;
 }
 
 async function* pagesOf(
@@ -225,37 +373,40 @@ async function* pagesOf(
 }
 
 /**
- * Checks that the changes between `after` and `upTo` can still be replayed by a restore. The check runs
- * before the backup's header is written. Once the response has begun, it is too late to tell the client
- * to take a full backup instead.
+ * Finds the drops and truncations between `after` and `to`, and checks that a restore can replay the changes.
+ * The check runs before the backup's header is written. Once the response has begun, it is too late to tell the
+ * client to take a full backup instead.
  *
  * @throws CHANGES_TRIMMED
  */
-async function mustBeReplayable(
+async function findErasures(
   store: Store & ChangeFeed,
-  after: ResumeToken,
-  upTo: ResumeToken,
-): Promise<void> {
+  { after, to, acceptsGaps }: BackupOptions & { readonly to: ResumeToken },
+): Promise<Erasures> {
   const written = new Set<string>();
-  for await (const changes of pagesOf(store, { after, upTo, omitsDocuments: true })) {
-    for (const { namespace, collection, operation, uuid } of changes) {
+  const erased = new Map<string, bigint>();
+  for await (const changes of pagesOf(store, { after, upTo: to, omitsDocuments: true })) {
+    for (const { namespace, collection, operation, uuid, timestamp } of changes) {
       const name = `${namespace}/${collection}`;
       if (operation === 'insert' || operation === 'update') written.add(name);
+      if (uuid !== undefined) continue;
+      erased.set(name, timestamp);
       // Truncating or rewriting a collection also deletes the document versions that its earlier
       // changes refer to.
-      if (operation === 'rewrite' || (uuid === undefined && written.has(name)))
+      if (operation === 'rewrite' || (written.has(name) && acceptsGaps !== true))
         throw themisError('CHANGES_TRIMMED', {
           message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,
         });
     }
   }
+  return erased;
 }
 
 function changeOf(change: Change): BackedUpChange {
   const { namespace, collection, timestamp, operation, uuid, document } = change;
   assert(operation !== 'rewrite', 'a rewrite requires a full backup');
   const isWrite = operation === 'insert' || operation === 'update';
-  if (isWrite && document === undefined) {
+  if (lacksDocument(change)) {
     throw themisError('CHANGES_TRIMMED', {
       message: 'the changed documents are no longer kept: make a full backup',
     });

@@ -9,9 +9,10 @@ import type { AnalyzerInfo, CollectionSpec, GraphSpec, IndexSpec } from '@themis
  *   as in a full backup, `{"$end": …}`.
  *
  * A time series collection has `{"$points": BackedUpPoints}` lines instead of documents. Points are not
- * in the change log, so every part contains all of them.
+ * in the change log, so a part contains either all of them or none.
  *
- * A part without the `$end` line is truncated.
+ * A part may be divided into pieces, each with its own `$end` line. It is restored by concatenating them.
+ * A part or a piece without the `$end` line is truncated.
  */
 export const backupFormat = 1;
 
@@ -26,6 +27,8 @@ export interface BackupHead {
   readonly to: string;
   /** The last version in this part. */
   readonly version: string;
+  /** The server's clock when the snapshot was requested. Absent in older backups. */
+  readonly timeMs?: number;
   /** All collections that existed at `version`. */
   readonly collections: readonly BackedUpCollection[];
   readonly graphs: readonly (GraphSpec & { readonly namespace: string })[];
@@ -47,7 +50,11 @@ export interface BackedUpChange {
   readonly namespace: string;
   readonly collection: string;
   readonly version: string;
-  readonly operation: 'put' | 'remove' | 'truncate' | 'drop';
+  /**
+   * `gap`: this write and the collection's later ones are missing, up to its next `truncate` or `drop`, which
+   * deleted the documents before they were backed up.
+   */
+  readonly operation: 'put' | 'remove' | 'truncate' | 'drop' | 'gap';
   readonly uuid?: string | undefined;
   readonly document?: unknown;
 }
@@ -62,4 +69,6 @@ export interface BackedUpPoints {
 export interface BackupEnd {
   /** The number of documents, changes and points in the part. */
   readonly count: number;
+  /** The number of points among them. Absent if the points were left out, and in older backups. */
+  readonly points?: number | undefined;
 }

@@ -31,15 +31,15 @@ export class RestorePoints {
   }
 
   /**
-   * Begins a section with the time series points of one collection. If `isLater` is set, the section is newer than
-   * the restore target, and is skipped.
+   * Begins a section with the time series points of one collection. A section is skipped if it is newer than the
+   * restore target, or if a later one replaces it.
    */
   begin(
     declared: BackedUpCollection,
-    { replacesAll, isLater }: { readonly replacesAll: boolean; readonly isLater: boolean },
+    { replacesAll, isSkipped }: { readonly replacesAll: boolean; readonly isSkipped: boolean },
   ): void {
-    this.#isSkipping = isLater;
-    if (!isLater) this.#sections.push({ declared, replacesAll, series: [] });
+    this.#isSkipping = isSkipped;
+    if (!isSkipped) this.#sections.push({ declared, replacesAll, series: [] });
   }
 
   add({ tags, times, values }: BackedUpPoints): void {

@@ -64,6 +64,19 @@ const dollar = 0x24;
 export interface RestoreOptions {
   /** The last version to restore; later changes are skipped. */
   readonly upTo?: string | undefined;
+  /** Restores only one namespace, or one collection of it. */
+  readonly only?:
+    { readonly namespace: string; readonly collection?: string | undefined } | undefined;
+  /** The version of the part whose time series points are wanted. Those of earlier parts are skipped. */
+  readonly pointsVersion?: string | undefined;
+  /** Called for each collection whose writes from `version` on are missing; see `BackedUpChange`. */
+  readonly onGap?: ((collection: string, version: string) => void) | undefined;
+  /** Called for each foreign key that is left out, because the collection that it refers to is not restored. */
+  readonly onForeignKeyOmitted?: ((collection: string, column: string) => void) | undefined;
+  /** Decides whether an index is built. Default: all are. */
+  readonly buildsIndex?: ((collection: CollectionInfo, index: IndexSpec) => boolean) | undefined;
+  /** Called for each replayed drop of a collection. */
+  readonly onDrop?: ((collection: string, version: string) => void) | undefined;
   /** Called with the number of documents and changes written so far. */
   readonly onProgress?: ((count: number) => void) | undefined;
   /** Called for each collection with points that have expired since the backup, and are left out. */
@@ -82,7 +95,14 @@ export interface RestoreOptions {
 export class Restore implements NdjsonSink {
   readonly #database: OpenDatabase;
   readonly #options: RestoreOptions;
+  /** The header of the current part, without the objects that `only` excludes. */
   #head: BackupHead | undefined;
+  /** All collections of the current part, to which its `$collection` lines refer. */
+  #listed: readonly BackedUpCollection[] = [];
+  /** Whether the documents or points that are being read belong to an excluded collection. */
+  #isSkipping = false;
+  /** The version from which the writes to a collection are missing, by `namespace/name`. */
+  readonly #gaps = new Map<string, string>();
   /**
    * The header of the last backup part that ends at or before the point in time being restored (`upTo`).
    */
@@ -110,8 +130,9 @@ export class Restore implements NdjsonSink {
    */
   async read(part: AsyncIterable<Uint8Array>): Promise<void> {
     const chunks = part[Symbol.asyncIterator]();
-    const { head, rest } = await readHead(chunks);
-    this.#head = head;
+    const { head: complete, rest } = await readHead(chunks);
+    const head = (this.#head = selected(complete, this.#options.only));
+    this.#listed = complete.collections;
     this.#end = undefined;
     const { upTo = head.version } = this.#options;
     const isWhole = head.kind === 'full' || head.version <= upTo;
@@ -154,8 +175,10 @@ export class Restore implements NdjsonSink {
       for (const index of indexes) {
         // A TTL index that was created after `upTo` would remove the entities that are being recovered.
         if (index.type === 'ttl' && earlier?.includes(JSON.stringify(index)) !== true) continue;
+        const collection = this.#find(namespace, spec.name)!;
+        if (this.#options.buildsIndex?.(collection, index) === false) continue;
         onIndex?.(`${spec.name}.${index.name}`);
-        await this.#createIndex(this.#find(namespace, spec.name)!, index);
+        await this.#createIndex(collection, index);
       }
     }
     // Foreign keys need the unique indexes of their targets.
@@ -166,6 +189,7 @@ export class Restore implements NdjsonSink {
         this.#earlier !== this.#head && names.some((name) => !this.#find(namespace, name));
       if (!isLater) await store.createGraph(namespace, spec, { isRestored: true });
     }
+    for (const [name, version] of this.#gaps) this.#options.onGap?.(name, version);
     return this.#count;
   }
 
@@ -223,9 +247,11 @@ export class Restore implements NdjsonSink {
       columns,
       // Earlier releases allowed dropping a collection that a foreign key referred to. Omit such
       // foreign keys.
-      foreignKeys: foreignKeys?.filter((key) =>
-        hasTarget(store.catalog(), { from: collection, key }),
-      ),
+      foreignKeys: foreignKeys?.filter((key) => {
+        const isKept = hasTarget(store.catalog(), { from: collection, key });
+        if (!isKept) this.#options.onForeignKeyOmitted?.(nameOf(collection), key.column);
+        return isKept;
+      }),
       ...(isSameRing && { encryption: withRotationInProgress(encryption) }),
     };
     if (Object.values(wanted).some((each) => each !== undefined))
@@ -252,13 +278,14 @@ export class Restore implements NdjsonSink {
 
   /** Passes documents to the importer as raw bytes. */
   take(line: number, bytes: Uint8Array, start: number, end: number): boolean {
-    if (this.#importer === undefined || bytes[start + 2] === dollar) return false;
-    return this.#importer.take(line, bytes, start, end);
+    if (bytes[start + 2] === dollar) return false;
+    return this.#isSkipping || (this.#importer?.take(line, bytes, start, end) ?? false);
   }
 
   add(entry: NdjsonLine): void {
     if ('error' in entry) throw damaged(`line ${entry.line} cannot be read`, entry.error);
     const value = entry.value as Record<string, unknown>;
+    if (this.#isSkipping && ('_key' in value || '$points' in value)) return;
     if ('_key' in value && this.#importer !== undefined) this.#importer.add(entry);
     else if ('$change' in value) this.#changes.push(value['$change'] as BackedUpChange);
     else if ('$end' in value) this.#end = value['$end'] as BackupEnd;
@@ -270,11 +297,15 @@ export class Restore implements NdjsonSink {
   #beginCollection(n: number): void {
     this.#endCollection();
     const { store, env } = this.#database;
-    const declared = this.#head?.collections[n];
+    const declared = this.#listed[n];
+    this.#isSkipping = declared !== undefined && !this.#head!.collections.includes(declared);
+    if (this.#isSkipping) return;
     if (declared?.spec.model === 'timeseries') {
       // Each incremental part contains all points as of its end.
       const replacesAll = this.#head!.kind === 'changes';
-      this.#points.begin(declared, { replacesAll, isLater: this.#head !== this.#earlier });
+      const isSuperseded = this.#head!.version < (this.#options.pointsVersion ?? '');
+      const isSkipped = isSuperseded || this.#head !== this.#earlier;
+      this.#points.begin(declared, { replacesAll, isSkipped });
       return;
     }
     const collection = declared && this.#find(declared.namespace, declared.spec.name);
@@ -332,9 +363,12 @@ export class Restore implements NdjsonSink {
       assert(change.version <= (this.#options.upTo ?? change.version), 'R2: a change is past upTo');
       const { namespace, collection: name, operation } = change;
       let collection = this.#find(namespace, name);
+      const id = nameOf({ namespace, name });
       if (operation === 'drop' || operation === 'truncate') {
         await flush();
+        this.#gaps.delete(id);
         if (collection === undefined) continue;
+        if (operation === 'drop') this.#options.onDrop?.(id, change.version);
         await (operation === 'drop'
           ? store.dropCollection(collection)
           : store.truncateCollection(collection));
@@ -346,7 +380,9 @@ export class Restore implements NdjsonSink {
       // Changes of a collection that was dropped later are skipped.
       if (collection === undefined && declared !== undefined)
         collection = await this.#declare(declared);
-      if (collection !== undefined) gathered.push(change);
+      if (collection === undefined) continue;
+      if (operation === 'gap') this.#gaps.set(id, change.version);
+      else gathered.push(change);
     }
     await flush();
   }
@@ -398,6 +434,21 @@ function nameOf({
   readonly name: string;
 }): string {
   return `${namespace}/${name}`;
+}
+
+function selected(head: BackupHead, only: RestoreOptions['only']): BackupHead {
+  if (only === undefined) return head;
+  const { namespace, collection } = only;
+  const isInside = (each: { readonly namespace: string }): boolean => each.namespace === namespace;
+  return {
+    ...head,
+    collections: head.collections.filter(
+      (each) => isInside(each) && each.spec.name === (collection ?? each.spec.name),
+    ),
+    graphs: collection === undefined ? head.graphs.filter(isInside) : [],
+    analyzers: collection === undefined ? (head.analyzers ?? []).filter(isInside) : [],
+    colocated: (head.colocated ?? []).filter((each) => each === namespace),
+  };
 }
 
 function lastOfEach<T>(items: readonly T[], idOf: (item: T) => string): T[] {

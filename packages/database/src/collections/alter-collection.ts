@@ -56,6 +56,7 @@ export class Alteration {
       if (rewrites)
         await this.#scan(this.#old, (transaction, rows) => this.#copy(transaction, rows, target));
       if (needsCheck) await this.#check(target);
+      if (rewrites) await database.beforeErasure?.();
     };
     return database.store.migrateCollection(this.#old, {
       spec,

@@ -126,6 +126,7 @@ export class Collections {
   /** Drops all graphs, collections and analyzers of the namespace, atomically. @throws NAMESPACE_NOT_FOUND */
   async dropAll(): Promise<void> {
     const { database, namespace } = this.#beginChange();
+    await database.beforeErasure?.();
     await database.store.dropNamespace(namespace);
   }
 
@@ -140,12 +141,14 @@ export class Collections {
   }
 
   async drop(name: string): Promise<void> {
-    await this.#beginChange().database.store.dropCollection(this.get(name));
+    const collection = await this.#beginErasure(name);
+    await this.#store.dropCollection(collection);
   }
 
   /** Removes all entities but keeps the indexes. */
   async truncate(name: string): Promise<void> {
-    await this.#beginChange().database.store.truncateCollection(this.get(name));
+    const collection = await this.#beginErasure(name);
+    await this.#store.truncateCollection(collection);
   }
 
   /**
@@ -188,6 +191,13 @@ export class Collections {
   get #store(): Store {
     this.#session.database.mustBeOpen();
     return this.#session.database.store;
+  }
+
+  async #beginErasure(name: string): Promise<CollectionInfo> {
+    const { database } = this.#beginChange();
+    const collection = this.get(name);
+    await database.beforeErasure?.();
+    return collection;
   }
 
   #beginChange(): Session {

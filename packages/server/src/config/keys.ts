@@ -134,6 +134,23 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: '',
     summary: 'File with the value of the Authorization header for `audit.url`.',
   },
+  'backup.target': {
+    type: 'text',
+    default: '',
+    summary:
+      'Where the cluster stores its backups: a folder that all nodes share, or `s3://bucket/prefix`, optionally with `?region=…&endpoint=…`.',
+  },
+  'backup.passphraseFile': {
+    type: 'text',
+    default: '',
+    summary: 'Private file with the passphrase that encrypts the backups in `backup.target`.',
+  },
+  'backup.credentialsFile': {
+    type: 'text',
+    default: '',
+    summary:
+      'Private file with the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, which is read for every backup. Without it, the environment variables of these names are used.',
+  },
   logLevel: {
     type: 'choice',
     default: 'info',
@@ -531,8 +548,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
 };
 
 export type ConfigName =
-  | Exclude<keyof ServerConfig, 'oidc' | 'audit' | 'limits' | 'query' | 'cluster' | 'store'>
+  | Exclude<
+      keyof ServerConfig,
+      'oidc' | 'audit' | 'backup' | 'limits' | 'query' | 'cluster' | 'store'
+    >
   | `audit.${keyof ServerConfig['audit']}`
+  | `backup.${keyof ServerConfig['backup']}`
   | `oidc.${keyof OidcConfig}`
   | `limits.${keyof ServerLimits}`
   | `query.${keyof ServerQueryLimits}`

@@ -36,6 +36,7 @@ export interface ServerConfig {
   readonly origins: readonly string[];
   readonly oidc: OidcConfig;
   readonly audit: { readonly url: string; readonly authorizationFile: string };
+  readonly backup: BackupConfig;
   /** The certificate folder; empty if the server runs without TLS. */
   readonly certs: string;
   /**
@@ -57,6 +58,13 @@ export interface OidcConfig {
   readonly audience: string;
   readonly nameClaim: string;
   readonly require: readonly string[];
+}
+
+/** The location of backups, and the secrets for it. Each setting is empty if it is not given. */
+export interface BackupConfig {
+  readonly target: string;
+  readonly passphraseFile: string;
+  readonly credentialsFile: string;
 }
 
 export interface StoreConfig {

@@ -35,6 +35,8 @@ import {
 import { themisError, version } from '@themisdb/protocol';
 import type { ReplicaStatus } from '@themisdb/replication';
 import { openClock } from './open-clock.ts';
+import { BackupService } from '../backup/jobs/backup-service.ts';
+import { openRepository } from '../backup/repository/open-repository.ts';
 import { checkCluster } from '../config/cluster.ts';
 import { readEncryptionKeys } from '../config/encryption-keys.ts';
 import { isSafeUrl } from '../config/external-urls.ts';
@@ -68,6 +70,7 @@ import { keepLoginsAlive } from './keep-logins-alive.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
+import { removeScratchDatabase, withScratchDatabase } from './storage/restore.ts';
 import { envOf, openData, type OpenDataOptions } from './storage/open.ts';
 
 export interface NodeOptions extends Pick<
@@ -208,6 +211,8 @@ export class DatabaseNode {
       if (broken !== undefined) onBrokenInvariant(broken);
     };
     const external = externalMetadata(settings);
+    // Refuse a mistyped target or a missing secret now, rather than at the first backup.
+    if (settings.backup.target !== '') openRepository(settings.backup, { variables: process.env });
     const copy = settings.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
     const certificates = CertificateFolder.of(settings, env);
     const config = withGrownCluster(settings, copy.state, certificates?.current.identity.cluster);
@@ -250,6 +255,7 @@ export class DatabaseNode {
         onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
       });
 
+      if (config.backup.target !== '') await removeScratchDatabase(config);
       const audit =
         config.engine === 'memory'
           ? await AuditLog.on(new MemoryFile().open, data.env)
@@ -343,6 +349,7 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#listener.idle();
+    await this.#services.backups.close();
     await this.#services.growth.close();
     this.#services.access.close();
     this.#services.keyChanges.close();
@@ -463,6 +470,7 @@ function makeServices(
 
     onFailure: (error) => failedInBackground(env, error, onBrokenInvariant),
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
+    beforeErasure: config.backup.target === '' ? undefined : () => backups.flush(),
   });
   const access = new AuthState({
     loginIdleMs: limits.loginIdleMs,
@@ -488,6 +496,26 @@ function makeServices(
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
+  const backups: BackupService = new BackupService({
+    env,
+    config: config.backup,
+    cluster,
+    database,
+    users: access.store,
+    shardMap: () => data.shardMap,
+    withScratch: (work) => withScratchDatabase(config, work),
+    onBackup: ({ id, result, created_ms }) =>
+      audit.count('BACKUP_COMPLETED', {
+        who: `job ${id}`,
+        kind: result?.kind === 'full' ? 'full' : 'changes',
+        bytes: result?.bytes,
+        duration_ms: Math.round(env.clock.nowMs() - created_ms),
+      }),
+    onBug(error) {
+      const broken = brokenInvariant(error);
+      if (broken !== undefined) onBrokenInvariant(broken);
+    },
+  });
   const metrics = new ServerMetrics();
   if (given.certificates !== undefined) {
     metrics.watchCertificates({
@@ -501,7 +529,13 @@ function makeServices(
   metrics.watchShardCalls(given.shards);
   const disk = config.engine === 'memory' ? undefined : new DiskGauge(config.data);
   void disk?.refresh();
-  metrics.watchOperations({ data, cluster, disk, statements });
+  metrics.watchOperations({
+    data,
+    cluster,
+    disk,
+    statements,
+    backupStatus: () => backups.status(),
+  });
   const auditForwarder = config.audit.url
     ? new AuditForwarder(audit, env, {
         ...config.audit,
@@ -542,6 +576,7 @@ function makeServices(
       firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
     }),
     keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
+    backups,
     signedRequests,
     isAllowed,
     audit,

@@ -1,4 +1,5 @@
 import { auditEvents, type AuditLog, type AuthState } from '@themisdb/auth';
+import type { BackupStatus } from '@themisdb/protocol';
 import type { Clock } from '@themisdb/base';
 import type { Cluster, ShardAccess } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
@@ -53,6 +54,8 @@ export class ServerMetrics {
   inFlight = 0;
   /** The wall clock when this node last sent a backup to its end. */
   lastBackupMs: number | undefined;
+  #backups: BackupStatus | undefined;
+  #askBackups: (() => Promise<BackupStatus>) | undefined;
 
   constructor() {
     this.registry.gauge(
@@ -87,6 +90,8 @@ export class ServerMetrics {
   async scrape({ withNames }: { readonly withNames: boolean }): Promise<string> {
     this.#isCompactionPending = (await this.#askEngine?.()) ?? false;
     await this.#updateSizes?.();
+    // A failed replica cannot be read, and the other metrics are then needed most.
+    this.#backups = await this.#askBackups?.().catch(() => this.#backups);
     return this.registry.text() + (withNames ? this.#named.text() : '');
   }
 
@@ -96,8 +101,10 @@ export class ServerMetrics {
     readonly cluster: Cluster;
     readonly disk: DiskGauge | undefined;
     readonly statements: StatementStatistics;
+    readonly backupStatus: () => Promise<BackupStatus>;
   }): void {
     const { registry } = this;
+    this.#askBackups = parts.backupStatus;
     const { data, cluster, disk, statements } = parts;
     this.#updateSizes = watchSizes({ registry, named: this.#named }, data, disk);
     watchAvailability(registry, data.shards, cluster);
@@ -113,8 +120,18 @@ export class ServerMetrics {
     );
     registry.gauge(
       'themis_backup_last_success_timestamp_seconds',
-      'When this node last sent a complete backup, in seconds since 1970. Absent if it has sent none since its start.',
-      () => this.lastBackupMs && this.lastBackupMs / 1000,
+      'The time of the newest backup that the cluster has stored or this node has sent, in seconds since 1970. Absent if there is none.',
+      () => Math.max(this.lastBackupMs ?? 0, this.#backups?.last_ms ?? 0) / 1000 || undefined,
+    );
+    registry.gauge(
+      'themis_backup_due_timestamp_seconds',
+      'When the newest backup becomes too old for the schedule, in seconds since 1970. Absent without a schedule.',
+      () => this.#backups?.due_ms && this.#backups.due_ms / 1000,
+    );
+    registry.gauge(
+      'themis_backup_failing',
+      'Whether the latest backup of the cluster failed (1) or not (0).',
+      () => Number(this.#backups?.failure !== undefined),
     );
   }
 

@@ -1,7 +1,7 @@
 import { compareBytes, prefixEnd } from '@themisdb/base';
 import { tokensEnd, type TokenRange } from '@themisdb/sharding';
 import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
-import { ownerBytes, ownerOf, space, spaceOf, type KeyText } from './keys.ts';
+import { ownerBytes, ownerOf, rangeOf, space, spaceOf, type KeyText } from './keys.ts';
 
 /**
  * The placeholder shard number in the keys of a transaction that may span shards. It is replaced by the real
@@ -124,3 +124,12 @@ const orderedByToken: ReadonlySet<number> = new Set([
   space.series,
   space.placed,
 ]);
+
+/** Returns the range of the keys that consist of `prefix`, a ring token in the given range, and any suffix. */
+export function keysInRingRange(
+  prefix: Uint8Array,
+  { start, end }: TokenRange,
+): { readonly gte: Uint8Array; readonly lt: Uint8Array } {
+  const lt = end === tokensEnd ? rangeOf(prefix).lt : withToken(prefix, end);
+  return { gte: withToken(prefix, start), lt };
+}

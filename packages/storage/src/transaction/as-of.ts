@@ -6,6 +6,7 @@ import type { ScanRequest, StoredRecord, Timestamp } from '../contract/transacti
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { rangeOf, recordKeyBytes, space } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
+import { keysInRingRange } from '../format/ring-keys.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { TransactionState } from './state.ts';
 
@@ -64,27 +65,28 @@ export async function* scanRecords(
   const { engine, keys } = state.context;
   const readTimestamp = mustHaveHistory(state, collection);
   const options = { snapshot: state.snapshot(), batchEntries: request.batchRows };
-  const current = new Cursor(
-    engine.scan(rangeOf(keys.owned(space.record, collection.id)), options),
-  );
-  const history = new Cursor(
-    engine.scan(rangeOf(keys.owned(space.history, collection.id)), options),
-  );
   let left = request.limit ?? Infinity;
   let rows: StoredRecord[] = [];
   const batchRows = request.batchRows ?? 512;
-  while (left > 0) {
-    const found = await nextVersion(current, history, readTimestamp);
-    if (found === undefined) break;
-    if (found.value === undefined) continue;
-    rows.push(new CommittedRecord(collection, found.key, found.value));
-    left--;
-    if (rows.length < batchRows) continue;
-    yield rows;
-    rows = [];
+  for (const ringRange of request.ringRanges ?? [undefined]) {
+    const [current, history] = [space.record, space.history].map((of) => {
+      const prefix = keys.owned(of, collection.id);
+      const range = ringRange === undefined ? rangeOf(prefix) : keysInRingRange(prefix, ringRange);
+      return new Cursor(engine.scan(range, options));
+    }) as [Cursor, Cursor];
+    while (left > 0) {
+      const found = await nextVersion(current, history, readTimestamp);
+      if (found === undefined) break;
+      if (found.value === undefined) continue;
+      rows.push(new CommittedRecord(collection, found.key, found.value));
+      left--;
+      if (rows.length < batchRows) continue;
+      yield rows;
+      rows = [];
+    }
+    await current.close();
+    await history.close();
   }
-  await current.close();
-  await history.close();
   if (rows.length > 0) yield rows;
 }
 

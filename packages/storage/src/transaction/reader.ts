@@ -1,13 +1,13 @@
 import { assert, compareBytes, concatBytes, type Value } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { tokensEnd, type TokenRange } from '@themisdb/sharding';
+import { type TokenRange } from '@themisdb/sharding';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
 import { decodeCount } from '../format/counters.ts';
 import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
 import { CommittedRecord, type AnyRecord } from '../format/record.ts';
-import { withToken } from '../format/ring-keys.ts';
+import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
 import { rowsAtFirst } from '../mvcc/page-cache.ts';
@@ -99,9 +99,8 @@ async function* scanRingRanges(
 ): AsyncIterableIterator<StoredRecord[]> {
   const prefix = state.context.keys.owned(space.record, collection.id);
   let { limit } = request;
-  for (const { start, end } of request.reverse === true ? ringRanges.toReversed() : ringRanges) {
-    const lt = end === tokensEnd ? rangeOf(prefix).lt : withToken(prefix, end);
-    const range = { gte: withToken(prefix, start), lt };
+  for (const ringRange of request.reverse === true ? ringRanges.toReversed() : ringRanges) {
+    const range = keysInRingRange(prefix, ringRange);
     for await (const rows of scanRecordRange(state, collection, range, { ...request, limit })) {
       if (limit !== undefined) limit -= rows.length;
       yield rows;

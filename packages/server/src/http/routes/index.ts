@@ -6,6 +6,7 @@ import { rebalanceRoutes } from './admin/rebalance.ts';
 import { auditRoutes } from './admin/audit.ts';
 import { verifyRoutes } from './admin/verify.ts';
 import { auditSearchRoutes } from './admin/audit-search.ts';
+import { backupJobRoutes } from './admin/backup-jobs.ts';
 import { backupRoutes } from './admin/backup.ts';
 import { batchRoutes } from './data/batch.ts';
 import { certificateListRoutes } from './auth/certificate-list.ts';
@@ -82,6 +83,7 @@ export const routes: readonly Route[] = [
   ...encryptionRoutes,
   ...verifyRoutes,
   ...backupRoutes,
+  ...backupJobRoutes,
   ...healthRoutes,
   ...metricsHistoryRoutes,
   ...welcomeRoutes,

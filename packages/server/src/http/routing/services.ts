@@ -10,6 +10,7 @@ import type { Env, InvariantError, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
+import type { BackupService } from '../../backup/jobs/backup-service.ts';
 import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
@@ -44,6 +45,7 @@ export interface Services {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
+  readonly backups: BackupService;
   readonly audit: AuditLog;
   /** Undefined without `audit.url`. */
   readonly auditForwarder: AuditForwarder | undefined;

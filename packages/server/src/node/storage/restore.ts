@@ -1,8 +1,12 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { silentLog, type Env } from '@themisdb/base';
-import { Restore, type RestoreOptions } from '@themisdb/database';
+import { Restore, type OpenDatabase, type RestoreOptions } from '@themisdb/database';
 import { restoreRules } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
+import { readEncryptionKeys } from '../../config/encryption-keys.ts';
+import { memoryBytesMin } from '../../config/memory.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 import { embedded, envOf, openData } from './open.ts';
 import { whileRestoring } from './restore-marker.ts';
 
@@ -48,6 +52,42 @@ async function restoreOn(
   } finally {
     await database.close();
   }
+}
+
+const scratchFolder = 'restore';
+
+/** Runs `work` on an empty database without collection rules in the node's data folder, and deletes it afterwards. */
+export async function withScratchDatabase<Result>(
+  config: ServerConfig,
+  work: (scratch: OpenDatabase) => Promise<Result>,
+): Promise<Result> {
+  const { engine } = config;
+  const folder = join(config.data, scratchFolder);
+  await removeScratchDatabase(config);
+  try {
+    const scratch = embedded(
+      await openData(folder, {
+        engine,
+        memoryBytes: memoryBytesMin,
+        log: silentLog,
+        isRestoring: true,
+        rules: restoreRules,
+        rootKeys: readEncryptionKeys(config),
+      }),
+    );
+    try {
+      return await work(scratch);
+    } finally {
+      await scratch.close();
+    }
+  } finally {
+    await removeScratchDatabase(config);
+  }
+}
+
+/** Removes the scratch database, which a crash may have left behind. The caller must hold the data folder's lock. */
+export async function removeScratchDatabase({ engine, data }: ServerConfig): Promise<void> {
+  if (engine !== 'memory') await rm(join(data, scratchFolder), { recursive: true, force: true });
 }
 
 async function mustBeEmpty(folder: string): Promise<void> {

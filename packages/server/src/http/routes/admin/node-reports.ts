@@ -8,7 +8,15 @@ import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-s
 import type { Services } from '../../routing/services.ts';
 
 const request = z.object({
-  report: z.enum(['sizes', 'statements', 'slowQueries', 'resetStatements', 'diagnostics']),
+  report: z.enum([
+    'sizes',
+    'statements',
+    'slowQueries',
+    'resetStatements',
+    'diagnostics',
+    'backupPiece',
+  ]),
+  piece: z.unknown().optional(),
   namespace: z.string().default('*'),
   shards: z.array(z.int()).default([]),
 });
@@ -18,6 +26,8 @@ interface ReportArguments {
   readonly namespace: string;
   /** The shards whose collections the node is to measure. */
   readonly shards: readonly number[];
+  /** The piece of a full backup that the node is to write. */
+  readonly piece?: unknown;
 }
 
 interface Reports {
@@ -26,6 +36,7 @@ interface Reports {
   readonly slowQueries: readonly SlowQueryBody[];
   readonly resetStatements: true;
   readonly diagnostics: object;
+  readonly backupPiece: object;
 }
 
 const hourMs = 3_600_000;
@@ -60,6 +71,7 @@ const reports: {
     await statements.save();
     return true as const;
   },
+  backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   diagnostics: async ({ cluster, config, metrics, metricsHistory, recentLog }) => ({
     id: cluster.nodes.nodeId,
     runtime: {

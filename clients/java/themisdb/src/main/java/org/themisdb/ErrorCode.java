@@ -501,6 +501,21 @@ public enum ErrorCode {
   /** Part of the backup is corrupt. Restore from another copy. */
   BACKUP_CORRUPT(ErrorKind.CORRUPTION, false),
 
+  /** The backup target has no backup, or none from before the requested time. */
+  BACKUP_NOT_FOUND(ErrorKind.NOT_FOUND, false),
+
+  /**
+   * The passphrase of a backup is wrong or missing, or one was given for a backup that is not
+   * encrypted.
+   */
+  BACKUP_KEY_MISMATCH(ErrorKind.INVALID, false),
+
+  /**
+   * The folder or S3 bucket for backups cannot be used. details.reason is denied, full,
+   * unavailable or invalid.
+   */
+  BACKUP_TARGET_FAILED(ErrorKind.UNAVAILABLE, false),
+
   /** A setting has an invalid value. The message says where it was set. */
   CONFIG_INVALID(ErrorKind.INVALID, false),
 

@@ -1,0 +1,44 @@
+import { hasCode } from '@themisdb/base';
+import type { ThemisClient } from '@themisdb/client';
+import type { BackupRepository, Manifest } from '@themisdb/server';
+import { Progress } from '../render/progress.ts';
+import { progressSink, type Terminal } from '../terminal.ts';
+
+export interface DownloadDeps {
+  readonly client: ThemisClient;
+  readonly repository: BackupRepository;
+  readonly terminal: Terminal;
+}
+
+/** Streams a backup from the server through this process into a target. It is incremental if that is possible. */
+export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promise<Manifest> {
+  const previous = isFull ? undefined : await deps.repository.lastOf(undefined);
+  try {
+    return await download(deps, previous);
+  } catch (error) {
+    if (previous === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
+    deps.terminal.stderr.write(
+      'The changes since the last backup are no longer retained; taking a full backup.\n',
+    );
+    return download(deps, undefined);
+  }
+}
+
+async function download(
+  { client, repository, terminal }: DownloadDeps,
+  previous: Manifest | undefined,
+): Promise<Manifest> {
+  const { peekHead } = await import('@themisdb/server');
+  const { head, lines } = await peekHead(client.backup({ after: previous?.to }));
+  const expected = head.collections.reduce((sum, { count }) => sum + count, 0);
+  const progress = new Progress(progressSink(terminal), 'documents');
+  let count = 0;
+  const onLines = (more: number): void => {
+    count += more;
+    progress.update(count, previous === undefined ? Math.min(1, count / expected) : undefined);
+  };
+  const writer = await repository.begin(head, previous);
+  const written = await writer.write(head.kind, lines, { onLines });
+  progress.end();
+  return writer.commit(head, [written]);
+}

@@ -1,0 +1,124 @@
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ThemisClient } from '@themisdb/client';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestCli, type Run, type TestCli } from '../testing/cli.ts';
+
+// These tests schedule backups, lose data by mistake, and restore it into the running server.
+
+const folder = mkdtempSync(join(tmpdir(), 'themis-restore-'));
+const target = join(folder, 'backups');
+const patiently = { timeout: 60_000 };
+let cli: TestCli;
+let client: ThemisClient;
+
+const run = (line: string): Promise<Run> => cli.run(line.split(' '));
+const rows = (query: string, namespace = 'default'): Promise<unknown[]> =>
+  client.namespace(namespace).query(query).all();
+
+beforeAll(async () => {
+  const keys = join(folder, 'keys');
+  writeFileSync(keys, `${Buffer.alloc(32, 7).toString('base64')}\n`, { mode: 0o600 });
+  cli = await startTestCli({
+    'backup-target': target,
+    'cluster-shards': 2,
+    'encryption-keys': keys,
+  });
+  client = new ThemisClient({ url: cli.url });
+  const create = (json: object): Promise<unknown> =>
+    client.request('POST', '/collections', { json });
+  await create({ name: 'people', encryption: { fields: { email: ['equality'] } } });
+  await client.collection('people').createIndex({ fields: ['email'], unique: true });
+  await create({
+    name: 'orders',
+    model: 'relational',
+    columns: [
+      { name: 'buyer', type: 'string' },
+      { name: 'net', type: 'int' },
+      { name: 'gross', type: 'int', generated: 'net * 2' },
+    ],
+    foreignKeys: [{ column: 'buyer', references: { collection: 'people' } }],
+  });
+  await client.collection('orders').createIndex({ type: 'text', fields: ['buyer'] });
+  await create({ name: 'cpu', model: 'timeseries' });
+  await rows('INSERT { _key: "ada", email: "ada@x" } INTO people');
+  await rows('INSERT { _key: "1", buyer: "ada", net: 1 } INTO orders');
+});
+afterAll(async () => {
+  await client.close();
+  await cli.stop();
+  rmSync(folder, { recursive: true });
+});
+
+test('a dropped collection is restored with the writes that preceded the drop', async () => {
+  expect((await run('backup schedule --every 1h')).out).toContain(
+    'every 1h, a full backup every 1d, kept for 7d',
+  );
+  await expect
+    .poll(async () => (await run('backup status')).out, patiently)
+    .toMatch(/backup .* done/);
+  await rows('INSERT { _key: "2", buyer: "ada", net: 2 } INTO orders');
+  await client.tsPut({ collection: 'cpu', series: [{ tags: {}, times: [1000], values: [7] }] });
+  expect((await run('restore --collection orders')).err).toContain('COLLECTION_EXISTS');
+  await client.collection('orders').drop();
+
+  const [, before] = /restore it with --to (\S+Z)/.exec(
+    (await run('restore --collection orders')).err,
+  )!;
+  const { out, err } = await run(`restore --collection orders --to ${before}`);
+  expect([out, err]).toEqual([
+    `orders: 2 records, as of ${before}\n`,
+    expect.stringContaining('left out the foreign key'),
+  ]);
+  expect(await rows('FOR o IN orders SORT o.net RETURN o.gross')).toEqual([2, 4]);
+
+  expect((await run(`restore --namespace default --as shop --to ${before}`)).code).toBe(0);
+  expect(await rows('FOR p IN people FILTER p.email == "ada@x" RETURN p.email', 'shop')).toEqual([
+    'ada@x',
+  ]);
+  expect(await client.namespace('shop').request('GET', '/collections/orders')).toMatchObject({
+    indexes: expect.arrayContaining([expect.objectContaining({ type: 'text' })]),
+  });
+  expect(await rows('FOR p IN cpu RETURN p.value', 'shop')).toEqual([7]);
+  await expect(rows('INSERT { email: "ada@x" } INTO people', 'shop')).rejects.toMatchObject({
+    code: 'UNIQUE_VIOLATION',
+  });
+  await expect(rows('REMOVE "ada" IN people', 'shop')).rejects.toMatchObject({
+    code: 'FOREIGN_KEY_VIOLATION',
+  });
+  expect((await run('restore --all')).err).toContain('only into an empty cluster');
+});
+
+test('doctor and the metrics report failing backups until the target works again', async () => {
+  const metrics = async (): Promise<string> => (await fetch(`${cli.url}/metrics`)).text();
+  await run('backup schedule --off');
+  await expect
+    .poll(async () => (await run('backup status')).out, patiently)
+    .not.toContain('running');
+  renameSync(target, `${target}.away`);
+  writeFileSync(target, '');
+  expect((await run('backup schedule')).err).toContain('BACKUP_TARGET_FAILED');
+  expect((await run('backup run')).err).toContain('BACKUP_TARGET_FAILED');
+  expect((await run('doctor')).out).toContain('The latest backup failed (BackupFailing)');
+  expect(await metrics()).toContain('themis_backup_failing 1');
+
+  rmSync(target);
+  renameSync(`${target}.away`, target);
+  await run('backup schedule --every 1s');
+  await expect
+    .poll(async () => (await run('backup list')).out, patiently)
+    .toMatch(/Z +[1-9]\d* +[\d.]+kB +no\n$/);
+  expect(await metrics()).toMatch(/^themis_backup_due_timestamp_seconds \d/m);
+  expect((await run('backup verify')).out).toContain('All files are present and intact');
+});
+
+test.each([
+  ['backup lst', 'no such action'],
+  ['backup list --keep 1d', '--keep does not apply to list'],
+  ['backup schedule --keep 7', 'Give a number with a unit'],
+  ['restore --namespace _system', 'is reserved'],
+  ['restore ./backups --collection orders', 'leave out the target'],
+])('%s is refused', async (line, why) => {
+  expect((await run(line)).err).toContain(why);
+});

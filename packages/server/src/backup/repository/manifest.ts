@@ -1,0 +1,146 @@
+import { createHash } from 'node:crypto';
+import { themisError } from '@themisdb/protocol';
+import { z } from 'zod';
+import type { BackupKeys } from './backup-keys.ts';
+
+/** One compressed, and possibly encrypted, file of a backup. */
+export interface BackupFile {
+  /** The path within the target. */
+  readonly name: string;
+  readonly bytes: number;
+  /** The checksum of the stored bytes: an HMAC if the file is encrypted. */
+  readonly sha256: string;
+  /** Only in format 1: the salt of an encrypted file. */
+  readonly salt?: string | undefined;
+}
+
+/** The description of one full or incremental backup. */
+export interface Manifest {
+  /** The folder of the full backup and of the incremental backups that continue it. */
+  readonly chain: string;
+  /** The position in the chain. The full backup is number 1. */
+  readonly number: number;
+  /** The resume tokens of the change log between which the backup lies. A full backup has only `to`. */
+  readonly from?: string | undefined;
+  readonly to: string;
+  /** The commit timestamp up to which the backup contains data. */
+  readonly version: string;
+  /** The backup contains all writes that were acknowledged before this time. */
+  readonly timeMs: number;
+  /** The number of documents, changes and points. */
+  readonly count: number;
+  /** The files whose contents, in this order, form the backup. */
+  readonly files: readonly BackupFile[];
+  /** The latest backup of the chain, up to this one, that contains the time series points. */
+  readonly points?:
+    { readonly version: string; readonly timeMs: number; readonly count: number } | undefined;
+  /** The identity of the cluster that wrote the backup. Absent if the command line wrote it. */
+  readonly source?: string | undefined;
+  readonly encryption?: { readonly salt: string; readonly check: string } | undefined;
+}
+
+/** A manifest as read from a target. */
+export interface StoredManifest extends Manifest {
+  /** Whether the manifest was written with these keys. */
+  isSignedBy(keys: BackupKeys): boolean;
+}
+
+const format = 2;
+const envelope = z.object({
+  format: z.int(),
+  backup: z.unknown(),
+  sha256: z.string(),
+  hmac: z.string().optional(),
+});
+
+export const fileSchema: z.ZodType<BackupFile> = z.object({
+  name: z.string().regex(/^(\w[\w.-]*\/)?\w[\w.-]*$/),
+  bytes: z.int(),
+  sha256: z.string(),
+});
+
+const manifestSchema = z.object({
+  chain: z.string(),
+  number: z.int(),
+  from: z.string().optional(),
+  to: z.string(),
+  version: z.string(),
+  timeMs: z.number(),
+  count: z.int(),
+  files: z.array(fileSchema),
+  points: z.object({ version: z.string(), timeMs: z.number(), count: z.int() }).optional(),
+  source: z.string().optional(),
+  encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
+});
+
+export function encodeManifest(backup: Manifest, keys: BackupKeys | undefined): Uint8Array {
+  const text = JSON.stringify(backup);
+  const stored = { format, backup, sha256: hashOf(text), hmac: keys?.sign(text) };
+  return Buffer.from(`${JSON.stringify(stored, undefined, 2)}\n`);
+}
+
+/** Returns undefined if the manifest is damaged. @throws FORMAT_UNKNOWN */
+export function decodeManifest(bytes: Buffer): StoredManifest | undefined {
+  const { data: stored } = envelope.safeParse(tryJson(bytes));
+  if (stored === undefined) return undefined;
+  const text = JSON.stringify(stored.backup ?? null);
+  if (hashOf(text) !== stored.sha256) return undefined;
+  if (stored.format !== format)
+    throw themisError('FORMAT_UNKNOWN', {
+      message: `the backup has format ${stored.format}, and this version reads formats up to ${format}; use a newer version`,
+    });
+  const { data } = manifestSchema.safeParse(stored.backup);
+  return data && { ...data, isSignedBy: (keys) => keys.sign(text) === stored.hmac };
+}
+
+const format1Schema = z.object({
+  format: z.literal(1),
+  parts: z.array(
+    z.object({
+      file: z.string().regex(/^\w[\w.-]*$/),
+      kind: z.enum(['full', 'changes']),
+      to: z.string(),
+      version: z.string(),
+      time: z.iso.datetime(),
+      count: z.int(),
+      bytes: z.int(),
+      sha256: z.string(),
+      salt: z.string().optional(),
+    }),
+  ),
+});
+
+/** Converts the single `backup.json` of format 1 to chains. Returns undefined if it is damaged. */
+export function decodeFormat1(bytes: Buffer): Manifest[][] | undefined {
+  const { data } = format1Schema.safeParse(tryJson(bytes));
+  if (data === undefined) return undefined;
+  const chains: Manifest[][] = [];
+  for (const { file: name, kind, to, version, time, count, ...file } of data.parts) {
+    if (kind === 'full') chains.push([]);
+    const last = chains.at(-1)?.at(-1);
+    chains.at(-1)?.push({
+      chain: last?.chain ?? name,
+      number: (last?.number ?? 0) + 1,
+      from: last?.to,
+      to,
+      version,
+      timeMs: Date.parse(time),
+      count,
+      files: [{ name, ...file }],
+      source: 'format 1',
+    });
+  }
+  return chains;
+}
+
+function tryJson(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString());
+  } catch {
+    return undefined;
+  }
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}

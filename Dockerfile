@@ -1,22 +1,29 @@
-# docker build -t themisdb .
-# docker run --network host --volume themisdb:/data themisdb
+# The image of ThemisDB. See docs/how-to/deploy.md.
 #
-# Without certificates (see `themisdb secure`) the server listens only on loopback, so it needs the host's network.
-FROM node:24-slim AS build
+#   docker build --tag themisdb .
+ARG BASE=node:24-slim
+
+FROM $BASE AS build
 WORKDIR /source
 COPY . .
 RUN npm run pack -- --out /package
 
-FROM node:24-slim
+FROM $BASE
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends libatomic1 \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /themisdb
 RUN --mount=type=bind,from=build,source=/package,target=/package \
-    npm install --no-audit --no-fund /package/*.tgz \
- && mkdir /data && chown node /data
-USER node
+    npm install --no-audit --no-fund --ignore-scripts /package/*.tgz \
+ && npm cache clean --force \
+ && ln -s /themisdb/node_modules/.bin/themisdb /usr/local/bin/themisdb \
+ && useradd --uid 10001 --user-group --no-create-home --home-dir /tmp themisdb \
+ && install --directory --owner themisdb --group themisdb /data /certs
+COPY deploy/docker/health-check.mjs ./
+USER 10001:10001
 VOLUME /data
-ENV UV_THREADPOOL_SIZE=8
-ENTRYPOINT ["node_modules/.bin/themisdb"]
-CMD ["start", "--data", "/data"]
+ENV UV_THREADPOOL_SIZE=8 THEMIS_DATA=/data
+EXPOSE 8080 7080
+HEALTHCHECK --interval=10s --start-period=5m CMD ["node", "/themisdb/health-check.mjs"]
+ENTRYPOINT ["themisdb"]
+CMD ["start"]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that tests and benchmarks use alongside ThemisDB: etcd, PostgreSQL and the
 # fault injection tools. Always exits with 0: without root, apt or a network, the tests that need these
-# programs are skipped and say why.
+# programs are skipped and say why. With --deploy, it also installs the programs for `npm run test:deploy`.
 set -uo pipefail
 
 say() { echo "test servers: $*"; }
@@ -28,14 +28,25 @@ is_installed() {
   command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || compgen -G "/usr/lib/postgresql/*/bin/$1" >/dev/null
 }
 
-# PostGIS, the reference for geo queries, comes from conda-forge with a PostgreSQL of its own.
-postgis=/opt/themisdb-postgis
-if [ -x "$postgis/bin/initdb" ]; then
-  say 'PostGIS is installed'
-elif timeout 300 micromamba create --yes --quiet --prefix "$postgis" --channel conda-forge postgis >/dev/null 2>&1; then
-  say 'installed PostGIS'
-else
-  say "NOT installed: PostGIS, which needs micromamba, conda-forge and the right to write $postgis"
+# Installs packages from conda-forge into a folder of their own. Arguments: the folder, a program, the packages.
+from_conda() {
+  local prefix=$1 program=$2
+  shift 2
+  if [ -x "$prefix/bin/$program" ]; then
+    say "$* is installed"
+  elif timeout 300 micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge "$@" >/dev/null 2>&1; then
+    say "installed $*"
+  else
+    say "NOT installed: $*, which needs micromamba, conda-forge and the right to write $prefix"
+  fi
+}
+
+# PostGIS, the reference for geo queries, comes with a PostgreSQL of its own.
+from_conda /opt/themisdb-postgis initdb postgis
+from_conda /opt/themisdb-helm helm kubernetes-helm
+if [ "${1:-}" = --deploy ]; then
+  from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
+  wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')
 fi
 
 # SeaweedFS is the S3 server for the tests of backups.

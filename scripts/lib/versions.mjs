@@ -25,6 +25,7 @@ const locations = [
     ],
     /themisdb[-:]/,
   ],
+  [['deploy/helm/themisdb/Chart.yaml'], /^(?:version|appVersion): /],
   [['scripts/new-package.mjs'], /'/],
 ].map(([pathspecs, prefix]) => ({
   pathspecs,

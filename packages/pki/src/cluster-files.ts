@@ -25,6 +25,10 @@ export type Authorities = Readonly<Record<Identity['kind'], Certified>> & {
   readonly root: { readonly certificate: X509Certificate; readonly key?: KeyObject };
 };
 
+/** The certificates of all authorities, and the one key that is needed to issue the certificate of a node. */
+type NodeIssuer = Pick<Authorities, 'node'> &
+  Readonly<Record<keyof Authorities, Authorities['root']>>;
+
 /** The base name of each authority's files. */
 export const authorityNames = {
   root: 'root',
@@ -71,7 +75,7 @@ export function makeAuthorities(
 
 /** Issues a node's files: its certificate and key, and the certificates of all authorities. */
 export function nodeFiles(
-  authorities: Authorities,
+  authorities: NodeIssuer,
   { cluster, node, hosts, nowMs, profile }: NodeCertificate,
 ): Files {
   const identity = {
@@ -134,7 +138,7 @@ export function openAuthorities(files: Files, passphrase: string): Authorities |
   return out as Authorities;
 }
 
-function certificateFiles(authorities: Authorities): Files {
+function certificateFiles(authorities: NodeIssuer): Files {
   const entries = kinds.map((kind) => [
     `${authorityNames[kind]}.crt`,
     authorities[kind].certificate.toString(),

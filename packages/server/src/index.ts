@@ -36,5 +36,6 @@ export type { Route } from './http/routing/route.ts';
 export { processesForCores } from './process/supervisor.ts';
 export { startServer, type RunningServer, type StartOptions, type StopOptions } from './server.ts';
 export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+export { discoveredAddress } from './config/discovery.ts';
 export { isRouter } from './config/cluster.ts';
 export { makeNodeEnv } from './env/index.ts';

@@ -119,7 +119,7 @@ export async function changeMembers(
 }
 
 /** Returns the members as reported by the node whose replica of shard 1 is most up to date. */
-async function membersOf(client: ThemisClient): Promise<readonly number[]> {
+export async function membersOf(client: ThemisClient): Promise<readonly number[]> {
   const { nodes } = await topologyOf(client);
   const [newest] = [...nodes].sort((a, b) => (b.applied_index ?? 0) - (a.applied_index ?? 0));
   return newest?.members?.map(({ id }) => id) ?? [];

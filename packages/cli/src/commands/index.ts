@@ -86,6 +86,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Create a certificate authority and certificates for a server or cluster, to enable TLS and require authentication.',
     load: async () => (await import('./secure.ts')).setupSecure,
   },
+  'issue-certificate': {
+    usage: 'issue-certificate',
+    description:
+      'Issue the certificate of the node on this host, for example in an init container.',
+    load: async () => (await import('./issue-certificate.ts')).setupIssueCertificate,
+  },
   topology: {
     usage: 'topology',
     description:
@@ -149,6 +155,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     usage: 'node <action> <id>',
     description: 'Add, remove or replace a node of the cluster, and move its replicas.',
     load: async () => (await import('./node.ts')).setupNode,
+  },
+  scale: {
+    signs: true,
+    usage: 'scale <nodes>',
+    description: 'Grow or shrink a cluster whose nodes find each other by their host names.',
+    load: async () => (await import('./scale.ts')).setupScale,
   },
   'init-shard': {
     signs: true,

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isObject, suggest, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { configKeys, configNames, flagOf, variableOf, type ConfigName } from './keys.ts';
 import { checkCluster } from './cluster.ts';
+import { withDiscovery } from './discovery.ts';
 import { checkAddresses } from './loopback.ts';
 import { checkExternalUrls } from './external-urls.ts';
 import type { ServerConfig } from './server-config.ts';
@@ -17,6 +19,8 @@ export interface ConfigInput {
   readonly variables?: Readonly<Record<string, string | undefined>>;
   /** Path of a YAML or JSON file. Nested objects and dotted keys are equivalent. */
   readonly file?: string | undefined;
+  /** The name that is matched against `cluster.hostPattern`. Default: the name of this machine. */
+  readonly hostname?: string | undefined;
 }
 
 export interface LoadedConfig {
@@ -52,7 +56,7 @@ export function loadConfig(input: ConfigInput = {}): LoadedConfig {
     values.set(given.name, readSetting(configKeys[given.name], given.value, where));
     sources[given.name] = given.source;
   }
-  const config = build(values);
+  const config = withDiscovery(build(values), input.hostname ?? hostname());
   checkCluster(config, sources);
   checkAddresses(config, sources);
   checkExternalUrls(config);

@@ -405,6 +405,20 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Nodes of the cluster, optionally including this one. Each has an `id`, an `address` (its `cluster.listen`), a `url` (its HTTP address), and optionally `datacenter`, `rack` and `machine`. Without this list, add nodes with `themisdb add-shard` or `themisdb node add`. In a flag or variable, write comma-separated entries like `2=127.0.0.1:7002=http://127.0.0.1:8002`.',
   },
+  'cluster.hostPattern': {
+    type: 'text',
+    default: '',
+    summary:
+      'Host name of every node, with `{node}` in place of its ID, such as `db-{node}.example.org`. It replaces `cluster.peers`, and lets all nodes share one configuration: `cluster.node` defaults to the ID in the host name of the machine, and `cluster.listen` to `host` with the client port minus 1000.',
+  },
+  'cluster.initialNodes': {
+    type: 'integer',
+    default: 3,
+    min: 1,
+    max: 1000,
+    summary:
+      'With `cluster.hostPattern`: the nodes up to this ID form a new cluster, and nodes with higher IDs wait to be added. Never change it after the first start.',
+  },
   'cluster.join': {
     type: 'switch',
     default: false,

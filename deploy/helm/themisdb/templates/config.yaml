@@ -1,0 +1,8 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "themisdb.labels" . | nindent 4 }}
+data:
+  themis.json: |
+    {{- set (include "themisdb.config" . | fromJson) "cluster.join" .Values.join | toPrettyJson | nindent 4 }}

@@ -1,0 +1,101 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "themisdb.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ .Release.Name }}-peers
+  replicas: {{ .Values.replicas }}
+  ordinals: { start: 1 }
+  # No node becomes ready without a majority, so the pods must start together. Updates still proceed one by one.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels: {{- include "themisdb.nodeLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "themisdb.nodeLabels" . | nindent 8 }}
+      annotations: {{ merge (dict "checksum/config" (include "themisdb.config" . | sha256sum)) .Values.podAnnotations | toJson }}
+    spec:
+      {{- include "themisdb.pod" . | nindent 6 }}
+      # The node takes up to 30 s to finish its requests, and up to 60 s for a checkpoint.
+      terminationGracePeriodSeconds: 120
+      topologySpreadConstraints:
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "themisdb.nodeLabels" $ | nindent 14 }}
+        {{- end }}
+      {{- if .Values.requireSeparateMachines }}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "themisdb.nodeLabels" . | nindent 18 }}
+      {{- end }}
+      initContainers:
+        - name: certificate
+          {{- include "themisdb.container" . | nindent 10 }}
+          {{- include "themisdb.commandResources" . | nindent 10 }}
+          args: [issue-certificate, --config, /config/themis.json, --ca, /ca]
+          volumeMounts:
+            - { name: config, mountPath: /config, readOnly: true }
+            - { name: ca, mountPath: /ca, readOnly: true }
+            - { name: certs, mountPath: /certs }
+      containers:
+        - name: themisdb
+          {{- include "themisdb.container" . | nindent 10 }}
+          args: [start, --config, /config/themis.json]
+          resources: {{ toJson .Values.resources }}
+          ports:
+            - { name: https, containerPort: 8080 }
+            - { name: peers, containerPort: 7080 }
+          startupProbe:
+            {{- include "themisdb.probe" "/startupz" | nindent 12 }}
+            periodSeconds: 5
+            failureThreshold: 720
+          readinessProbe:
+            {{- include "themisdb.probe" "/readyz" | nindent 12 }}
+            periodSeconds: 5
+          livenessProbe:
+            {{- include "themisdb.probe" "/livez" | nindent 12 }}
+            periodSeconds: 15
+            failureThreshold: 8
+          volumeMounts:
+            - { name: config, mountPath: /config, readOnly: true }
+            - { name: certs, mountPath: /certs, readOnly: true }
+            - { name: data, mountPath: /data }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - name: config
+          configMap: { name: {{ .Release.Name }} }
+        - name: ca
+          secret:
+            secretName: {{ include "themisdb.caSecret" . }}
+            defaultMode: 0440
+        - name: certs
+          emptyDir: { medium: Memory, sizeLimit: 1Mi }
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "themisdb.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "themisdb.nodeLabels" . | nindent 6 }}

@@ -1,0 +1,62 @@
+# See docs/how-to/kubernetes.md.
+
+# The number of nodes, 3 or more. Change it with `helm upgrade`, never with `kubectl scale`.
+replicas: 3
+
+image:
+  # Required: the repository to which you have pushed the image.
+  repository: ''
+  # Default: the appVersion of the chart.
+  tag: ''
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+certificates:
+  # The name that was given to `themisdb secure --cluster`. Default: the name of the release.
+  cluster: ''
+  # The Secret with the certificate authority for nodes. Default: <release>-ca.
+  caSecret: ''
+  # The Secret with the operator certificate that signs membership changes. Default: <release>-admin.
+  operatorSecret: ''
+  # Additional names at which clients reach the nodes, such as that of a load balancer.
+  hosts: []
+
+# Settings of the server, with dotted keys; see docs/reference/configuration.md. A change restarts the nodes one by one.
+settings:
+  # Only used for a new cluster. With more shards than nodes, added nodes take over a part of the data.
+  cluster.shards: 6
+
+# Makes a node with an empty volume wait to be added, even if it is one of the first three. Set it before you
+# replace a lost volume. A change restarts no node.
+join: false
+
+storage:
+  size: 50Gi
+  # Default: the default storage class. Use SSDs.
+  className: ''
+
+resources:
+  requests: { cpu: '1', memory: 4Gi }
+  limits: { memory: 4Gi }
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+networkPolicy:
+  enabled: true
+  # The peers that may reach the client port, as in `ingress.from` of a NetworkPolicy. Default: all.
+  clients: []
+
+serviceMonitor:
+  enabled: false
+  # The Secret whose entry `key` is the API key of a user with the role monitor.
+  keySecret: ''
+  labels: {}
+
+# Nodes are spread over machines and zones where possible. With `true`, two nodes never share a machine.
+requireSeparateMachines: false
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+clusterDomain: cluster.local

@@ -1,0 +1,72 @@
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { authorityNames, decryptKey, nodeFiles, type Authorities } from '@themisdb/pki';
+import { themisError } from '@themisdb/protocol';
+import { loadConfig } from '@themisdb/server';
+import { writeFiles } from '../secure/write-files.ts';
+import type { Setup } from './index.ts';
+
+interface Flags {
+  readonly config: string;
+  readonly ca: string;
+}
+
+export const setupIssueCertificate: Setup = (command, terminal) => {
+  command
+    .requiredOption('--config <file>', 'configuration file of the node')
+    .requiredOption(
+      '--ca <folder>',
+      'folder with the four certificates and nodes.key of a ca folder, and a file named passphrase',
+    )
+    .addHelpText(
+      'after',
+      `
+Writes a key and a certificate to the folder in the setting certs. The certificate is valid for one year, for the
+node's own address, for the names in the setting hosts, and for localhost. The Helm chart runs this command in an
+init container, so that the server itself never sees the key of the certificate authority.`,
+    )
+    .action(({ config: file, ca }: Flags) => {
+      const { certs, cluster, hosts } = loadConfig({ file, variables: terminal.variables }).config;
+      const own = cluster.peers.find(({ id }) => id === cluster.node);
+      if (certs === '' || own === undefined)
+        throw refused(
+          `${file} must set certs, and either cluster.hostPattern or cluster.peers with this node`,
+        );
+      const host = new URL(own.url).hostname.replaceAll(/[[\]]/g, '');
+      const files = nodeFiles(readAuthorities(ca, cluster.id), {
+        cluster: cluster.id,
+        node: cluster.node,
+        hosts: [...new Set([host, ...hosts, 'localhost', '127.0.0.1', '::1'])],
+        nowMs: Date.now(),
+      });
+      writeFiles(certs, files);
+      terminal.stdout.write(`${certs} holds the certificate of node ${cluster.node} (${host}).\n`);
+    });
+};
+
+function readAuthorities(folder: string, cluster: string): Parameters<typeof nodeFiles>[0] {
+  const read = <Value>(name: string, parse: (text: string) => Value): Value => {
+    try {
+      return parse(readFileSync(join(folder, name), 'utf8'));
+    } catch (error) {
+      throw refused(`--ca: ${join(folder, name)} cannot be used: ${(error as Error).message}`);
+    }
+  };
+  const of = (kind: keyof Authorities): { readonly certificate: X509Certificate } => ({
+    certificate: read(`${authorityNames[kind]}.crt`, (text) => new X509Certificate(text)),
+  });
+  const passphrase = read('passphrase', (text) => text.trim());
+  const key = read('nodes.key', (text) => decryptKey(text, passphrase));
+  if (key === undefined) throw refused(`--ca: the passphrase does not open ${folder}/nodes.key`);
+  const node = { ...of('node'), key };
+  // With another name, the node would start and then reject the certificate of every operator.
+  const [, made = cluster] = /^CN=(.+) nodes$/m.exec(node.certificate.subject) ?? [];
+  if (made !== cluster)
+    throw refused(`--ca: ${folder} belongs to the cluster ${made}, but cluster.id is ${cluster}`);
+  return { root: of('root'), node, operator: of('operator'), user: of('user') };
+}
+
+function refused(message: string): Error {
+  return themisError('CONFIG_INVALID', { message });
+}

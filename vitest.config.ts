@@ -1,8 +1,8 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 
-// The private `themis-src` export condition makes tests use the packages' sources. `import` is omitted
+// The private `themis-src` export condition makes tests use the packages' sources. `import` and `module` are omitted
 // because Node.js also receives this list, and would then resolve a library's `require` to ES modules.
-const conditions = ['themis-src', 'node', 'module', 'default'];
+const conditions = ['themis-src', 'node', 'default'];
 
 export default defineConfig({
   resolve: { conditions },

@@ -59,7 +59,7 @@ test.each([
         timeout: 120_000,
         interval: 500,
       });
-    expect((await themisdb('topology')).match(/365 days/g)).toHaveLength(count);
+    expect((await themisdb('topology')).match(/(leader|follower) +https:/g)).toHaveLength(count);
     if (isFirst) await themisdb('user', 'add', 'anna', '--role', 'viewer');
     expect(await themisdb('user', 'list')).toContain('anna');
     for (const { host, container } of started) {

@@ -32,10 +32,10 @@ describe.skipIf(!isInstalled('helm'))('the Helm chart', () => {
     const folder = mkdtempSync(join(tmpdir(), 'themis-chart-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'themis.json');
-    const { ConfigMap } = await rendered('settings.cacheBytes=2147483648');
+    const { ConfigMap } = await rendered('settings.memoryBytes=2147483648');
     writeFileSync(file, ConfigMap!.data!['themis.json']!);
-    const { cluster, cacheBytes } = loadConfig({ file, hostname: 'shop-4' }).config;
-    expect(cacheBytes).toBe(2 ** 31);
+    const { cluster, memoryBytes } = loadConfig({ file, hostname: 'shop-4' }).config;
+    expect(memoryBytes).toBe(2 ** 31);
     expect(cluster).toMatchObject({ id: 'shop', node: 4, join: true, shards: 6 });
     expect(cluster.peers[0]!.address).toBe('shop-1.shop-peers.db.svc.cluster.local:7080');
   });

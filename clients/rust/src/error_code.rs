@@ -293,6 +293,9 @@ pub enum ErrorCode {
     /// The data folder has a format that this version cannot read. The message explains how to
     /// proceed.
     FormatUnknown,
+    /// The upgrade cannot be finalized yet, because a node is down, is joining, or still runs the
+    /// previous release.
+    UpgradeRefused,
     /// Another process has the data folder open.
     DataLocked,
     /// The store stopped after a fatal error and must be restarted.
@@ -460,6 +463,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::EncryptionKeyMissing, "ENCRYPTION_KEY_MISSING", ErrorKind::Unavailable, false),
     (ErrorCode::EncryptionKeyDestroyed, "ENCRYPTION_KEY_DESTROYED", ErrorKind::NotFound, false),
     (ErrorCode::FormatUnknown, "FORMAT_UNKNOWN", ErrorKind::Unsupported, false),
+    (ErrorCode::UpgradeRefused, "UPGRADE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::DataLocked, "DATA_LOCKED", ErrorKind::Unavailable, false),
     (ErrorCode::StoreFailed, "STORE_FAILED", ErrorKind::Unavailable, false),
     (ErrorCode::ShuttingDown, "SHUTTING_DOWN", ErrorKind::Unavailable, true),

@@ -1,3 +1,6 @@
+import type { ClusterVersion } from './cluster-version.ts';
+import type { Tracer } from './tracer.ts';
+
 /**
  * All access to the outside world. The packages from `base` to `cluster` use clocks, timers, random
  * numbers, disk and logging only through these interfaces. `server` provides the real implementations and
@@ -12,6 +15,10 @@ export interface Env {
   readonly random: Random;
   readonly disk: Disk;
   readonly log: Log;
+  /** Absent unless tracing is configured. */
+  readonly tracer?: Tracer | undefined;
+  /** Read it with `mayUse`. */
+  readonly clusterVersion?: ClusterVersion | undefined;
 }
 
 export interface Clock {

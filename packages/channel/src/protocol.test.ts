@@ -125,7 +125,7 @@ describe('the hello', () => {
     }));
 
   test.each<[string, Uint8Array, string]>([
-    ['of a later version', helloFrame({ versionMin: 2, versionMax: 9 }), 'version'],
+    ['of a later version', helloFrame({ versionMin: 8, versionMax: 9 }), 'version'],
     ['of an earlier version', helloFrame({ versionMin: 0, versionMax: 0 }), 'version'],
     [
       'of another cluster',

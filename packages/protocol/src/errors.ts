@@ -770,6 +770,12 @@ export const errorCatalog = {
     meaning:
       'The data folder has a format that this version cannot read. The message explains how to proceed.',
   },
+  UPGRADE_REFUSED: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'The upgrade cannot be finalized yet, because a node is down, is joining, or still runs the previous release.',
+  },
   DATA_LOCKED: {
     kind: 'unavailable',
     status: 503,

@@ -828,6 +828,13 @@ class FormatUnknown(UnsupportedError):
     code = "FORMAT_UNKNOWN"
 
 
+class UpgradeRefused(ConflictError):
+    """The upgrade cannot be finalized yet, because a node is down, is joining, or still runs the
+    previous release."""
+
+    code = "UPGRADE_REFUSED"
+
+
 class DataLocked(UnavailableError):
     """Another process has the data folder open."""
 
@@ -1047,6 +1054,7 @@ _classes: tuple[type[ThemisError], ...] = (
     EncryptionKeyMissing,
     EncryptionKeyDestroyed,
     FormatUnknown,
+    UpgradeRefused,
     DataLocked,
     StoreFailed,
     ShuttingDown,
@@ -1214,6 +1222,7 @@ __all__ = [
     "UnsafeBind",
     "UnsupportedError",
     "UnsupportedMediaType",
+    "UpgradeRefused",
     "UserExists",
     "UserNotFound",
     "WriteConflict",

@@ -21,6 +21,7 @@ export const auditEvents = [
   'KEY_ROTATED',
   'LOGIN',
   'LOGIN_FAILED',
+  'LOG_LEVEL_CHANGED',
   'MEMBER_CHANGED',
   'MTLS_CONNECTION_FAILED',
   'MTLS_CONNECTION_SUCCESS',
@@ -30,6 +31,7 @@ export const auditEvents = [
   'RESTORE_REQUESTED',
   'SIGNATURE_FAILED',
   'SIGNATURE_VERIFIED',
+  'UPGRADE_FINALIZED',
 ] as const;
 
 export type AuditEvent = (typeof auditEvents)[number];

@@ -1,14 +1,15 @@
-import type { NetworkConnection } from '@themisdb/base';
+import { clusterVersions, type Env, type NetworkConnection } from '@themisdb/base';
 import { ByteLink } from '../transport/byte-link.ts';
 import { ChannelEnd, type ChannelEndOptions, type ChannelEnv } from './channel-end.ts';
 import type { ChannelHandlers, PeerIdentity, ShardChannel } from '../contract.ts';
 import { makeLimits, type ChannelLimits } from '../limits.ts';
 import { servedOperations } from '../operations.ts';
 import { FrameFault } from '../wire/faults.ts';
-import { protocolVersions, type Hello } from '../wire/hello.ts';
+import type { Hello } from '../wire/hello.ts';
 
 export interface ChannelOptions {
-  readonly env: ChannelEnv;
+  /** A peer is refused unless it supports the active cluster version or a later one that this build knows. */
+  readonly env: ChannelEnv & Pick<Env, 'clusterVersion'>;
   /** The identity of this side. A peer from another cluster is refused. */
   readonly identity: PeerIdentity;
   /** The operations that this side serves. */
@@ -44,7 +45,7 @@ export function openChannel(
     new ByteLink(connection, {
       env: options.env,
       limits: settings.limits,
-      hello: helloOf(options.identity, settings),
+      hello: helloOf(options, settings),
       welcome(hello, link) {
         mustBeExpected(hello, options);
         mustMatchCertificate(hello, connection, options);
@@ -70,11 +71,11 @@ function settingsOf(
   };
 }
 
-function helloOf(identity: PeerIdentity, { limits, served }: ChannelEndOptions): Hello {
+function helloOf({ identity, env }: ChannelOptions, { limits, served }: ChannelEndOptions): Hello {
   const { frameBytesMax, messageBytesMax, windowBytes, callsMax } = limits;
   return {
-    versionMin: protocolVersions.min,
-    versionMax: protocolVersions.max,
+    versionMin: env.clusterVersion?.active ?? clusterVersions.oldest,
+    versionMax: clusterVersions.newest,
     identity,
     frameBytesMax,
     messageBytesMax,

@@ -173,7 +173,7 @@ export class ByteLink implements FrameLink {
       throw new FrameFault('out-of-place', `frame ${type} before the hello`);
     }
     const { env, limits, welcome } = this.#options;
-    const hello = decodeHello(body);
+    const hello = decodeHello(body, this.#options.hello);
     this.#sink = welcome(hello, this);
     this.#timer?.cancel();
     this.#decoder.setBodyBytesMax(limits.frameBytesMax);

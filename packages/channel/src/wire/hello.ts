@@ -4,9 +4,6 @@ import { operationKinds, type OfferedOperation } from '../operations.ts';
 import { readU16, readU32, writeU16, writeU32 } from './decoder.ts';
 import { FrameFault } from './faults.ts';
 
-/** Versions this build speaks. */
-export const protocolVersions = { min: 1, max: 1 } as const;
-
 /**
  * The maximum length of a hello. It is fixed, because the configured limits apply only after the
  * handshake.
@@ -52,13 +49,13 @@ export function encodeHello(hello: Hello): Uint8Array {
 }
 
 /** Throws `FrameFault` if the body is not a valid hello, or if there is no protocol version in common. */
-export function decodeHello(body: Uint8Array): Hello {
+export function decodeHello(body: Uint8Array, own: Hello): Hello {
   const reader = new HelloReader(body);
   for (const byte of magic) {
     if (reader.u8() !== byte) throw new FrameFault('bad-frame', 'not a ThemisDB hello');
   }
   const [versionMin, versionMax] = [reader.u16(), reader.u16()];
-  mustShareVersion(versionMin, versionMax);
+  mustShareVersion(versionMin, versionMax, own);
   const nodeId = reader.u32() * 2 ** 32 + reader.u32();
   if (!Number.isSafeInteger(nodeId)) throw new FrameFault('bad-frame', 'node id above 2^53');
   const [frameBytesMax, messageBytesMax] = [reader.u32(), reader.u32()];
@@ -75,10 +72,10 @@ export function decodeHello(body: Uint8Array): Hello {
   return { versionMin, versionMax, identity, ...sizes, operations };
 }
 
-function mustShareVersion(theirMin: number, theirMax: number): void {
-  const { min, max } = protocolVersions;
+function mustShareVersion(theirMin: number, theirMax: number, own: Hello): void {
+  const { versionMin: min, versionMax: max } = own;
   if (theirMin <= max && theirMax >= min) return;
-  const message = `protocol versions ${theirMin} to ${theirMax} there, ${min} to ${max} here`;
+  const message = `cluster versions ${theirMin} to ${theirMax} there, ${min} to ${max} here: upgrade the older node, one release at a time`;
   throw new FrameFault('version', message);
 }
 

@@ -126,6 +126,18 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'Collect diagnostics from all nodes into an archive for a bug report (zip). Secrets and user data are left out.',
     load: async () => (await import('./debug.ts')).setupDebug,
   },
+  'log-level': {
+    signs: true,
+    usage: 'log-level <level>',
+    description: 'Change the log level of all nodes without a restart.',
+    load: async () => (await import('./log-level.ts')).setupLogLevel,
+  },
+  upgrade: {
+    signs: true,
+    usage: 'upgrade [action]',
+    description: 'Show the progress of a rolling upgrade (status), or complete it (finalize).',
+    load: async () => (await import('./upgrade.ts')).setupUpgrade,
+  },
   clock: {
     signs: true,
     usage: 'clock [action]',

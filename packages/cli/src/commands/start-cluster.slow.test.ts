@@ -163,7 +163,7 @@ describe.skipIf(!isCommandBuilt())('three processes', () => {
       node.signal('SIGHUP');
     }
     for (const node of rest) {
-      await until(() => node.log.includes('cluster.peers was reloaded'));
+      await until(() => node.log.includes('were reloaded'));
       await until(async () => (await peersUp(node)) === 2);
     }
     const replaced = await send(left, 'POST', '/api/admin/members', change);

@@ -26,7 +26,7 @@ export const setupStart: Setup = (command, terminal) => {
     'after',
     `
 Every setting also has an environment variable, such as THEMIS_PORT for --port. Flags override variables, and
-variables override the configuration file. SIGHUP reloads cluster.peers from the file.`,
+variables override the configuration file. SIGHUP reloads cluster.peers and logLevel from the file.`,
   );
   command.action(async () => {
     const { config: file, ...given } = command.opts<Record<string, string>>();
@@ -120,7 +120,7 @@ async function startOrExplain(config: ServerConfig): Promise<RunningServer> {
 function reload(server: RunningServer, load: () => ServerConfig, terminal: Terminal): void {
   try {
     server.reload(load());
-    terminal.stderr.write('cluster.peers was reloaded\n');
+    terminal.stderr.write('cluster.peers and logLevel were reloaded\n');
   } catch (error) {
     reportError(terminal, error);
   }

@@ -1,5 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import type { RangeMove } from '@themisdb/coordinator';
+import { themisError } from '@themisdb/protocol';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { LogFollower } from '../directory/log-follower.ts';
 import { splitForSize, suggestionsFor, type Suggestion } from '../placement/advice.ts';
@@ -92,6 +93,20 @@ export class Manager {
   /** Restores the cluster state in a metadata store that has lost it, from the copy kept in shard 1. */
   restoreMetadata(): Promise<ClusterState> {
     return this.#context.keeper.restore();
+  }
+
+  /**
+   * Activates a cluster version, which the nodes in `prepared` have promised to support.
+   * @throws UPGRADE_REFUSED if the cluster has any other node.
+   */
+  async setClusterVersion(clusterVersion: number, prepared: readonly number[]): Promise<void> {
+    await this.#context.keeper.change((state) => {
+      const all = [...this.placer.members, ...(state.joining ?? [])];
+      const other = all.find((id) => !prepared.includes(id));
+      if (other === undefined) return { ...state, clusterVersion };
+      const message = `node ${other} is joining the cluster: try again when it is a member`;
+      throw themisError('UPGRADE_REFUSED', { message });
+    });
   }
 
   registerNode(node: NodeAddress, wait: WaitOptions): Promise<void> {

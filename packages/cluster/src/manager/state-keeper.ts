@@ -20,7 +20,7 @@ export interface Metadata {
 }
 
 export interface StateKeeperOptions {
-  readonly env: Pick<Env, 'random'>;
+  readonly env: Pick<Env, 'random' | 'clusterVersion'>;
   readonly metadata: Metadata;
   readonly copy: StateCopy;
   /** Returns this node's id and its term as the leader of shard 1. @throws NOT_LEADER */
@@ -176,6 +176,7 @@ export class StateKeeper {
   async #firstState(): Promise<ClusterState> {
     return {
       format: 1,
+      clusterVersion: this.#options.env.clusterVersion?.active,
       uuid: await this.#ownRandom('uuid', 16),
       version: 0,
       store: 'none',

@@ -1,4 +1,4 @@
-import { isThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
+import { clusterVersions, isThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
 import type { DiskSpace } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
@@ -74,6 +74,8 @@ export interface ShardMemberBody {
 export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly id: number;
   readonly version: string;
+  /** The newest cluster version that the node's build supports. Absent means 1. */
+  readonly newest_cluster_version?: number;
   readonly readiness: Readiness;
   /** The shards of which this node has a replica. */
   readonly shards: readonly ShardBody[];
@@ -150,6 +152,7 @@ export function nodeStatus({
   return {
     id: status.nodeId,
     version,
+    newest_cluster_version: clusterVersions.newest,
     readiness,
     ...replicaBody(status),
     shards: statuses.filter(({ isMember }) => isMember).map(shardBody),

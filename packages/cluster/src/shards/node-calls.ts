@@ -1,4 +1,4 @@
-import { utf8Decode, type Timers } from '@themisdb/base';
+import { mayUse, utf8Decode, type Env, type Timers } from '@themisdb/base';
 import { errorFromBody, themisError, type ErrorBody } from '@themisdb/protocol';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import {
@@ -6,6 +6,7 @@ import {
   batchResults,
   encodeRequest,
   methods,
+  withTraceparent,
   type ArgumentOf,
   type Method,
   type ResultOf,
@@ -35,12 +36,18 @@ export class NodeCalls {
   rpcCount = 0;
   readonly #nodes: ShardCalls;
   readonly #timers: Timers;
+  readonly #tracing: Pick<Env, 'tracer' | 'clusterVersion'>;
   readonly #queued = new Map<number, Call[]>();
   readonly #unreleased = new Map<number, number[]>();
 
-  constructor(nodes: ShardCalls, timers: Timers) {
+  constructor(
+    nodes: ShardCalls,
+    timers: Timers,
+    tracing: Pick<Env, 'tracer' | 'clusterVersion'> = {},
+  ) {
     this.#nodes = nodes;
     this.#timers = timers;
+    this.#tracing = tracing;
   }
 
   /** @throws CONNECTION_FAILED, REQUEST_TIMEOUT, or the error of the shard. */
@@ -50,7 +57,10 @@ export class NodeCalls {
     argument: ArgumentOf<Name>,
     deadlineMs?: number,
   ): Promise<ResultOf<Name>> {
-    const body = encodeRequest(method, argument);
+    let body = encodeRequest(method, argument);
+    const traceparent = this.#tracing.tracer?.traceparent();
+    if (traceparent !== undefined && mayUse(this.#tracing, 'tracedShardCalls'))
+      body = withTraceparent(body, traceparent);
     const response = await new Promise<Uint8Array>((resolve, reject) =>
       this.#enqueue(node, { shard, body, deadlineMs, resolve, reject }),
     );

@@ -10,7 +10,7 @@ import { ShardClient } from './shard-client.ts';
 import { ShardServer } from './shard-server.ts';
 
 export interface ShardAccessOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'tracer' | 'clusterVersion'>;
   readonly nodes: ShardCalls;
   /** The number of shards in the cluster. Default: the number of `replicas`. */
   readonly shardCount?: number | undefined;
@@ -36,7 +36,7 @@ export class ShardAccess {
 
   constructor(options: ShardAccessOptions) {
     this.#options = options;
-    this.calls = new NodeCalls(options.nodes, options.env.timers);
+    this.calls = new NodeCalls(options.nodes, options.env.timers, options.env);
     const { replicas, shardCount = replicas.size } = options;
     while (this.#shards.size < shardCount) this.addShard();
     for (const [shard, replica] of replicas) this.attach(shard, replica);
@@ -72,7 +72,14 @@ export class ShardAccess {
     this.#leaderships.set(shard, leadership);
     this.#shards.set(
       shard,
-      new ShardClient({ clock: env.clock, calls, leadership, locals: this.#led, leaderWaitMs }),
+      new ShardClient({
+        clock: env.clock,
+        tracer: env.tracer,
+        calls,
+        leadership,
+        locals: this.#led,
+        leaderWaitMs,
+      }),
     );
   }
 

@@ -1,4 +1,4 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { hasCode, type Env, type Tracer } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   BackfillRequest,
@@ -20,6 +20,7 @@ import type { ArgumentOf, Method, ResultOf, StateHandle } from './shard-rpc.ts';
 
 export interface ShardClientOptions {
   readonly clock: Env['clock'];
+  readonly tracer?: Env['tracer'];
   readonly calls: NodeCalls;
   readonly leadership: Leadership;
   /** This node's replicas. The shard is among them whenever the node is one of its members. */
@@ -164,7 +165,7 @@ export class ShardClient implements Shard {
     locally: (shard: Shard) => Promise<Result>,
     fromRemote: (result: ResultOf<Name>, node: number) => Result,
   ): Promise<Result> {
-    const { clock, calls, leadership, leaderWaitMs } = this.#options;
+    const { clock, tracer, calls, leadership, leaderWaitMs } = this.#options;
     const isOnce = notIdempotent.has(method);
     const endMs = clock.monotonicMs() + leaderWaitMs;
     for (;;) {
@@ -172,7 +173,10 @@ export class ShardClient implements Shard {
       if (node === undefined) throw (this.#outage = this.#noLeader());
       this.#outage = undefined;
       try {
-        if (node === leadership.nodeId) return await locally(this.#local);
+        if (node === leadership.nodeId)
+          return await (tracer === undefined
+            ? locally(this.#local)
+            : this.#traced(tracer, method, locally));
         // A leader that is removed during the call may never respond, so reserve half of the time for a
         // retry.
         const leftMs = endMs - clock.monotonicMs();
@@ -194,6 +198,16 @@ export class ShardClient implements Shard {
         await leadership.awaitChange(retryMs, never);
       }
     }
+  }
+
+  #traced<Result>(
+    tracer: Tracer,
+    method: Method,
+    locally: (shard: Shard) => Promise<Result>,
+  ): Promise<Result> {
+    return tracer.span(`shard.${method}`, { 'themisdb.shard': this.id }, () =>
+      locally(this.#local),
+    );
   }
 
   get #local(): Shard {

@@ -1,4 +1,4 @@
-import { ByteWriter, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { ByteWriter, objectFrom, utf8Encode, type Value, type ValueObject } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
@@ -253,6 +253,30 @@ export function methodOf(request: Uint8Array): Method {
   throw themisError('PROTOCOL_ERROR', {
     message: `another node called shard method ${request[0]}, which this version does not know`,
   });
+}
+
+/** Takes the place of the method in a request that carries a trace context. */
+const tracedMarker = 255;
+
+/** Wraps a request as `[255][length u8][traceparent][request]`. Needs `mayUse(env, 'tracedShardCalls')`. */
+export function withTraceparent(request: Uint8Array, traceparent: string): Uint8Array {
+  const text = utf8Encode(traceparent);
+  const out = new Uint8Array(2 + text.length + request.length);
+  out.set([tracedMarker, text.length, ...text]);
+  out.set(request, 2 + text.length);
+  return out;
+}
+
+/** Unwraps a request that carries a trace context. Returns undefined for any other request. */
+export function splitTraceparent(
+  body: Uint8Array,
+): { readonly traceparent: string; readonly request: Uint8Array } | undefined {
+  if (body[0] !== tracedMarker) return undefined;
+  const end = 2 + (body[1] ?? 0);
+  return {
+    traceparent: String.fromCharCode(...body.subarray(2, end)),
+    request: body.subarray(end),
+  };
 }
 
 /** The calls that share one RPC. */

@@ -11,6 +11,7 @@ import {
   chunks,
   methodOf,
   methods,
+  splitTraceparent,
   type ArgumentOf,
   type BatchResult,
   type Method,
@@ -56,12 +57,15 @@ type Handlers = {
 /** Serves the calls of other nodes to the shards of this node. See `NodeCalls` for the other side. */
 export class ShardServer implements ShardService {
   readonly #shards: ReadonlyMap<number, Shard>;
-  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  readonly #env: Pick<Env, 'clock' | 'timers' | 'tracer'>;
   /** The snapshots and cursors kept open for other nodes, least recently used first. */
   readonly #held = new Map<number, Held>();
   #lastId: number;
 
-  constructor(shards: ReadonlyMap<number, Shard>, env: Pick<Env, 'clock' | 'timers' | 'random'>) {
+  constructor(
+    shards: ReadonlyMap<number, Shard>,
+    env: Pick<Env, 'clock' | 'timers' | 'random' | 'tracer'>,
+  ) {
     this.#shards = shards;
     this.#env = env;
     // Start from a random id, so that ids which other nodes still hold from before a restart are not
@@ -75,7 +79,25 @@ export class ShardServer implements ShardService {
     body: Uint8Array,
     { peer }: Pick<CallContext, 'peer'>,
   ): Promise<Uint8Array> {
-    return await this.#dispatch(methodOf(body), body.subarray(1), { node: peer.nodeId, shard });
+    const from = { node: peer.nodeId, shard };
+    const traced = splitTraceparent(body);
+    if (traced !== undefined)
+      return await this.#dispatchTraced(traced.traceparent, traced.request, from);
+    return await this.#dispatch(methodOf(body), body.subarray(1), from);
+  }
+
+  #dispatchTraced(
+    traceparent: string,
+    request: Uint8Array,
+    from: { readonly node: number; readonly shard: number },
+  ): Promise<Uint8Array> {
+    const method = methodOf(request);
+    const serve = (): Promise<Uint8Array> => this.#dispatch(method, request.subarray(1), from);
+    // Calls on an open snapshot do not name a shard.
+    const attributes = from.shard === 0 ? {} : { 'themisdb.shard': from.shard };
+    return (
+      this.#env.tracer?.remoteSpan(traceparent, `shard.${method}`, attributes, serve) ?? serve()
+    );
   }
 
   /** Serves a batch of calls. Each chunk holds the results that have become ready since the last one. */

@@ -13,6 +13,8 @@ export interface ClusterState {
   readonly uuid: string;
   /** Incremented by every change. */
   readonly version: number;
+  /** The active cluster version; see `clusterVersions`. Absent means 1. */
+  readonly clusterVersion?: number | undefined;
   /** The kind of metadata store that the state was last written to: `embedded`, `etcd` or `postgres`. */
   readonly store: string;
   /** The fencing token: managers from earlier Raft terms of shard 1 can no longer write. */

@@ -1,9 +1,10 @@
 import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from './loopback.ts';
+import { isUrl } from './peers.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /**
- * Validates the settings that refer to other sites: CORS origins, the OIDC issuer, the audit collector
+ * Validates the settings that refer to other sites: CORS origins, the OIDC issuer, the audit and trace collectors
  * and the metadata store.
  *
  * @throws CONFIG_INVALID
@@ -12,9 +13,10 @@ export function checkExternalUrls({
   origins,
   oidc,
   audit,
+  tracing,
   certs,
   cluster,
-}: Pick<ServerConfig, 'origins' | 'oidc' | 'audit' | 'certs' | 'cluster'>): void {
+}: Pick<ServerConfig, 'origins' | 'oidc' | 'audit' | 'tracing' | 'certs' | 'cluster'>): void {
   const odd = origins.find(
     (one) => !/^https?:[^*]+$/.test(one) || !URL.canParse(one) || new URL(one).origin !== one,
   );
@@ -34,6 +36,10 @@ export function checkExternalUrls({
   if (audit.url !== '' && (!isSafeUrl(audit.url) || /^[^/]*\/\/[^/]*@/.test(audit.url)))
     throw invalid(
       'audit.url must be an https address without credentials; put them in audit.authorizationFile',
+    );
+  if (tracing.url !== '' && (!isUrl(tracing.url) || /^[^/]*\/\/[^/]*@/.test(tracing.url)))
+    throw invalid(
+      'tracing.url must be an address such as http://localhost:4318/v1/traces, without credentials; put them in OTEL_EXPORTER_OTLP_HEADERS',
     );
   const claim = oidc.require.find((one) => !/^[^=\s]+=\S+$/.test(one));
   if (claim !== undefined)

@@ -155,7 +155,21 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     type: 'choice',
     default: 'info',
     choices: ['debug', 'info', 'warn', 'error'],
-    summary: 'Minimum level of log messages.',
+    summary: 'Minimum level of log messages. `themisdb log-level` changes it at run time.',
+  },
+  'tracing.url': {
+    type: 'text',
+    default: '',
+    summary:
+      'URL at which an OpenTelemetry collector accepts traces by OTLP over HTTP, such as `http://localhost:4318/v1/traces`. Without it, tracing is off.',
+  },
+  'tracing.sampleOneIn': {
+    type: 'integer',
+    default: 1000,
+    min: 0,
+    max: 1_000_000_000,
+    summary:
+      'Of the requests without a `traceparent` header, one in this many is traced; 0 traces none. For all other requests, the header decides.',
   },
   'limits.bodyBytesMax': {
     type: 'bytes',
@@ -564,10 +578,11 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
 export type ConfigName =
   | Exclude<
       keyof ServerConfig,
-      'oidc' | 'audit' | 'backup' | 'limits' | 'query' | 'cluster' | 'store'
+      'oidc' | 'audit' | 'backup' | 'tracing' | 'limits' | 'query' | 'cluster' | 'store'
     >
   | `audit.${keyof ServerConfig['audit']}`
   | `backup.${keyof ServerConfig['backup']}`
+  | `tracing.${keyof ServerConfig['tracing']}`
   | `oidc.${keyof OidcConfig}`
   | `limits.${keyof ServerLimits}`
   | `query.${keyof ServerQueryLimits}`

@@ -11,6 +11,7 @@ const plainTexts: ReadonlySet<ConfigName> = new Set<ConfigName>([
   'certs',
   'cluster.id',
   'cluster.listen',
+  'cluster.hostPattern',
 ]);
 
 /** Returns all settings by name. URLs, commands and other texts that could hold a secret are replaced. */

@@ -46,6 +46,8 @@ export interface ServerConfig {
   readonly encryptionKeys: string;
   readonly encryptionKeysCommand: string;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
+  /** `url` is empty if tracing is off. */
+  readonly tracing: { readonly url: string; readonly sampleOneIn: number };
   readonly limits: ServerLimits;
   readonly query: ServerQueryLimits;
   readonly cluster: ClusterConfig;

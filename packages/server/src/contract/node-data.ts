@@ -1,3 +1,4 @@
+import type { ClusterVersion } from '@themisdb/base';
 import type { ClusterClock } from '@themisdb/cluster';
 import type { DatabaseDeps } from '@themisdb/database';
 import type { KvStats } from '@themisdb/kv';
@@ -15,6 +16,11 @@ export interface NodeData extends DatabaseDeps {
    * Raft group.
    */
   readonly shards: ReadonlyMap<number, Replica>;
+  /** The cluster version; the same object as `env.clusterVersion`. See `FolderVersion`. */
+  readonly version: ClusterVersion & {
+    require(version: number): Promise<void>;
+    activate(version: number): Promise<void>;
+  };
   /** The replica of shard 1. */
   readonly replica: Replica;
   /** This node's latest copy of the shard map, which assigns each range of the hash ring to a shard. */

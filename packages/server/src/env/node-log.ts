@@ -3,8 +3,8 @@ import { ThemisError, type Log, type LogLevel } from '@themisdb/base';
 const ranks: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
 
 export interface JsonLogOptions {
-  /** Lines below this level are dropped. Default `info`. */
-  readonly level?: LogLevel;
+  /** Lines below this level are dropped. Default `info`. A function is asked for every line. */
+  readonly level?: LogLevel | (() => LogLevel);
   /** Writes one line, which includes its newline. Default: standard error. */
   readonly write?: (line: string) => void;
 }
@@ -14,11 +14,11 @@ export interface JsonLogOptions {
  * the fields.
  */
 export function makeJsonLog(options: JsonLogOptions = {}): Log {
-  const lowest = ranks[options.level ?? 'info'];
+  const { level: lowest = 'info' } = options;
   const write = options.write ?? ((line: string): void => void process.stderr.write(line));
   return {
     write(level, message, fields) {
-      if (ranks[level] < lowest) return;
+      if (ranks[level] < ranks[typeof lowest === 'function' ? lowest() : lowest]) return;
       const line = { time: new Date().toISOString(), level, message };
       write(`${JSON.stringify({ ...fields, ...line }, plain)}\n`);
     },

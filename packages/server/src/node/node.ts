@@ -70,6 +70,7 @@ import { keepLoginsAlive } from './keep-logins-alive.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
+import { FolderVersion } from './storage/folder-version.ts';
 import { removeScratchDatabase, withScratchDatabase } from './storage/restore.ts';
 import { envOf, openData, type OpenDataOptions } from './storage/open.ts';
 
@@ -105,7 +106,10 @@ export interface NodeWatchdog {
 }
 
 /** The components of a node. Each depends on those before it. */
-interface NodeDeps extends Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica'> {
+interface NodeDeps
+  extends
+    Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica'>,
+    Pick<Services, 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
   readonly nodes: ClusterNodes;
@@ -201,11 +205,22 @@ export class DatabaseNode {
       ...given
     } = options;
     const { historyMs, changesMs } = settings.store;
-    const log = given.log ?? makeJsonLog({ level: settings.logLevel });
+    const logging = { level: settings.logLevel };
+    const log = given.log ?? makeJsonLog({ level: () => logging.level });
     const opening = { log, ...given, engine: settings.engine };
     const machine = envOf(settings.data, opening);
     const recentLog = new RecentLog(machine.log, machine.clock);
-    const env = { ...machine, log: recentLog };
+    const clusterVersion = await FolderVersion.open(
+      settings.engine === 'memory' ? undefined : machine.disk,
+      { joins: settings.cluster.join },
+    );
+    const tracer = await openTracer(settings, recentLog);
+    const env = {
+      ...machine,
+      log: tracer?.withTraceIds(recentLog) ?? recentLog,
+      tracer,
+      clusterVersion,
+    };
     const onBug = (error: unknown): void => {
       const broken = brokenInvariant(error);
       if (broken !== undefined) onBrokenInvariant(broken);
@@ -240,6 +255,7 @@ export class DatabaseNode {
       const data = await openData(config.data, {
         ...opening,
         env,
+        version: clusterVersion,
         clock: await openClock(config, env, nodes),
         rootKeys: readEncryptionKeys(config),
         memoryBytes: config.memoryBytes,
@@ -274,6 +290,8 @@ export class DatabaseNode {
         audit,
         statements,
         recentLog,
+        logging,
+        tracer,
         copy,
         external,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
@@ -309,10 +327,11 @@ export class DatabaseNode {
     };
   }
 
-  reload({ cluster, roles }: ServerConfig): void {
+  reload({ cluster, roles, logLevel }: ServerConfig): void {
     // With several processes, the supervisor has already validated the original settings.
     if (this.#services.config.processes === 1) checkCluster({ cluster, roles });
     this.#cluster.nodes.setNodes(cluster.peers);
+    this.#services.logging.level = logLevel;
   }
 
   /** Transfers leadership to other nodes, then rejects new requests. */
@@ -367,6 +386,7 @@ export class DatabaseNode {
     const hasClosed = await this.#finishesWithin(this.database.close(), timeoutMs);
     await this.#cluster.close();
     await this.#watchdog?.stop();
+    await this.#services.tracer?.close();
     if (!hasClosed) throw notClosed(timeoutMs);
   }
 
@@ -413,6 +433,12 @@ function notClosed(timeoutMs: number): Error {
   return themisError('STORE_FAILED', {
     message: `the store did not close within ${timeoutMs / 1000} s (is the disk full?); acknowledged writes are safe and are replayed at the next start`,
   });
+}
+
+async function openTracer(config: ServerConfig, log: Log): Promise<Services['tracer']> {
+  if (config.tracing.url === '') return undefined;
+  const { OtlpTracer } = await import('../telemetry/otlp-tracer.ts');
+  return new OtlpTracer(config, log);
 }
 
 /** Opens the connections to other nodes. A standalone node (`cluster.node` 0) starts without any. */
@@ -587,6 +613,8 @@ function makeServices(
     metricsHistory: metrics.keepHistory(data, ends.stopping),
     statements,
     recentLog,
+    logging: given.logging,
+    tracer: given.tracer,
     disk,
     ...ends,
     onBrokenInvariant,

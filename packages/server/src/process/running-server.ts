@@ -19,7 +19,7 @@ export interface RunningServer {
   /** Direct access to the database for the process that runs the server. */
   readonly database: Database;
   /**
-   * Applies the settings that can change at run time: `cluster.peers`. Throws CONFIG_INVALID and changes
+   * Applies the settings that can change at run time: `cluster.peers` and `logLevel`. Throws CONFIG_INVALID and changes
    * nothing if they are invalid.
    */
   reload(config: ServerConfig): void;

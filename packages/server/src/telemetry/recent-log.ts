@@ -13,6 +13,7 @@ const safeFields: ReadonlySet<string> = new Set([
   'namespace',
   'operation',
   'requestId',
+  'traceId',
 ]);
 
 /**

@@ -4,7 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { envelopeBytes, sealEnvelope } from './envelope.ts';
-import type { KeySpace } from './keys.ts';
+import { rangeOf, type KeySpace } from './keys.ts';
 
 /**
  * A command is the encoded effect of one commit on the engine. Applying it needs no clock, catalog or
@@ -13,12 +13,13 @@ import type { KeySpace } from './keys.ts';
  * `[format u8 = 5][timestamp u64]`, then operations: a type byte, then
  * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
  * - 4 changes: value, put under the change key of the log index the command got;
+ * - 5 delete prefix: prefix; only from cluster version 2;
  * each byte string preceded by its length as varint.
  *
  * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
  */
 export const commandFormat = 5;
-const type = { put: 1, delete: 2, deleteRange: 3, changes: 4 } as const;
+const type = { put: 1, delete: 2, deleteRange: 3, changes: 4, deletePrefix: 5 } as const;
 
 const arenaBytes = 256 * 1024;
 let arena: ByteWriter = new ByteWriter(0);
@@ -123,6 +124,13 @@ export class CommandWriter {
     this.#operations.push({ type: 'deleteRange', gte, lt });
   }
 
+  /** Deletes all keys that start with `prefix`. The caller must have checked `mayUse(env, 'deletePrefix')`. */
+  deletePrefix(prefix: Uint8Array): void {
+    this.#out.u8(type.deletePrefix);
+    this.#bytes(prefix);
+    this.#operations.push({ type: 'deleteRange', ...rangeOf(prefix) });
+  }
+
   /** Adds the change log entry. May be called at most once. */
   changes(value: Uint8Array): void {
     assert(this.#changes === undefined, 'a command has one list of changes');
@@ -183,6 +191,8 @@ class CommandReader {
         return { type: 'delete', key: this.#bytes() };
       case type.deleteRange:
         return { type: 'deleteRange', gte: this.#bytes(), lt: this.#bytes() };
+      case type.deletePrefix:
+        return { type: 'deleteRange', ...rangeOf(this.#bytes()) };
       case type.changes:
         return { type: 'put', key: keys.change(index), value: this.#bytes() };
       default:

@@ -1,3 +1,4 @@
+import { mayUse } from '@themisdb/base';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry } from '../catalog/catalog.ts';
@@ -194,7 +195,8 @@ export class SchemaWriter {
 
   #clear(command: CommandWriter, prefix: Uint8Array): TextRange {
     const { gte, lt } = rangeOf(prefix);
-    command.deleteRange(gte, lt);
+    if (mayUse(this.#context.env, 'deletePrefix')) command.deletePrefix(prefix);
+    else command.deleteRange(gte, lt);
     return textRangeOf(prefix);
   }
 }

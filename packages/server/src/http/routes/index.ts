@@ -40,6 +40,8 @@ import { vectorRoutes } from './query/vector.ts';
 import { diagnosticsRoutes } from './admin/diagnostics.ts';
 import { sizeRoutes } from './admin/sizes.ts';
 import { statementRoutes } from './admin/statements.ts';
+import { logLevelRoutes } from './admin/log-level.ts';
+import { upgradeRoutes } from './admin/upgrade.ts';
 import { welcomeRoutes } from './admin/welcome.ts';
 
 /** The route table, from which documentation, validation, permissions and handlers are taken. */
@@ -73,6 +75,8 @@ export const routes: readonly Route[] = [
   ...shardRoutes,
   ...sizeRoutes,
   ...diagnosticsRoutes,
+  ...logLevelRoutes,
+  ...upgradeRoutes,
   ...clockRoutes,
   ...scalingRoutes,
   ...rebalanceRoutes,

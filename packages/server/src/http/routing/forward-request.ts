@@ -72,6 +72,8 @@ function headersFor(ctx: RequestContext, remainingMs: number | undefined): Incom
   if (remainingMs !== undefined) out['x-request-timeout'] = String(remainingMs);
   const { headers } = ctx.transport;
   for (const name of Object.keys(headers)) if (!ownHeaders.has(name)) out[name] = headers[name];
+  const traceparent = ctx.services.tracer?.traceparent();
+  if (traceparent !== undefined) out['traceparent'] = traceparent;
   // The other node uses these two headers only to determine whether there is a body.
   const { 'transfer-encoding': encoding, 'content-length': length } = headers;
   if (encoding !== undefined) out['transfer-encoding'] = encoding;

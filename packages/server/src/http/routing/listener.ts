@@ -12,6 +12,7 @@ import { RequestContext } from './request-context.ts';
 import type { HostGuard } from '../transport/host-guard.ts';
 import { problemType } from '../transport/media-type.ts';
 import type { RouteMetrics } from '../../telemetry/metrics.ts';
+import type { OtlpTracer, ServedRequest } from '../../telemetry/otlp-tracer.ts';
 import { problemText } from '../transport/problem.ts';
 import type { Route } from './route.ts';
 import { Router, type Found } from './router.ts';
@@ -83,8 +84,23 @@ export class Listener {
   }
 
   /** Serves one request, from routing to the end of the response. Never rejects. */
-  async handle(transport: RequestTransport): Promise<void> {
-    const { metrics, env } = this.#services;
+  handle(transport: RequestTransport): Promise<void> {
+    const { tracer } = this.#services;
+    return tracer === undefined ? this.#serve(transport) : this.#trace(tracer, transport);
+  }
+
+  #trace(tracer: OtlpTracer, transport: RequestTransport): Promise<void> {
+    const { headers, forwardedBy } = transport;
+    return tracer.request(headers['traceparent'], forwardedBy !== undefined, (report) =>
+      this.#serve(transport, report),
+    );
+  }
+
+  async #serve(
+    transport: RequestTransport,
+    report?: (served: ServedRequest) => void,
+  ): Promise<void> {
+    const { metrics, env, logging } = this.#services;
     const number = this.#ids++;
     const ctx = new RequestContext(this.#services, transport, this.#requestId(transport, number));
     const startedMs = ctx.arrivedMs;
@@ -133,6 +149,15 @@ export class Listener {
     (target?.metrics ?? this.#unrouted).recordResponse(status, endedMs - startedMs);
     if (target?.isInteractive === true)
       this.#services.growth.sharded?.latencies.note(startedMs, endedMs);
+    report?.({
+      name: routeName(target),
+      status,
+      attributes: { 'db.system.name': 'themisdb', 'themisdb.request_id': ctx.requestId },
+    });
+    if (logging.level === 'debug') {
+      const ms = Math.round(100 * (endedMs - startedMs)) / 100;
+      env.log.write('debug', 'request', { ...ctx.logIds, route: routeName(target), status, ms });
+    }
   }
 
   /** Cancels the running requests whose principals have lost the required permission. */
@@ -259,6 +284,11 @@ export class Listener {
     const { replica } = this.#services.data;
     if (!replica.isAlone && hasCode(error, 'DATA_CORRUPT')) replica.quarantine(error);
   }
+}
+
+/** The path is a template, because the real one may contain keys. */
+function routeName(target: Target | undefined): string {
+  return target === undefined ? 'unknown route' : `${target.route.method} ${target.route.path}`;
 }
 
 function notRouted(found: Exclude<Found<Target>, { type: 'route' }>, ctx: RequestContext): Error {

@@ -50,6 +50,7 @@ import {
   stoppedDuringCommit,
   type Describe,
 } from './late-commit.ts';
+import { parseTraceparent } from '../../telemetry/trace-context.ts';
 import type { Services } from './services.ts';
 import { namespaceInUrn } from './urn-namespace.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
@@ -414,10 +415,16 @@ export class RequestContext implements Caller {
     return signal?.aborted === true && hasCode(error, 'QUERY_KILLED') ? signal.reason : error;
   }
 
+  /** The fields that connect a log line to this request, and to the caller's trace even if tracing is off. */
+  get logIds(): { readonly requestId: string; readonly traceId: string | undefined } {
+    const traceId = parseTraceparent(this.transport.headers['traceparent'])?.traceId;
+    return { requestId: this.requestId, traceId };
+  }
+
   #logFailure(error: unknown): void {
     const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
     this.services.env.log.write(level, 'a request failed', {
-      requestId: this.requestId,
+      ...this.logIds,
       method: this.method,
       error: error instanceof Error ? (error.stack ?? error.message) : String(error),
     });

@@ -6,7 +6,7 @@ import type {
   AuthState,
   Users,
 } from '@themisdb/auth';
-import type { Env, InvariantError, Quota } from '@themisdb/base';
+import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
@@ -15,6 +15,7 @@ import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { DiskGauge } from '../../env/disk-space.ts';
+import type { OtlpTracer } from '../../telemetry/otlp-tracer.ts';
 import type { RecentLog } from '../../telemetry/recent-log.ts';
 import type { StatementStatistics } from '../../telemetry/statement-statistics.ts';
 import type { NodeData } from '../../contract/node-data.ts';
@@ -54,6 +55,10 @@ export interface Services {
   readonly metricsHistory: MetricsHistory;
   readonly statements: StatementStatistics;
   readonly recentLog: RecentLog;
+  /** The current log level, which can change at run time. */
+  readonly logging: { level: LogLevel };
+  /** Undefined unless `tracing.url` is set. */
+  readonly tracer: OtlpTracer | undefined;
   /** Undefined with the memory engine. */
   readonly disk: DiskGauge | undefined;
   /** Aborts when shutdown begins. Requests that are only waiting, such as long polls, end immediately. */

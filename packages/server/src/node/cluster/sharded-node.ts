@@ -20,6 +20,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import { DiskGauge } from '../../env/disk-space.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
+import { firstClusterVersion } from '../storage/folder-version.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { ShardSizes } from './shard-sizes.ts';
 
@@ -133,6 +134,7 @@ export class ShardedNode {
   async #follow(state: ClusterState): Promise<void> {
     const { nodes, initialVoters = [], foundedBefore = 0 } = state;
     const { data, cluster, shards } = this.#deps;
+    await data.version.activate(state.clusterVersion ?? firstClusterVersion);
     cluster.nodes.setRegistered(nodes);
     const count = await this.#shardsAdmitted(state);
     for (let shard = data.shardCount + 1; shard <= count; shard++) {

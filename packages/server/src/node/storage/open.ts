@@ -38,6 +38,7 @@ import {
 import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
 import { makeNodeEnv } from '../../env/index.ts';
+import { FolderVersion } from './folder-version.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
 import { openNew, openOrRebuild, openOrFailIfCorrupt } from './damaged-state.ts';
@@ -71,6 +72,8 @@ export interface OpenOptions {
 export interface OpenDataOptions extends OpenOptions {
   /** The cluster clock, opened but not yet started. Default: the clock of a standalone server. */
   readonly clock?: ClusterClock | undefined;
+  /** The version of the folder, if the caller has read it already. */
+  readonly version?: FolderVersion | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
   readonly member?: ShardMember | undefined;
   /** The connection to other nodes. A standalone server has one too, because nodes can be added to it. */
@@ -144,8 +147,9 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const machine = envOf(path, given);
   if (!isMemory && given.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
+  const version = given.version ?? (await FolderVersion.open(disk));
   const clock = given.clock ?? (await ClusterClock.open({ env: machine, disk }));
-  const env = { ...machine, clock };
+  const env = { ...machine, clock, clusterVersion: version };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
   const { openEngine = async () => (isMemory ? makeMemoryEngine() : openRocks(env, memory)) } =
@@ -158,6 +162,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const hasCopies = hasPeers && options.member?.replicas !== 1;
   const openAll = isMemory ? openNew : hasCopies ? openOrRebuild : openOrFailIfCorrupt;
   const { engine, parts } = await openAll(env, openEngine, openOn);
+  await version.save();
   const { wal, held } = parts;
   const shards = held.replicas;
   const firstMap = equalArcs(held.first ?? held.count);
@@ -175,6 +180,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   return {
     env,
     clock,
+    version,
     store,
     shards,
     replica,

@@ -35,6 +35,7 @@ const replica = {
 
 const status = {
   version: z.string(),
+  newest_cluster_version: z.int(),
   readiness: z.enum(['ok', 'stopping', 'no-leader', 'catching-up']),
   ...replica,
   shards: z

@@ -1,4 +1,4 @@
-import { isThemisError, Serial } from '@themisdb/base';
+import { isThemisError, Serial, type LogLevel } from '@themisdb/base';
 import { themisError, version, type NodeSize, type SlowQueryBody } from '@themisdb/protocol';
 import { z } from 'zod';
 import { redactedSettings } from '../../../config/redact.ts';
@@ -7,6 +7,8 @@ import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
 import type { Services } from '../../routing/services.ts';
 
+export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
+
 const request = z.object({
   report: z.enum([
     'sizes',
@@ -14,11 +16,15 @@ const request = z.object({
     'slowQueries',
     'resetStatements',
     'diagnostics',
+    'setLogLevel',
+    'requireVersion',
     'backupPiece',
   ]),
   piece: z.unknown().optional(),
   namespace: z.string().default('*'),
   shards: z.array(z.int()).default([]),
+  level: z.enum(logLevels).default('info'),
+  version: z.int().default(1),
 });
 
 interface ReportArguments {
@@ -28,6 +34,9 @@ interface ReportArguments {
   readonly shards: readonly number[];
   /** The piece of a full backup that the node is to write. */
   readonly piece?: unknown;
+  readonly level: LogLevel;
+  /** The cluster version that the node is to require. */
+  readonly version: number;
 }
 
 interface Reports {
@@ -37,6 +46,9 @@ interface Reports {
   readonly resetStatements: true;
   readonly diagnostics: object;
   readonly backupPiece: object;
+  /** The ID of the node. */
+  readonly setLogLevel: number;
+  readonly requireVersion: true;
 }
 
 const hourMs = 3_600_000;
@@ -72,6 +84,14 @@ const reports: {
     return true as const;
   },
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
+  setLogLevel({ logging, cluster }, { level }) {
+    logging.level = level;
+    return cluster.nodes.nodeId;
+  },
+  async requireVersion({ data }, given) {
+    await data.version.require(given.version);
+    return true as const;
+  },
   diagnostics: async ({ cluster, config, metrics, metricsHistory, recentLog }) => ({
     id: cluster.nodes.nodeId,
     runtime: {

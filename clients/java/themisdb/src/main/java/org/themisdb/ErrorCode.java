@@ -483,6 +483,12 @@ public enum ErrorCode {
    */
   FORMAT_UNKNOWN(ErrorKind.UNSUPPORTED, false),
 
+  /**
+   * The upgrade cannot be finalized yet, because a node is down, is joining, or still runs the
+   * previous release.
+   */
+  UPGRADE_REFUSED(ErrorKind.CONFLICT, false),
+
   /** Another process has the data folder open. */
   DATA_LOCKED(ErrorKind.UNAVAILABLE, false),
 

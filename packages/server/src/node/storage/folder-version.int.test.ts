@@ -1,0 +1,53 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { clusterVersions, silentLog } from '@themisdb/base';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { makeConfig } from '../../config/config.ts';
+import { startServer } from '../../server.ts';
+import { open } from './open.ts';
+
+const { oldest, newest } = clusterVersions;
+const data = mkdtempSync(join(tmpdir(), 'themis-version-'));
+const file = join(data, 'version.json');
+const start = () => startServer(makeConfig({ port: 0, data }), { log: silentLog });
+const stamps = (): unknown[] =>
+  readdirSync(data, { recursive: true }).map((name) => [
+    name,
+    statSync(join(data, String(name))).mtimeMs,
+  ]);
+
+beforeAll(async () => {
+  await (await open(data, { log: silentLog })).close();
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ active: newest, required: newest });
+});
+afterAll(() => rmSync(data, { recursive: true }));
+
+test.each([
+  [
+    { active: newest + 2, required: newest + 2 },
+    `cluster version ${newest + 2}, but .* ${oldest} to ${newest}`,
+  ],
+  [{ active: newest, required: newest + 1 }, 'start a newer release'],
+  [{}, 'version.json in the data folder is damaged'],
+])('a folder at %j is refused and left unchanged', async (version, message) => {
+  writeFileSync(file, JSON.stringify(version));
+  const before = stamps();
+  await expect(start()).rejects.toThrow(new RegExp(message));
+  await expect(open(data)).rejects.toMatchObject({ code: 'FORMAT_UNKNOWN' });
+  expect(stamps()).toEqual(before);
+});
+
+test('a single server keeps its old version until the upgrade is finalized', async () => {
+  writeFileSync(file, JSON.stringify({ active: oldest, required: oldest }));
+  const server = await start();
+  try {
+    const url = `${server.url}/api/admin/upgrade`;
+    expect(await (await fetch(url)).json()).toMatchObject({ cluster_version: oldest });
+    const finalized = await fetch(`${url}/finalize`, { method: 'POST' });
+    expect(await finalized.json()).toMatchObject({ cluster_version: newest });
+    expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ active: newest, required: newest });
+  } finally {
+    await server.stop();
+  }
+});

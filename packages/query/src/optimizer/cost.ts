@@ -1,7 +1,15 @@
+import { asAccess } from '../plan/attribute-access.ts';
 import type { Expression } from '../plan/expression.ts';
 import { costs, shares, type Estimate } from './cost-factors.ts';
 import { estimateWalk } from './graph/cost.ts';
-import type { Access, IndexRangePlan, Pipeline, PlanNode, ScanNode } from '../plan/node.ts';
+import type {
+  Access,
+  HashAccess,
+  IndexRangePlan,
+  Pipeline,
+  PlanNode,
+  ScanNode,
+} from '../plan/node.ts';
 import type { Statistics } from './rule.ts';
 
 /** The assumed length of an unknown array. */
@@ -139,10 +147,21 @@ export function estimateAccess(
       const build = estimateAccess(access.build, node, statistics);
       let { rows } = build;
       for (const filter of access.buildFilters) rows *= selectivityOf(filter);
-      const matches = Math.max(1, rows) * Math.pow(shares.equality, access.keys.length);
+      const matches = isUniqueKey(access, node.collection)
+        ? Math.min(1, rows / Math.max(1, count))
+        : Math.max(1, rows) * Math.pow(shares.equality, access.keys.length);
       return { rows: matches, cost: build.cost + rows * costs.hash };
     }
   }
+}
+
+/** Whether the keys of a join include `_key`, or all fields of a unique index. */
+function isUniqueKey({ keys }: HashAccess, { indexes }: ScanNode['collection']): boolean {
+  const bound = keys.map(({ inner }) => asAccess(inner)?.steps.join('.'));
+  return (
+    bound.includes('_key') ||
+    indexes.some(({ unique, fields }) => unique && fields.every((field) => bound.includes(field)))
+  );
 }
 
 /** The cost of an index search, in records read. */

@@ -1,5 +1,5 @@
 import { alignColumns } from '../render/columns.ts';
-import { byteSize } from '../render/words.ts';
+import { byteSize, plural } from '../render/words.ts';
 
 /** The response of GET /api/admin/rebalance. */
 export interface Balance {
@@ -47,14 +47,24 @@ const states: Readonly<Record<Balance['state'], string>> = {
   stuck: 'Stuck; retrying every few seconds.',
 };
 
+interface BalanceTextOptions {
+  readonly dryRun?: boolean;
+  /** The shards that own no tokens. */
+  readonly emptyShards?: readonly string[];
+}
+
 export function balanceText(
   { state, ranges, replicas, progress, problem, warning, suggestions, unreachable = [] }: Balance,
-  { dryRun = false }: { readonly dryRun?: boolean } = {},
+  { dryRun = false, emptyShards = [] }: BalanceTextOptions = {},
 ): string {
   if (dryRun)
     return ranges.length === 0 ? 'Nothing would move.\n' : `Would move:\n${table(ranges)}`;
-  const isDegraded = state === 'balanced' && unreachable.length > 0;
+  const isDegraded = state === 'balanced' && unreachable.length + emptyShards.length > 0;
   const parts = [`${isDegraded ? 'Nothing is moving.' : states[state]}\n`];
+  if (state === 'balanced' && emptyShards.length > 0)
+    parts.push(
+      `No data is placed on ${plural(emptyShards.length, 'empty shard')} (${emptyShards.join(', ')}). To give every shard its share, run: themisdb rebalance\n`,
+    );
   if (problem !== undefined)
     parts.push(`${state === 'balanced' ? 'But it cannot be changed' : 'Reason'}: ${problem}\n`);
   if (warning !== undefined) parts.push(`Warning: ${warning}\n`);

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ThemisClient } from '@themisdb/client';
 import { balanceText, type Balance } from '../balance/balance-text.ts';
-import { balancePath as path, reportBalanced } from '../balance/until-balanced.ts';
+import { balancePath as path, reportBalanced, untilBalanced } from '../balance/until-balanced.ts';
 import { connect } from '../connection.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
@@ -94,8 +94,17 @@ export const setupRebalanceStatus: Setup = (command, terminal) => {
     .action(async (flags: Pick<Flags, 'url' | 'wait'>) => {
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
-        if (flags.wait) await reportBalanced(client, terminal);
-        else terminal.stdout.write(balanceText(await client.request<Balance>('GET', path)));
+        const balance = await (flags.wait
+          ? untilBalanced(client, terminal)
+          : client.request<Balance>('GET', path));
+        const shards = await client.request<{ shard_id: string; ranges: unknown[] }[]>(
+          'GET',
+          '/api/admin/topology',
+        );
+        const emptyShards = shards.flatMap(({ shard_id, ranges }) =>
+          ranges.length === 0 ? [shard_id] : [],
+        );
+        terminal.stdout.write(balanceText(balance, { emptyShards }));
       } finally {
         await client.close();
       }

@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path';
 import { run } from './programs.ts';
 
 /** Vitest's global setup: leaves the image's `root/` and `config.json` in the folder THEMIS_TEST_IMAGE. */
-export default async function setup(): Promise<() => void> {
+export async function setup(): Promise<() => void> {
   if (process.getuid?.() !== 0) throw new Error('these tests need Linux and root, for namespaces');
   const scratch = mkdtempSync(join(tmpdir(), 'themis-image-'));
   const image = (process.env['THEMIS_TEST_IMAGE'] ??= join(scratch, 'image'));

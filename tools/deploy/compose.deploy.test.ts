@@ -51,7 +51,7 @@ test.each([
     const started = [];
     for (const [name, service] of Object.entries(nodes)) {
       const host = await containers.addHost(service.hostname!, [name]);
-      await expect(containers.complete(host, healthCheck)).rejects.toThrow();
+      await expect(containers.complete(host, healthCheck)).rejects.toThrow('failed');
       started.push({ host, container: containers.start(host, specOf(service)) });
     }
     for (const { host } of started)

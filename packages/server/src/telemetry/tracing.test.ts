@@ -47,14 +47,14 @@ async function startCollector() {
     });
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   collector.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1/traces`;
   return collector;
 }
 
-function post(url: string, body: object, header?: string, method = 'POST'): Promise<Response> {
+function post(url: string, body: object, header?: string, method?: 'PUT'): Promise<Response> {
   const headers = { 'content-type': 'application/json', ...(header && { traceparent: header }) };
-  return fetch(url, { method, headers, body: JSON.stringify(body) });
+  return fetch(url, { method: method ?? 'POST', headers, body: JSON.stringify(body) });
 }
 
 async function startLogged(flags: Readonly<Record<string, string | number>>) {

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
+import { build, buildConsole, buildDocs, checkNode, install, root, run } from './lib/prepare.mjs';
 
 const { values } = parseArgs({
   options: { out: { type: 'string', default: root }, built: { type: 'boolean', default: false } },
@@ -25,6 +25,7 @@ if (!values.built) {
   install();
   build();
   buildConsole();
+  buildDocs();
 }
 
 const folderOf = (name) => join(root, 'node_modules', name);
@@ -66,6 +67,9 @@ function copyBuilt(name, target) {
   if (!existsSync(dist)) throw new Error(`${name} is not built: run "npm run build" first`);
   const filter = (source) => isShipped(relative(dist, source));
   cpSync(dist, join(target, 'dist'), { recursive: true, dereference: true, filter });
+  // The documentation site of the server is optional.
+  const site = join(folderOf(name), 'site');
+  if (existsSync(site)) cpSync(site, join(target, 'site'), { recursive: true });
 }
 
 /** Writes a minimal manifest. Dependencies are omitted, because `themisdb` declares all of them. */

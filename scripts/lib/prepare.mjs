@@ -29,8 +29,8 @@ export function run(command, args, options = {}) {
   return result.status ?? 1;
 }
 
-function mustRun(what, command, args) {
-  const status = run(command, args);
+function mustRun(what, command, args, options) {
+  const status = run(command, args, options);
   if (status === 0) return;
   console.error(`${what} failed (exit code ${status}).`);
   process.exit(status);
@@ -60,7 +60,7 @@ export function install() {
 function newestSource(folder) {
   let newest = 0;
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    if (entry.name === 'dist' || entry.name === 'node_modules') continue;
+    if (['dist', 'node_modules', 'site'].includes(entry.name)) continue;
     const path = join(folder, entry.name);
     if (entry.isDirectory()) newest = Math.max(newest, newestSource(path));
     else if (/\.(ts|tsx|json|mjs|css|html|svg|js)$/.test(entry.name))
@@ -112,4 +112,11 @@ export function buildConsole() {
     '--logLevel',
     'warn',
   ]);
+}
+
+/** Builds the documentation site. Its generator is installed separately, because `npm start` does not need it. */
+export function buildDocs() {
+  const cwd = join(root, 'tools/docs-site');
+  mustRun('npm ci', 'npm', ['ci', '--ignore-scripts', '--loglevel=error'], { cwd });
+  mustRun('The build of the documentation', process.execPath, ['build.mjs'], { cwd });
 }

@@ -48,9 +48,19 @@ export interface StatementBody {
   readonly advice: readonly QueryAdvice[];
 }
 
+/** An index that no recorded statement uses, and that enforces no constraint. */
+export interface UnusedIndex {
+  readonly namespace: string;
+  readonly collection: string;
+  readonly index: string;
+  readonly fields: readonly string[];
+}
+
 /** The response of GET /api/admin/statements. */
 export interface StatementsBody {
   readonly statements: readonly StatementBody[];
+  /** Absent if the statistics are turned off, or if a node's figures are missing. */
+  readonly unused_indexes?: readonly UnusedIndex[] | undefined;
   /** The nodes whose figures are missing. */
   readonly unreachable: readonly number[];
 }

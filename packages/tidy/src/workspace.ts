@@ -36,7 +36,7 @@ export function manifest(name: string): Manifest {
   return readJson(`${folderOf(name)}/package.json`) as Manifest;
 }
 
-const skipped = new Set(['node_modules', 'dist', '.git', 'target', '.cache']);
+const skipped = new Set(['node_modules', 'dist', '.git', 'target', '.cache', '.rspress', 'site']);
 /** The default data folder of a server started in the repository. */
 const dataFolder = join(root, 'data');
 

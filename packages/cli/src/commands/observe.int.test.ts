@@ -64,6 +64,22 @@ test('a slow query is found afterwards, and the advised command repairs it', asy
   );
 });
 
+test('an index is reported as unused until a statement uses it, unless it enforces a constraint', async () => {
+  await client.createCollection({ name: 'crew' });
+  for (const json of [
+    { fields: ['base'], name: 'by_base' },
+    { fields: ['badge'], unique: true },
+  ])
+    await client.request('POST', '/collections/crew/indexes', { json });
+  await client.query('FOR n IN 1..200 INSERT { base: n, badge: n } INTO crew').all();
+  const unused = async (): Promise<unknown> =>
+    (await cli.run(['statements', '--unused-indexes', '-A'])).out.match(/default\/crew +\S+/g);
+  expect(await unused()).toEqual([expect.stringContaining('by_base')]);
+  await client.query('FOR c IN crew FILTER c.base == 7 RETURN c').all();
+  expect(await unused()).toBeNull();
+  await client.collection('crew').drop();
+});
+
 test('sizes lists collections, shards and nodes', async () => {
   const { code, out } = await cli.run(['sizes']);
   expect(code).toBe(0);

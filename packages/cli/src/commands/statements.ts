@@ -7,6 +7,7 @@ import {
   type StatementsBody,
 } from '@themisdb/protocol';
 import { withClient, type ConnectionFlags } from '../connection.ts';
+import { alignColumns } from '../render/columns.ts';
 import { byteSize, plural } from '../render/words.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
@@ -37,27 +38,36 @@ export const setupStatements: Setup = (command, terminal, fail) => {
         .choices(['total', 'mean', 'max', 'calls', 'errors', 'rows'])
         .default('total'),
     )
+    .option('--unused-indexes', 'list the indexes that no recorded statement uses instead', false)
     .option('--reset', 'forget the statistics and the slow queries', false)
-    .action((flags: Flags & { readonly sort: string; readonly reset: boolean }) =>
-      withClient(flags, terminal, async (client) => {
-        const path = `/api/admin/statements?all=${flags.allNamespaces}`;
-        if (flags.reset) {
-          const body = await client.request<Pick<StatementsBody, 'unreachable'>>('DELETE', path);
-          return show(terminal, fail, flags, body, 'The statistics were reset.\n');
-        }
-        const body = await client.request<StatementsBody>(
-          'GET',
-          `${path}&limit=${flags.limit}&sort=${flags.sort}`,
-        );
-        const text = body.statements.map(statementText).join('\n');
-        show(
-          terminal,
-          fail,
-          flags,
-          body,
-          text || `No statements are recorded${scopeText(flags)}.\n`,
-        );
-      }),
+    .action(
+      (
+        flags: Flags & {
+          readonly sort: string;
+          readonly reset: boolean;
+          readonly unusedIndexes: boolean;
+        },
+      ) =>
+        withClient(flags, terminal, async (client) => {
+          const path = `/api/admin/statements?all=${flags.allNamespaces}`;
+          if (flags.reset) {
+            const body = await client.request<Pick<StatementsBody, 'unreachable'>>('DELETE', path);
+            return show(terminal, fail, flags, body, 'The statistics were reset.\n');
+          }
+          const body = await client.request<StatementsBody>(
+            'GET',
+            `${path}&limit=${flags.limit}&sort=${flags.sort}`,
+          );
+          if (flags.unusedIndexes) return show(terminal, fail, flags, body, unusedText(body));
+          const text = body.statements.map(statementText).join('\n');
+          show(
+            terminal,
+            fail,
+            flags,
+            body,
+            text || `No statements are recorded${scopeText(flags)}.\n`,
+          );
+        }),
     );
 };
 
@@ -95,6 +105,19 @@ function show(
 
 function scopeText({ allNamespaces, namespace }: Flags): string {
   return allNamespaces ? '' : ` in the namespace ${namespace!}`;
+}
+
+function unusedText({ unused_indexes: unused }: StatementsBody): string {
+  if (unused === undefined)
+    return 'Unused indexes cannot be determined without the statistics of all nodes.\n';
+  if (unused.length === 0) return 'No unused index was found.\n';
+  const rows = unused.map(({ namespace, collection, index, fields }) => [
+    `${namespace}/${collection}`,
+    index,
+    fields.join(', '),
+  ]);
+  return `${alignColumns([['collection', 'unused index', 'fields'], ...rows])}
+These indexes slow down writes. Before you drop one, make sure that the statistics cover your rare queries, too.\n`;
 }
 
 function statementText(body: StatementBody): string {

@@ -15,7 +15,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { isReceiving } from './body.ts';
 import { BrowserPolicy } from './browser-policy.ts';
-import { ConsoleFiles } from './console-files.ts';
+import { StaticFiles } from './static-files.ts';
 import { ClientFrames } from './client-frames.ts';
 import { HttpTransport, type RequestTransport } from './request-transport.ts';
 import { principalOf } from './client-certificate.ts';
@@ -64,7 +64,7 @@ export class HttpFront {
       keepAliveTimeout: keepAliveTimeoutMs,
       connectionsCheckingInterval: 5000,
     });
-    const files = new ConsoleFiles();
+    const files = new StaticFiles();
     const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
     const take = (request: IncomingMessage, response: ServerResponse): void => {

@@ -1,4 +1,4 @@
-import { allNamespaces, mustBeAllowed } from '@themisdb/database';
+import { allNamespaces, mustBeAllowed, systemNamespace } from '@themisdb/database';
 import type { SlowQueriesBody, StatementsBody } from '@themisdb/protocol';
 import { z } from 'zod';
 import { slowQuerySchema } from '../../../telemetry/statement-statistics.ts';
@@ -8,6 +8,7 @@ import {
   statementBody,
   type StatementTotals,
 } from '../../../telemetry/statement-totals.ts';
+import { unusedIndexes } from '../../../telemetry/unused-indexes.ts';
 import { here } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -45,6 +46,15 @@ const statement = z
   })
   .meta({ id: 'Statement' });
 
+const unusedIndex = z
+  .object({
+    namespace: z.string(),
+    collection: z.string(),
+    index: z.string(),
+    fields: z.array(z.string()),
+  })
+  .meta({ id: 'UnusedIndex' });
+
 const sort = z.enum(['total', 'mean', 'max', 'calls', 'errors', 'rows']);
 const sortKeys: Readonly<Record<z.output<typeof sort>, (totals: StatementTotals) => number>> = {
   total: ({ totalMs }) => totalMs,
@@ -79,7 +89,14 @@ export const statementRoutes: readonly Route[] = [
     responses: {
       200: {
         description: 'In descending order.',
-        schema: z.object({ statements: z.array(statement), unreachable: unreachableSchema }),
+        schema: z.object({
+          statements: z.array(statement),
+          unused_indexes: z.array(unusedIndex).optional().meta({
+            description:
+              'The indexes that no recorded statement uses. Absent if the statistics are turned off or incomplete.',
+          }),
+          unreachable: unreachableSchema,
+        }),
       },
     },
     async handle(ctx, { query }) {
@@ -94,7 +111,12 @@ export const statementRoutes: readonly Route[] = [
         .sort((a, b) => keyOf(b) - keyOf(a))
         .slice(0, query.limit)
         .map((totals) => statementBody(totals, catalog));
-      return json(200, { statements, unreachable } satisfies StatementsBody);
+      const collections = (query.all ? catalog.namespaces() : [ctx.namespace])
+        .filter((namespace) => namespace !== systemNamespace)
+        .flatMap((namespace) => catalog.collections(namespace));
+      const isComplete = unreachable.length === 0 && ctx.services.config.query.statementsMax > 0;
+      const unused_indexes = isComplete ? unusedIndexes(collections, found.flat()) : undefined;
+      return json(200, { statements, unused_indexes, unreachable } satisfies StatementsBody);
     },
   }),
   defineRoute({

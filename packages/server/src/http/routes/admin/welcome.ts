@@ -51,6 +51,7 @@ function welcome(origin: string): object {
     name: 'ThemisDB',
     version,
     console: `${origin}/ui/`,
+    documentation: `${origin}/docs/`,
     collections: `${origin}/collections`,
     query: `curl ${origin}/query/aql -H 'content-type: application/json' -d '{"query": "RETURN 1 + 1"}'`,
     routes: `${origin}/openapi.json`,
@@ -90,6 +91,8 @@ function page(code: ErrorCode, { status, meaning, retryable }: Facts): HttpRespo
 <h1>${code}</h1>
 <p>${escapeHtml(meaning)}</p>
 <p>${again} HTTP status ${status}.</p>
+<p>In the documentation: <a href="/docs/reference/errors.html#${code.toLowerCase()}">all errors</a>,
+<a href="/docs/how-to/troubleshoot.html">troubleshooting</a>.</p>
 </body></html>
 `;
   const headers = { 'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'" };

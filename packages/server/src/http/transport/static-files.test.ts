@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ConsoleFiles } from './console-files.ts';
+import { StaticFiles } from './static-files.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-console-'));
 let server: Server;
 let url: string;
 
-function serve(files: ConsoleFiles): Promise<Server> {
+function serve(files: StaticFiles): Promise<Server> {
   const made = createServer((request, response) => {
     if (!files.take(request, response)) response.writeHead(418).end();
   });
@@ -25,7 +25,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, 'index.html'), '<p>console</p>');
   writeFileSync(join(folder, 'assets/main-1.js'), 'let one;');
   writeFileSync(join(folder, 'assets/main-1.js.gz'), gzipSync('let one;'));
-  server = await serve(new ConsoleFiles(folder));
+  server = await serve(new StaticFiles(folder));
   url = urlOf(server);
 });
 
@@ -56,6 +56,29 @@ test('every console path serves index.html, which is always revalidated', async 
   }
 });
 
+test('the documentation is served below /docs, and says how to build it if it is missing', async () => {
+  const docs = join(folder, 'docs');
+  const made = await serve(new StaticFiles(folder, docs));
+  const get = async (path: string): Promise<unknown> => {
+    const response = await fetch(urlOf(made) + path);
+    return [response.status, await response.text()];
+  };
+  try {
+    expect(await get('/docs/')).toEqual([404, expect.stringContaining('npm run docs')]);
+    mkdirSync(join(docs, 'how-to'), { recursive: true });
+    writeFileSync(join(docs, 'index.html'), 'index');
+    writeFileSync(join(docs, 'how-to/grow.html'), 'grow');
+    expect(await get('/docs')).toEqual([200, 'index']);
+    for (const path of ['/docs/how-to/grow', '/docs/how-to/grow.html'])
+      expect(await get(path)).toEqual([200, 'grow']);
+    for (const path of ['/docs/how-to', '/docs/..%2Findex.html', `/docs/${'a'.repeat(300)}`])
+      expect(await get(path)).toEqual([404, expect.stringContaining('no such page')]);
+    expect(await get('/docsx')).toEqual([418, '']);
+  } finally {
+    made.close();
+  }
+});
+
 test('content-hashed files are cached permanently and compressed', async () => {
   const response = await fetch(`${url}/ui/assets/main-1.js`);
   expect(await response.text()).toBe('let one;');
@@ -77,7 +100,7 @@ describe('requests that are not for the console', () => {
   });
 
   test('without built files, the response explains how to build them', async () => {
-    const empty = await serve(new ConsoleFiles(join(folder, 'nowhere')));
+    const empty = await serve(new StaticFiles(join(folder, 'nowhere')));
     const response = await fetch(`${urlOf(empty)}/ui/`);
     empty.close();
     expect([response.status, await response.text()]).toEqual([

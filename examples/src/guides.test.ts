@@ -1,0 +1,46 @@
+import { readFileSync } from 'node:fs';
+import { open } from '@themisdb/server';
+import { expect, onTestFinished, test } from 'vitest';
+
+/** The results of the AQL blocks of each page, in order, and the users that are left afterwards. */
+const pages: Readonly<Record<string, readonly [results: unknown[][], users: unknown[]]>> = {
+  'explanation/data-modelling': [[[{ order: 'o1', customer: 'Ada' }]], [{ age: 36 }]],
+  'how-to/from-postgresql': [
+    [
+      [],
+      [{ city: 'Bonn', total: 120 }],
+      [{ name: 'Ada', totals: expect.arrayContaining([0, 120]) }],
+      [],
+      [],
+      [],
+    ],
+    [{ age: 37, visits: 1 }],
+  ],
+  'how-to/from-mongodb': [
+    [[{ _key: 'ada', name: 'Ada' }], [{ tag: 'admin', n: 1 }], []],
+    [{ age: 37, tags: ['admin', 'local'] }],
+  ],
+  'how-to/from-arangodb': [[['Ada']], [{ age: 36 }]],
+};
+
+test.each(Object.entries(pages))(
+  'the queries of %s do what the page says',
+  async (page, [results, users]) => {
+    const database = await open('', { engine: 'memory' });
+    onTestFinished(() => database.close());
+    const ada = { name: 'Ada', age: 36, city: 'Bonn', tags: ['admin'] };
+    for (const name of ['users', 'customers'])
+      await (await database.createCollection({ name })).put('ada', ada);
+    await database.collection('users').createIndex({ type: 'text', fields: ['name'] });
+    const orders = await database.createCollection({ name: 'orders' });
+    await orders.put('o1', { customer: 'ada', status: 'open', total: 120 });
+    await orders.put('o2', { customer: 'ada', status: 'void', total: 0 });
+
+    const text = readFileSync(new URL(`../../docs/${page}.md`, import.meta.url), 'utf8');
+    const found = [];
+    for (const [, query] of text.matchAll(/^```aql\n([^]*?)^```$/gm))
+      found.push(await database.query(query!).all());
+    expect(found).toEqual(results);
+    expect(await database.query('FOR u IN users RETURN u').all()).toMatchObject(users);
+  },
+);

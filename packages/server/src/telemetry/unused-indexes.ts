@@ -1,0 +1,41 @@
+import type { UnusedIndex } from '@themisdb/protocol';
+import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
+import type { StatementTotals } from './statement-totals.ts';
+
+/**
+ * Returns the persistent indexes that appear in the plan of no recorded statement, and that enforce no constraint.
+ * Plans are matched by name, so a doubtful index counts as used.
+ */
+export function unusedIndexes(
+  collections: readonly CollectionInfo[],
+  statements: readonly StatementTotals[],
+): UnusedIndex[] {
+  return collections.flatMap((collection) => {
+    const { namespace, name } = collection;
+    const candidates = collection.indexes.filter((index) => isOptional(index, collection));
+    if (candidates.length === 0) return [];
+    const relevant = statements.filter(
+      (each) =>
+        each.namespace === namespace && (each.plan.includes(name) || each.statement.includes(name)),
+    );
+    // A plan that was too long to be kept completely ends with an ellipsis.
+    return candidates
+      .filter(
+        (index) => !relevant.some(({ plan }) => plan.includes(index.name) || plan.endsWith('…')),
+      )
+      .map((index) => ({
+        namespace,
+        collection: name,
+        index: index.name,
+        fields: [...index.fields],
+      }));
+  });
+}
+
+function isOptional(
+  { type, state, unique, fields }: IndexInfo,
+  { foreignKeys = [] }: CollectionInfo,
+): boolean {
+  const servesForeignKey = foreignKeys.some(({ column }) => column === fields[0]);
+  return type === 'persistent' && state === 'ready' && !unique && !servesForeignKey;
+}

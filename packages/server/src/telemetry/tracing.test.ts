@@ -116,6 +116,11 @@ test('a collector that hangs fails no request, and receives spans again when it 
     'tracing-sample-one-in': 1,
     'query-slow-ms': 0,
   });
+  // Only the first slow queries of each second are logged, so this check comes first.
+  await query(traceparent('4'));
+  expect(lines).toContainEqual(
+    expect.objectContaining({ message: 'slow query', traceId: '4'.repeat(32) }),
+  );
   const hasLogged = async (text: string): Promise<boolean> => {
     await query('not a traceparent');
     return lines.some(({ message }) => String(message).includes(text));
@@ -123,10 +128,6 @@ test('a collector that hangs fails no request, and receives spans again when it 
   await expect.poll(() => hasLogged('does not accept spans'), patiently).toBe(true);
   collector.isHanging = false;
   await expect.poll(() => hasLogged('accepts spans again'), patiently).toBe(true);
-  await query(traceparent('4'));
-  expect(lines).toContainEqual(
-    expect.objectContaining({ message: 'slow query', traceId: '4'.repeat(32) }),
-  );
 });
 
 test('the log level changes at run time, and request lines have both IDs without tracing', async () => {

@@ -61,3 +61,4 @@ export { ClusterClock, type ClockPeers, type ClockReading } from './time/cluster
 export { firstReplicaOf } from './shards/first-replica.ts';
 
 export { spreadShare } from './placement/advice.ts';
+export type { LostNode } from './nodes/admission.ts';

@@ -134,6 +134,18 @@ export interface Replica {
    * @throws REQUEST_TIMEOUT after `options.timeoutMs` (default 120 s). The change may still take effect.
    */
   changeMembers(change: MemberChange, options?: { readonly timeoutMs?: number }): Promise<void>;
+  /** The ends of the log and of its committed part, by which a recovery finds the most recent replica. */
+  logPositions(): LogPositions;
+  /**
+   * Makes this voter the leader, and demotes the voters on the lost nodes without their consent. Committed entries may
+   * be lost. `forced-quorum.ts` lists the preconditions.
+   *
+   * @throws MEMBER_CHANGE_REFUSED if this replica is not a voter; REQUEST_TIMEOUT.
+   */
+  forceQuorum(options: {
+    readonly lostNodes: readonly number[];
+    readonly timeoutMs: number;
+  }): Promise<void>;
   /**
    * Transfers leadership to node `to`, or by default to the most up-to-date voter. Resolves when this
    * replica is no longer the leader.
@@ -196,6 +208,10 @@ export type MemberChange =
   | { readonly type: 'demote'; readonly nodeId: number }
   | { readonly type: 'remove'; readonly nodeId: number }
   | { readonly type: 'replace'; readonly nodeId: number; readonly by: number };
+
+export type LogPositions = Readonly<
+  Record<'last' | 'committed', { readonly term: number; readonly index: number }>
+>;
 
 /** Identifies a removed replica, as reported by a current member of the group. */
 export interface RemovedReplica {

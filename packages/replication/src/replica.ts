@@ -6,6 +6,7 @@ import type { Wal } from '@themisdb/wal';
 import { Applier } from './applier.ts';
 import type { ReplicaContext } from './context.ts';
 import type {
+  LogPositions,
   MemberChange,
   RaftBatch,
   ReadMode,
@@ -18,6 +19,7 @@ import type {
 import { CoreLoop } from './core-loop.ts';
 import { CoreState } from './core-state.ts';
 import { discardState } from './discard.ts';
+import { forceQuorum } from './forced-quorum.ts';
 import { Group } from './group.ts';
 import { LeadershipTransfer } from './handover.ts';
 import { Inbox } from './inbox.ts';
@@ -201,6 +203,22 @@ export class RaftReplica implements Replica {
 
   changeMembers(change: MemberChange, options: { timeoutMs?: number } = {}): Promise<void> {
     return this.#members.change(change, options.timeoutMs ?? memberChangeTimeoutMs);
+  }
+
+  logPositions(): LogPositions {
+    const { log, state } = this.#context;
+    const at = (index: number): LogPositions['last'] => {
+      const term = log.term(index);
+      return { index, term: typeof term === 'number' ? term : 0 };
+    };
+    return {
+      last: at(log.lastIndex()),
+      committed: at(Math.min(state.commitIndex, log.lastIndex())),
+    };
+  }
+
+  forceQuorum(options: Parameters<Replica['forceQuorum']>[0]): Promise<void> {
+    return forceQuorum(this.#context, options);
   }
 
   transferLeadership(to?: number): Promise<void> {

@@ -35,7 +35,10 @@ async function download(
   let count = 0;
   const onLines = (more: number): void => {
     count += more;
-    progress.update(count, previous === undefined ? Math.min(1, count / expected) : undefined);
+    progress.update(
+      count,
+      previous === undefined ? Math.min(1, count / (expected || 1)) : undefined,
+    );
   };
   const writer = await repository.begin(head, previous);
   const written = await writer.write(head.kind, lines, { onLines });

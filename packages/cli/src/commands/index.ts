@@ -174,6 +174,13 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Grow or shrink a cluster whose nodes find each other by their host names.',
     load: async () => (await import('./scale.ts')).setupScale,
   },
+  recover: {
+    signs: true,
+    usage: 'recover',
+    description:
+      'Continue from the surviving nodes after shards have permanently lost their majority. Writes may be lost.',
+    load: async () => (await import('./recover.ts')).setupRecover,
+  },
   'init-shard': {
     signs: true,
     usage: 'init-shard',

@@ -109,7 +109,7 @@ async function restoreIntoFolder(
   const count = await restoreInto(flags.data, plan?.parts ?? [readDownload(target, flags)], {
     ...plan?.bounds,
     shards: flags.shards,
-    onProgress: (done) => progress.update(done, plan && Math.min(1, done / plan.count)),
+    onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),
     onExpired: (name, points) => note(`${name}: left out ${plural(points, 'expired point')}`),
     onGap: (name, version) => note(`warning: ${gapWarning(name, version)}`),
     onIndex: (name) => note(`building index ${name}`),

@@ -15,7 +15,7 @@ import { memberRefused } from '../state/errors.ts';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { NodeLimits } from '../state/node-limits.ts';
 import type { ClockReading, ClusterClock } from '../time/cluster-clock.ts';
-import { admitting } from './admission.ts';
+import { admitting, type LostNode } from './admission.ts';
 import { ChannelTransport } from './raft-transport.ts';
 import {
   shardCall,
@@ -141,6 +141,8 @@ export class ClusterNodes {
   #members: ReadonlySet<number> | undefined;
   /** Whether the local replica of shard 1 says that this node is not a member. */
   #isOutside = false;
+  /** See `setLost`. */
+  #lost: ReadonlyMap<number, LostNode> = new Map();
   #lastRefused: number | undefined;
   readonly #onTrial = new Set<NodeAddress>();
   #ownUrl: string | undefined;
@@ -150,7 +152,7 @@ export class ClusterNodes {
     const { env, network, nodeId, nodes, onBug } = options;
     this.#options = options;
     this.nodeId = nodeId;
-    this.transport = new ChannelTransport({ log: env.log, peerOf: (id) => this.#byId.get(id) });
+    this.transport = new ChannelTransport({ log: env.log, peerOf: (id) => this.peerOf(id) });
     this.#peers = new Peers({ ...this.#channelOptions(), network, onBug: onBug });
     this.setNodes(nodes);
   }
@@ -234,7 +236,17 @@ export class ClusterNodes {
     this.#reconnect();
   }
 
+  /** Shuts out the nodes that an operator has declared lost, although they are still members. Nothing is sent to them. */
+  setLost(nodes: ReadonlyMap<number, LostNode>): void {
+    this.#lost = nodes;
+  }
+
+  #isShutOut(id: number): boolean {
+    return this.#lost.get(id)?.isRemoved === false;
+  }
+
   isAdmitted(id: number): boolean {
+    if (this.#isShutOut(id)) return false;
     return (this.#members ?? this.#addresses).has(id) || this.#vouchedFor.has(id);
   }
 
@@ -302,7 +314,7 @@ export class ClusterNodes {
   readonly limitsOf = (id: number): NodeLimits => this.#options.limitsOf?.(id) ?? {};
 
   peerOf(id: number): Peer | undefined {
-    return this.#byId.get(id);
+    return this.#isShutOut(id) ? undefined : this.#byId.get(id);
   }
 
   /**
@@ -430,6 +442,7 @@ export class ClusterNodes {
 
   #mayCall({ nodeId, role, capabilities }: PeerIdentity, operation: string): boolean {
     const { env, limitsOf } = this.#options;
+    if (role === 'node' && this.#isShutOut(nodeId)) return false;
     if (role === 'router') {
       // In a secured cluster, a peer proves that it is a router by the capabilities in its certificate.
       const isProven = limitsOf === undefined || capabilities !== undefined;
@@ -529,15 +542,21 @@ export class ClusterNodes {
     return {
       env,
       identity: { nodeId, clusterId, role },
-      handlers: admitting(handlers, (peer, operation) => this.#mayCall(peer, operation)),
+      handlers: admitting(
+        handlers,
+        (peer, operation) => this.#mayCall(peer, operation),
+        (id) => this.#lost.get(id),
+      ),
     };
   }
 
   #mustPeer(node: number): Peer {
-    const peer = this.#byId.get(node);
+    const peer = this.peerOf(node);
     if (peer !== undefined) return peer;
     throw themisError('CONNECTION_FAILED', {
-      message: `node ${node} is not among cluster.peers of node ${this.nodeId}`,
+      message: this.#isShutOut(node)
+        ? `node ${node} was declared lost, and must be removed before it is added again`
+        : `node ${node} is not among cluster.peers of node ${this.nodeId}`,
       details: { sent: false },
     });
   }

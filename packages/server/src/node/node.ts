@@ -58,6 +58,8 @@ import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../http/routing/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
+import { LostNodes } from '../recovery/lost-nodes.ts';
+import { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { RecentLog } from '../telemetry/recent-log.ts';
@@ -121,6 +123,7 @@ interface NodeDeps
   readonly audit: AuditLog;
   readonly statements: StatementStatistics;
   readonly recentLog: RecentLog;
+  readonly lostNodes: LostNodes;
 }
 
 /** A complete server without its HTTP port: data, cluster membership and request handling. */
@@ -175,6 +178,14 @@ export class DatabaseNode {
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
     keepLoginsAlive(this.#services);
+    this.#services.recovery.watch(() => {
+      this.#stopServing(
+        'this node was declared lost, and its cluster has continued without it; stop it',
+      );
+      // The backup target and an external metadata store now belong to the recovered cluster.
+      void this.#services.backups.close();
+      this.#cluster.manager?.close();
+    });
     deps.statements.keepSaving(this.#stopping.signal);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
@@ -251,6 +262,8 @@ export class DatabaseNode {
       return shards.shards;
     };
     try {
+      const lostNodes = new LostNodes(config.engine === 'memory' ? undefined : env.disk, nodes);
+      await lostNodes.load();
       await statements.load();
       const data = await openData(config.data, {
         ...opening,
@@ -292,6 +305,7 @@ export class DatabaseNode {
         recentLog,
         logging,
         tracer,
+        lostNodes,
         copy,
         external,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
@@ -348,8 +362,12 @@ export class DatabaseNode {
     if (this.certificates === undefined) return;
     this.certificates.endInvalid();
     const { isRevoked, current } = this.certificates;
-    if (!isRevoked(current.serial) || this.#stopping.signal.aborted) return;
-    const message = 'the certificate of this node was revoked; start it again with a new one';
+    if (isRevoked(current.serial))
+      this.#stopServing('the certificate of this node was revoked; start it again with a new one');
+  }
+
+  #stopServing(message: string): void {
+    if (this.#stopping.signal.aborted) return;
     this.env.log.write('error', message);
     this.#stopping.abort(themisError('SHUTTING_DOWN', { message }));
     this.abortRequests();
@@ -368,6 +386,7 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#listener.idle();
+    this.#services.recovery.close();
     await this.#services.backups.close();
     await this.#services.growth.close();
     this.#services.access.close();
@@ -603,6 +622,7 @@ function makeServices(
     }),
     keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
     backups,
+    recovery: new MajorityRecovery({ ...given, env, data, signedRequests }),
     signedRequests,
     isAllowed,
     audit,

@@ -86,6 +86,22 @@ export function verifySerializedRequest(proof: string, trust: Trust): SignedOper
   return { id, ...reshardingOf(verb, parsed(moves, body)) };
 }
 
+export const recoveryPath = '/api/admin/recover';
+export const recoveryCapabilities: readonly Capability[] = ['remove_shard'];
+const recovery = z.object({ lost: z.array(z.int()), dry_run: z.literal(false).optional() });
+
+/**
+ * Verifies a serialized signed request to recover from a lost majority, and returns the lost nodes.
+ * @throws SIGNATURE_INVALID, CAPABILITY_DENIED
+ */
+export function verifyRecovery(proof: string, trust: Trust): readonly number[] {
+  const request = parsed(signed, proof);
+  if (request.method !== 'POST' || request.target.split('?', 1)[0] !== recoveryPath)
+    throw unsupportedRequest();
+  verifySignedRequest(request, recoveryCapabilities, trust);
+  return parsed(recovery, request.body).lost;
+}
+
 function parsed<Shape>(schema: z.ZodType<Shape>, text: string): Shape {
   try {
     return schema.parse(JSON.parse(text));

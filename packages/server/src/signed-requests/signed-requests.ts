@@ -16,7 +16,7 @@ import {
   type OpenDatabase,
 } from '@themisdb/database';
 import { themisError, type Capability } from '@themisdb/protocol';
-import { serializeSignedRequest, verifySerializedRequest } from './read-proof.ts';
+import { serializeSignedRequest, verifyRecovery, verifySerializedRequest } from './read-proof.ts';
 
 /*
  * Replay protection for signed requests, by a replicated set of nonces.
@@ -99,6 +99,18 @@ export class SignedRequests implements JobAuthorizer {
       });
     });
     return accepted;
+  }
+
+  /** Like `accept`, but does not spend the nonce. @throws SIGNATURE_INVALID, CAPABILITY_DENIED */
+  verify(request: SignedRequest, needed: readonly Capability[]): AcceptedRequest {
+    const verified = { ...request, ...verifySignedRequest(request, needed, this.#trust) };
+    mustBeFresh(verified, this.#clock.nowMs());
+    return verified;
+  }
+
+  /** Returns the nodes that a signed recovery declares lost. @throws SIGNATURE_INVALID, CAPABILITY_DENIED */
+  readLostNodes(proof: string): readonly number[] {
+    return verifyRecovery(proof, this.#trust);
   }
 
   async bind(job: Job): Promise<string | undefined> {

@@ -2,6 +2,7 @@ import type { Route } from '../routing/route.ts';
 import { userRoutes } from './auth/users.ts';
 import { clockRoutes } from './admin/clock.ts';
 import { clusterRoutes } from './admin/cluster.ts';
+import { recoverRoutes } from './admin/recover.ts';
 import { rebalanceRoutes } from './admin/rebalance.ts';
 import { auditRoutes } from './admin/audit.ts';
 import { verifyRoutes } from './admin/verify.ts';
@@ -72,6 +73,7 @@ export const routes: readonly Route[] = [
   ...roleRoutes,
   ...revocationRoutes,
   ...clusterRoutes,
+  ...recoverRoutes,
   ...shardRoutes,
   ...sizeRoutes,
   ...diagnosticsRoutes,

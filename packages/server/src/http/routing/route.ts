@@ -44,6 +44,11 @@ export interface Route<
    * non-GET route with the permission `server:manage` requires a signature.
    */
   capabilities?(body: z.output<Body>): readonly Capability[];
+  /**
+   * Whether a signed request may be repeated until its signature expires. Its nonce is then not recorded, so that the
+   * route works without a leader.
+   */
+  readonly isReplayable?: true;
   /** Error codes that a correct client can get, besides those common to all routes. */
   readonly errors: readonly ErrorCode[];
   /** Whether the route is also served while the server stops (health, metrics). */

@@ -19,6 +19,7 @@ import type { OtlpTracer } from '../../telemetry/otlp-tracer.ts';
 import type { RecentLog } from '../../telemetry/recent-log.ts';
 import type { StatementStatistics } from '../../telemetry/statement-statistics.ts';
 import type { NodeData } from '../../contract/node-data.ts';
+import type { MajorityRecovery } from '../../recovery/majority-recovery.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../../telemetry/metrics.ts';
 import type { MetricsHistory } from '../../telemetry/metrics-history.ts';
@@ -46,6 +47,7 @@ export interface Services {
   /** Undefined on a server without certificates, which does not require signed requests. */
   readonly signedRequests: SignedRequests | undefined;
   readonly keyChanges: KeyManager;
+  readonly recovery: MajorityRecovery;
   readonly backups: BackupService;
   readonly audit: AuditLog;
   /** Undefined without `audit.url`. */

@@ -35,7 +35,10 @@ export async function mustBeSigned(
     ...relayOf(ctx.transport),
   };
   try {
-    ctx.signedRequest = await orders.accept(await readSignedRequest(ctx, orders.cluster), needed);
+    const request = await readSignedRequest(ctx, orders.cluster);
+    ctx.signedRequest = route.isReplayable
+      ? orders.verify(request, needed)
+      : await orders.accept(request, needed);
   } catch (error) {
     if (hasCode(error, 'CAPABILITY_DENIED')) audit.count('CAPABILITY_DENIED', facts);
     if (hasCode(error, 'SIGNATURE_INVALID', 'REQUEST_REPLAYED'))

@@ -10,6 +10,7 @@ import {
 } from '@themisdb/cluster';
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
+import { lostMajorityOf } from '../../routing/manager.ts';
 import type { Services } from '../../routing/services.ts';
 import { shardId, token } from '../../../signed-requests/shard-fields.ts';
 
@@ -128,9 +129,20 @@ export const jobSchema: z.ZodType = job;
  * Reports the range and replica moves in progress. Works without the metadata store and without a leader
  * for every shard.
  */
-export async function balanceOf({ cluster: { manager }, data }: Services): Promise<object> {
+export async function balanceOf({ cluster, data }: Services): Promise<object> {
+  const { manager } = cluster;
   if (manager === undefined)
     return { state: 'balanced', ranges: [], replicas: [], leaving: [], suggestions: [] };
+  const noMajority = lostMajorityOf(cluster);
+  if (noMajority !== undefined)
+    return {
+      state: 'stuck',
+      problem: noMajority,
+      ranges: [],
+      replicas: [],
+      leaving: [],
+      suggestions: [],
+    };
   const [placing, noMetadata] = await Promise.all([
     manager.placer.status(),
     manager.checkMetadata(),

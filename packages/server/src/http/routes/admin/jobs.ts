@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { jobBody, jobSchema, type JobBody } from './balance.ts';
-import { manager } from '../../routing/placement.ts';
+import { managerIfElectable } from '../../routing/manager.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import type { Services } from '../../routing/services.ts';
 import { json } from '../../transport/response.ts';
@@ -10,7 +10,7 @@ const place = {
   tag: 'cluster',
   method: 'GET',
   permission: 'server:observe',
-  runs: manager,
+  runs: managerIfElectable,
 } as const;
 
 const reshardJob = z

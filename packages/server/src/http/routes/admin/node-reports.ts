@@ -19,8 +19,10 @@ const request = z.object({
     'setLogLevel',
     'requireVersion',
     'backupPiece',
+    'recoveryStep',
   ]),
   piece: z.unknown().optional(),
+  step: z.unknown().optional(),
   namespace: z.string().default('*'),
   shards: z.array(z.int()).default([]),
   level: z.enum(logLevels).default('info'),
@@ -37,6 +39,8 @@ interface ReportArguments {
   readonly level: LogLevel;
   /** The cluster version that the node is to require. */
   readonly version: number;
+  /** The step of a recovery that the node is to perform. */
+  readonly step?: unknown;
 }
 
 interface Reports {
@@ -49,6 +53,7 @@ interface Reports {
   /** The ID of the node. */
   readonly setLogLevel: number;
   readonly requireVersion: true;
+  readonly recoveryStep: object;
 }
 
 const hourMs = 3_600_000;
@@ -83,6 +88,7 @@ const reports: {
     await statements.save();
     return true as const;
   },
+  recoveryStep: ({ recovery }, { step }) => recovery.perform(step),
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;

@@ -5,7 +5,7 @@ import { signatureOf } from '../../../signed-requests/signed-requests.ts';
 import { balanceOf, balanceSchema, rangeBody } from './balance.ts';
 import { shardId, token } from '../../../signed-requests/shard-fields.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { managerOf, waitOf } from '../../routing/manager.ts';
+import { managerIfElectable, managerOf, waitOf } from '../../routing/manager.ts';
 import { manager } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
@@ -33,7 +33,7 @@ export const rebalanceRoutes: readonly Route[] = [
     method: 'GET',
     path: '/api/admin/rebalance',
     permission: 'server:observe',
-    runs: manager,
+    runs: managerIfElectable,
     summary: 'Show the range and replica moves in progress.',
     responses,
     errors: ['NOT_LEADER', 'NO_LEADER'],

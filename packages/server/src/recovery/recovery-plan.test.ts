@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { planRecovery, type SurvivingReplica, type Survivor } from './recovery-plan.ts';
+
+const five = [1, 2, 3, 4, 5];
+
+/** A node with a replica of the only shard, whose log ends at this term and index. */
+function survivor(
+  node: number,
+  [term, index]: [number, number],
+  more: Partial<SurvivingReplica> = {},
+): Survivor {
+  const positions = { last: { term, index }, committed: { term: 1, index: 1 } };
+  const replica = {
+    shard: 1,
+    node,
+    voters: five,
+    members: five,
+    lastWriteMs: 0,
+    ...positions,
+    ...more,
+  };
+  return { node, shardCount: 1, connected: [], replicas: [replica] };
+}
+
+test('a shard continues from the log with the highest term, and then the highest index', () => {
+  const sourceOf = (...survivors: Survivor[]): unknown =>
+    planRecovery(survivors, [3, 4, 5])[0]?.source;
+  expect(sourceOf(survivor(1, [2, 9]), survivor(2, [3, 7]))).toBe(2);
+  expect(sourceOf(survivor(1, [3, 8]), survivor(2, [3, 7]))).toBe(1);
+});
+
+test('a shard that has its majority is left alone', () => {
+  expect(
+    planRecovery(
+      [1, 2, 3].map((node) => survivor(node, [1, 1])),
+      [4, 5],
+    ),
+  ).toEqual([]);
+});
+
+const voters = [1, 4, 5];
+test.each<[Survivor[], number[], string]>([
+  [[survivor(1, [1, 1])], [3, 4, 5], 'node 2 does not respond'],
+  [[{ ...survivor(1, [1, 1]), connected: [3] }], [2, 3, 4, 5], 'node 3 is running'],
+  [[{ ...survivor(1, [1, 1]), shardCount: 2 }], [2, 3, 4, 5], 'no voter of shard-002'],
+  [
+    [
+      survivor(1, [1, 5], { voters }),
+      survivor(2, [1, 6], { voters, committed: { term: 1, index: 6 } }),
+    ],
+    [3, 4, 5],
+    'node 2 has writes',
+  ],
+])('an unsafe recovery is refused (%#)', (survivors, lost, why) => {
+  expect(() => planRecovery(survivors, lost)).toThrow(why);
+});

@@ -93,7 +93,7 @@ export interface FirstReplica {
   catchUp(timestamp?: Timestamp): Promise<void>;
 }
 
-const backOffMsMax = 20;
+const backOffMs = { min: 20, max: 500 };
 
 /**
  * All shards of a database as one `Store`, whether there is one shard or a thousand. A transaction runs the
@@ -159,7 +159,8 @@ export class Coordinator implements Store, ChangeFeed {
       },
     });
     this.fragments = new Fragments({
-      shardCount: () => this.shardMap.shards.length,
+      map: () => this.shardMap,
+      catalogAt: (states) => this.#catalogAt(states),
       beginOn: (states, catalog) => {
         const view = new DistributedView(this.#viewDeps, { readOnly: true }, catalog);
         view.borrow(states);
@@ -316,9 +317,10 @@ export class Coordinator implements Store, ChangeFeed {
   ): Promise<PriorityLock> {
     if (before !== undefined && !this.#isSelfContained) {
       // Retry priority applies only within a node, so use a random backoff to keep transactions on
-      // different nodes from conflicting again.
-      const { timers, random } = this.#options.env;
-      await timers.sleep(random.float() * backOffMsMax);
+      // different nodes from conflicting again. It grows, so that the attempts outlast a slow commit.
+      const { clock, timers, random } = this.#options.env;
+      const grownMs = Math.min((clock.monotonicMs() - before.sinceMs) / 2, backOffMs.max);
+      await timers.sleep(random.float() * Math.max(backOffMs.min, grownMs));
     }
     return this.#first.acquirePriority(conflicted, before, signal);
   }

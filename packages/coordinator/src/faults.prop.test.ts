@@ -59,7 +59,9 @@ class FaultyNode {
   ): Promise<FaultyNode> {
     const coordinator = new FaultyNode(env, isFaulty);
     coordinator.store = await openOverGroups(groups, node, coordinator.#carry);
-    coordinator.store.fragments.runner = (transaction, id) => versionsIn(transaction, id as number);
+    coordinator.store.fragments.runner = async function* ({ parts }, id) {
+      for (const { transaction } of parts) yield* versionsIn(transaction, id as number);
+    };
     return coordinator;
   }
 
@@ -145,7 +147,7 @@ async function compareFragments(transaction: Transaction): Promise<void> {
   for (const collection of transaction.catalog.collections('default')) {
     const [whole, parts]: [string[], string[]] = [[], []];
     for await (const batch of versionsIn(transaction, collection.id)) whole.push(...batch);
-    for (const { rows } of await transaction.runOnShards(collection, collection.id))
+    for (const { rows } of (await transaction.runOnShards(collection, collection.id))!)
       for await (const batch of rows) parts.push(...(batch as string[]));
     expect(parts.sort().join()).toBe(whole.sort().join());
   }

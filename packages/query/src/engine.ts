@@ -9,7 +9,7 @@ import {
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { Store, Transaction } from '@themisdb/storage';
+import type { FragmentSources, Store, Transaction } from '@themisdb/storage';
 import { ActiveQuery, type QuerySettings } from './active-query.ts';
 import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
@@ -108,14 +108,13 @@ class Engine implements QueryEngine {
       this.#trees,
       options.indexKinds ?? indexKinds,
     );
-    options.store.fragments.runner = (transaction, fragment) =>
-      this.#runFragment(transaction, fragment);
+    options.store.fragments.runner = (sources, fragment) => this.#runFragment(sources, fragment);
   }
 
   /** Runs a query fragment on behalf of the coordinating node, which may be this node. */
-  #runFragment(transaction: Transaction, fragment: Value): AsyncGenerator<Value, void> {
+  #runFragment(sources: FragmentSources, fragment: Value): AsyncGenerator<Value, void> {
     const { namespace, text } = fragment as unknown as Fragment;
-    return runFragment(transaction, fragment, {
+    return runFragment(sources, fragment, {
       env: this.#options.env,
       scheduler: this.#scheduler,
       pool: this.memory,

@@ -44,6 +44,8 @@ interface CachedPlan {
   readonly applied: readonly string[];
   readonly program: Program;
   readonly catalogVersion: number;
+  /** The number of shards at planning time. */
+  readonly shards: number;
   /** Parameters whose values are embedded in the plan. */
   readonly structural: ReadonlyMap<string, Value>;
   /** Type ranks of the other parameters, because index selection may depend on them. */
@@ -85,7 +87,9 @@ export class Planner {
       sizeCalculation: plansBytes,
     });
     this.statistics = {
-      shards: store.fragments.shards,
+      get shards() {
+        return store.fragments.shards;
+      },
       approximateCount: (collection) => store.approximateCount(collection),
       indexStatistics: (index) => store.indexStatistics(index),
       estimateSearch: (index, query) => store.estimateSearch(index, query),
@@ -163,6 +167,7 @@ export class Planner {
       applied,
       program,
       catalogVersion: catalog.version,
+      shards: statistics.shards,
       counts,
       literals,
       ...keyOf(bound, params),
@@ -171,6 +176,7 @@ export class Planner {
 
   #fits(entry: CachedPlan, catalog: Catalog, params: Params): boolean {
     if (entry.catalogVersion !== catalog.version) return false;
+    if (entry.shards !== this.statistics.shards) return false;
     for (const name of Object.keys(params))
       if (!entry.types.has(name) && !entry.structural.has(name)) return false;
     for (const [name, rank] of entry.types) {
@@ -221,11 +227,11 @@ export function planKey(request: StepRequest): string {
 }
 
 /**
- * Whether parts of the query may be sent to the shards for execution. They may not inside an open
- * transaction, whose uncommitted writes the shards cannot see, or for an `asOf` read.
+ * Whether the plan may send parts of the query to the shards. An `asOf` read may not. An open transaction decides
+ * at run time; see `Transaction.runOnShards`.
  */
-function canRunOnShards({ options, transaction }: QueryRequest): boolean {
-  return transaction === undefined && options?.asOf === undefined;
+function canRunOnShards({ options }: QueryRequest): boolean {
+  return options?.asOf === undefined;
 }
 
 /**

@@ -1,6 +1,6 @@
 // The parts of a shard that `@themisdb/coordinator` reuses to run a transaction over many shards.
 // No other package imports this entry point.
-export { moved } from './participant/preconditions.ts';
+export { moved, schemaChanged } from './participant/preconditions.ts';
 export { decodeAnalyzers } from './catalog/analyzers.ts';
 export { decodeEntry } from './catalog/catalog-codec.ts';
 export { type CatalogEntry, CatalogView } from './catalog/catalog.ts';

@@ -88,7 +88,11 @@ export class ShardStore implements Store {
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
-    const { footprint, awaitedLock } = conflicted as StoreTransaction;
+    const { footprint, awaitedLock, context } = conflicted as StoreTransaction;
+    // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
+    // and conflict again. A distributed transaction backs off instead; see `Coordinator.acquirePriority`.
+    const applying = context === this.context && context.visibleUpTo(context.clock.now());
+    if (applying) await waitUntil(signal)(applying);
     if (awaitedLock !== undefined) {
       before?.end();
       await this.#unlocked(awaitedLock, signal?.());

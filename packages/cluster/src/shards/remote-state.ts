@@ -5,6 +5,7 @@ import {
   asksCollectionVersion,
   type EdgeLists,
   type EdgeRequest,
+  type FragmentRequest,
   type OwnedRanges,
   type ReadRequest,
   type RecordHit,
@@ -20,15 +21,24 @@ import {
   type Method,
   type Page,
   type ResultOf,
+  type RunArguments,
   type StateHandle,
 } from './shard-rpc.ts';
 import * as c from './codecs.ts';
 
 type StreamMethod = keyof typeof chunks;
 
+/** Lets another node read a snapshot of this node while that node runs a fragment with joins. */
+export interface SnapshotLender {
+  lend(state: ShardSnapshot, node: number): StateHandle;
+  /** Ends the loan of the snapshot with this id. The snapshot stays open. */
+  reclaim(id: number): void;
+}
+
 /** Identifies a shard snapshot that another node keeps open (pinned) for this one. */
 export interface RemotePin {
   readonly calls: NodeCalls;
+  readonly lender: SnapshotLender;
   readonly node: number;
   readonly shard: number;
   readonly handle: StateHandle;
@@ -39,6 +49,7 @@ export interface RemotePin {
   readonly prefetched?: (ReadRequest['prefetch'] & { readonly chunk: Uint8Array }) | undefined;
   /** The same state in this node's replica. See `Shard.pinCopy`. */
   readonly copy?: ShardSnapshot | undefined;
+  /** True once this node may no longer release the snapshot. A borrowed snapshot starts that way. */
   isReleased?: boolean;
 }
 
@@ -68,6 +79,10 @@ export class RemoteState implements ShardSnapshot {
     this.#pin = pin;
     this.#copy = pin.copy?.withSchema(schema);
     this.#on = { state: handle.state, schema };
+  }
+
+  get node(): number {
+    return this.#pin.node;
   }
 
   withSchema(schema: SchemaVersions): ShardSnapshot {
@@ -128,9 +143,23 @@ export class RemoteState implements ShardSnapshot {
     return [];
   }
 
-  async *run(collection: number, fragment: Value): AsyncGenerator<Value, void> {
-    for await (const chunk of this.#stream('run', { ...this.#on, collection, fragment }))
-      yield c.decode(chunks.run, chunk);
+  async *run({ states, ...request }: FragmentRequest): AsyncGenerator<Value, void> {
+    const { lender } = this.#pin;
+    const own: RunArguments['own'][number][] = [];
+    const others: RunArguments['others'][number][] = [];
+    for (const [shard, state] of states) {
+      const { node } = state;
+      const handle =
+        state instanceof RemoteState ? state.#pin.handle : lender.lend(state, this.node);
+      if (node === this.node) own.push({ shard, state: handle.state });
+      else others.push({ shard, node, handle });
+    }
+    try {
+      for await (const chunk of this.#stream('run', { ...request, own, others }))
+        yield c.decode(chunks.run, chunk);
+    } finally {
+      for (const { node, handle } of others) if (node === undefined) lender.reclaim(handle.state);
+    }
   }
 
   confirm(): Promise<void> {

@@ -37,10 +37,10 @@ export class ShardAccess {
   constructor(options: ShardAccessOptions) {
     this.#options = options;
     this.calls = new NodeCalls(options.nodes, options.env.timers, options.env);
+    this.server = new ShardServer(this.#led, options.env, this.calls);
     const { replicas, shardCount = replicas.size } = options;
     while (this.#shards.size < shardCount) this.addShard();
     for (const [shard, replica] of replicas) this.attach(shard, replica);
-    this.server = new ShardServer(this.#led, options.env);
   }
 
   /** The number of requests that this node has served as the leader of each shard, starting with shard 1. */
@@ -68,7 +68,7 @@ export class ShardAccess {
     const { env, replicas, leaderWaitMs } = this.#options;
     const shard = this.#shards.size + 1;
     const leadership = new Leadership({ shard, nodeId: replicas.get(1)!.nodeId }, env);
-    const { calls } = this;
+    const { calls, server: lender } = this;
     this.#leaderships.set(shard, leadership);
     this.#shards.set(
       shard,
@@ -76,6 +76,7 @@ export class ShardAccess {
         clock: env.clock,
         tracer: env.tracer,
         calls,
+        lender,
         leadership,
         locals: this.#led,
         leaderWaitMs,

@@ -15,13 +15,14 @@ import type {
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
 import type { NodeCalls } from './node-calls.ts';
-import { RemoteState, type RemotePin } from './remote-state.ts';
+import { RemoteState, type RemotePin, type SnapshotLender } from './remote-state.ts';
 import type { ArgumentOf, Method, ResultOf, StateHandle } from './shard-rpc.ts';
 
 export interface ShardClientOptions {
   readonly clock: Env['clock'];
   readonly tracer?: Env['tracer'];
   readonly calls: NodeCalls;
+  readonly lender: SnapshotLender;
   readonly leadership: Leadership;
   /** This node's replicas. The shard is among them whenever the node is one of its members. */
   readonly locals: ReadonlyMap<number, Shard>;
@@ -221,6 +222,7 @@ export class ShardClient implements Shard {
   ): ShardSnapshot {
     return new RemoteState({
       calls: this.#options.calls,
+      lender: this.#options.lender,
       node,
       shard: this.id,
       handle,

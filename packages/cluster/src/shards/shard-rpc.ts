@@ -11,6 +11,7 @@ import {
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
+  type FragmentRequest,
   type Freshness,
   type IndexedBatch,
   type Outcome,
@@ -46,6 +47,18 @@ export interface Page {
 type Values = readonly (Uint8Array | undefined)[];
 type ScanArguments = KvRange & Omit<ScanOptions, 'snapshot'>;
 
+/** A `FragmentRequest` with references in place of its snapshots. */
+export interface RunArguments extends Omit<FragmentRequest, 'states'> {
+  /** The snapshots that the called node holds. */
+  readonly own: readonly { readonly shard: number; readonly state: number }[];
+  /** The snapshots on other nodes. `node` is undefined for those on the calling node. */
+  readonly others: readonly {
+    readonly shard: number;
+    readonly node: number | undefined;
+    readonly handle: StateHandle;
+  }[];
+}
+
 /** The argument and the result of each method. */
 export interface ShardMethods {
   read: [
@@ -77,7 +90,7 @@ export interface ShardMethods {
   scan: [OnState & { readonly range: ScanArguments }, Page];
   search: [OnState & { readonly index: number; readonly request: SearchRequest }, Page];
   measure: [OnState & { readonly index: number; readonly query: Value }, Page];
-  run: [OnState & { readonly collection: number; readonly fragment: Value }, Page];
+  run: [RunArguments, Page];
   next: [number, Page];
   /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
@@ -201,7 +214,17 @@ export const methods: {
   scan: [c.struct({ ...onState, range: scanArguments }), page],
   search: [c.struct({ ...onState, index: c.count, request: searchRequest }), page],
   measure: [c.struct({ ...onState, index: c.count, query: c.value }), page],
-  run: [c.struct({ ...onState, collection: c.count, fragment: c.value }), page],
+  run: [
+    c.struct<RunArguments>({
+      fragment: c.value,
+      collections: c.list(c.count),
+      schema,
+      scanned: c.list(c.struct({ shard: c.count, position: c.count })),
+      own: c.list(c.struct({ shard: c.count, state: c.count })),
+      others: c.list(c.struct({ shard: c.count, node: c.optional(c.count), handle })),
+    }),
+    page,
+  ],
   next: [c.count, page],
   release: [c.list(c.count), c.nothing],
   backfill: [

@@ -2,9 +2,11 @@ import type { Shard, ShardSnapshot } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { decode } from './codecs.ts';
+import type { NodeCalls } from './node-calls.ts';
 import { encodeRequest, methods } from './shard-rpc.ts';
 import { ShardServer } from './shard-server.ts';
 
+const noCalls = {} as NodeCalls;
 const from = (nodeId: number) => ({ peer: { nodeId, clusterId: 'test', role: 'node' } });
 
 /** A fake shard that numbers its snapshots from 1, and reports when each is released. */
@@ -38,8 +40,8 @@ function get(server: ShardServer, state: number): Promise<unknown> {
 
 test('a state that was opened before a restart is gone, and not mistaken for a new one', async () => {
   const env = makeSimEnv(1);
-  const state = await open(new ShardServer(shardsWith([]), env), 2);
-  const restarted = new ShardServer(shardsWith([]), env);
+  const state = await open(new ShardServer(shardsWith([]), env, noCalls), 2);
+  const restarted = new ShardServer(shardsWith([]), env, noCalls);
   await open(restarted, 2);
   await expect(get(restarted, state)).rejects.toThrow('its node was restarted');
 });
@@ -47,7 +49,7 @@ test('a state that was opened before a restart is gone, and not mistaken for a n
 test('the states of a node that went away are released, unless it comes back and reads on', async () => {
   const env = makeSimEnv(1);
   const released: number[] = [];
-  const server = new ShardServer(shardsWith(released), env);
+  const server = new ShardServer(shardsWith(released), env, noCalls);
   await env.run(async () => {
     await open(server, 2);
     await open(server, 3);

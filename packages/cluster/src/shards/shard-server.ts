@@ -1,10 +1,11 @@
-import { emptyBytes, isThemisError, utf8Encode, type Env } from '@themisdb/base';
+import { emptyBytes, isThemisError, utf8Encode, type Env, type Value } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
 import type { SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
-import { pinLost } from './remote-state.ts';
+import type { NodeCalls } from './node-calls.ts';
+import { pinLost, RemoteState, type SnapshotLender } from './remote-state.ts';
 import {
   batchRequest,
   batchResults,
@@ -17,6 +18,7 @@ import {
   type Method,
   type Page,
   type ResultOf,
+  type RunArguments,
   type StateHandle,
 } from './shard-rpc.ts';
 import * as c from './codecs.ts';
@@ -42,8 +44,10 @@ interface Held {
   readonly node: number;
   readonly state: ShardSnapshot;
   readonly cursor?: Cursor;
-  /** For a cursor, the id of the snapshot that it reads. */
-  readonly stateId?: number;
+  /** For a cursor, the ids of the snapshots that it reads. */
+  readonly stateIds?: readonly number[];
+  /** Whether the snapshot belongs to a query on this node, which releases it. See `SnapshotLender`. */
+  readonly isLent?: boolean;
   usedMs: number;
 }
 
@@ -55,9 +59,10 @@ type Handlers = {
 };
 
 /** Serves the calls of other nodes to the shards of this node. See `NodeCalls` for the other side. */
-export class ShardServer implements ShardService {
+export class ShardServer implements ShardService, SnapshotLender {
   readonly #shards: ReadonlyMap<number, Shard>;
   readonly #env: Pick<Env, 'clock' | 'timers' | 'tracer'>;
+  readonly #calls: NodeCalls;
   /** The snapshots and cursors kept open for other nodes, least recently used first. */
   readonly #held = new Map<number, Held>();
   #lastId: number;
@@ -65,8 +70,10 @@ export class ShardServer implements ShardService {
   constructor(
     shards: ReadonlyMap<number, Shard>,
     env: Pick<Env, 'clock' | 'timers' | 'random' | 'tracer'>,
+    calls: NodeCalls,
   ) {
     this.#shards = shards;
+    this.#calls = calls;
     this.#env = env;
     // Start from a random id, so that ids which other nodes still hold from before a restart are not
     // reused.
@@ -139,6 +146,14 @@ export class ShardServer implements ShardService {
     }
   }
 
+  lend(state: ShardSnapshot, node: number): StateHandle {
+    return this.#handleOf(state, node, true);
+  }
+
+  reclaim(id: number): void {
+    this.#release(id);
+  }
+
   peerDown(down: number): void {
     if (![...this.#held.values()].some(({ node }) => node === down)) return;
     const downMs = this.#env.clock.monotonicMs();
@@ -184,28 +199,46 @@ export class ShardServer implements ShardService {
     scan: (on) => {
       const { gte, lt, ...options } = on.range;
       return this.#firstPage(
-        on.state,
+        [on.state],
         encoded(chunks.scan, this.#state(on).scan({ gte, lt }, options)),
       );
     },
     search: (on) =>
       this.#firstPage(
-        on.state,
+        [on.state],
         encoded(chunks.search, this.#state(on).search(on.index, on.request)),
       ),
     measure: (on) =>
       this.#firstPage(
-        on.state,
+        [on.state],
         encoded(chunks.measure, progress(this.#state(on).measure(on.index, on.query))),
       ),
-    run: (on) =>
+    run: (request, { node }) =>
       this.#firstPage(
-        on.state,
-        encoded(chunks.run, this.#state(on).run(on.collection, on.fragment)),
+        request.own.map(({ state }) => state),
+        encoded(chunks.run, this.#runFragment(request, node)),
       ),
     next: (id) => this.#nextPage(id),
     release: (ids) => Promise.resolve(ids.forEach((id) => this.#release(id))),
   };
+
+  async *#runFragment(
+    { own, others, ...request }: RunArguments,
+    caller: number,
+  ): AsyncGenerator<Value, void> {
+    const { schema, scanned } = request;
+    const states = new Map(own.map(({ shard, state }) => [shard, this.#state({ state, schema })]));
+    for (const { shard, node = caller, handle } of others) {
+      const copy = this.#shards.get(shard)?.pinCopy?.(handle);
+      const pin = { calls: this.#calls, lender: this, node, shard, handle, copy, isReleased: true };
+      states.set(shard, new RemoteState(pin, schema));
+    }
+    try {
+      yield* states.get(scanned[0]!.shard)!.run({ ...request, states });
+    } finally {
+      for (const { shard } of others) states.get(shard)!.release();
+    }
+  }
 
   #shard(id: number): Shard {
     const found = this.#shards.get(id);
@@ -226,10 +259,10 @@ export class ShardServer implements ShardService {
     return this.#use(state).state.withSchema(schema);
   }
 
-  #handleOf(state: ShardSnapshot, node: number): StateHandle {
+  #handleOf(state: ShardSnapshot, node: number, isLent = false): StateHandle {
     const { index, timestamp, historyStart, owned, isLogPrefix } = state;
     return {
-      state: this.#hold({ node, state }),
+      state: this.#hold({ node, state, isLent }),
       index,
       timestamp,
       historyStart,
@@ -238,16 +271,16 @@ export class ShardServer implements ShardService {
     };
   }
 
-  #firstPage(stateId: number, cursor: Cursor): Promise<Page> {
-    const { node, state } = this.#use(stateId);
-    return this.#nextPage(this.#hold({ node, state, cursor, stateId }));
+  #firstPage(stateIds: readonly number[], cursor: Cursor): Promise<Page> {
+    const { node, state } = this.#use(stateIds[0]!);
+    return this.#nextPage(this.#hold({ node, state, cursor, stateIds }));
   }
 
   async #nextPage(id: number): Promise<Page> {
-    const { cursor, stateId } = this.#use(id);
+    const { cursor, stateIds } = this.#use(id);
     const page: Uint8Array[] = [];
     try {
-      this.#use(stateId!);
+      for (const stateId of stateIds!) this.#use(stateId);
       for (let bytes = 0; page.length < pageChunksMax && bytes < pageBytesMax;) {
         const next = await cursor!.next();
         if (next.done === true) {
@@ -257,7 +290,7 @@ export class ShardServer implements ShardService {
         page.push(next.value);
         bytes += next.value.length;
         // The calling node may have released the snapshot in the meantime, so check that it still exists.
-        this.#use(stateId!);
+        this.#use(stateIds![0]!);
       }
       return { cursor: id, chunks: page };
     } catch (error) {
@@ -288,8 +321,8 @@ export class ShardServer implements ShardService {
   #release(id: number): void {
     const held = this.#held.get(id);
     this.#held.delete(id);
-    if (held?.cursor === undefined) held?.state.release();
-    else held.cursor.return().catch(() => undefined);
+    if (held?.cursor !== undefined) held.cursor.return().catch(() => undefined);
+    else if (held?.isLent === false) held.state.release();
   }
 }
 

@@ -1,29 +1,44 @@
+// Query fragments: the part of a plan that runs where the data is.
+//
+// 1. The coordinating node takes a snapshot of all shards, and groups the shards by the node that holds each
+//    shard's snapshot. It sends the fragment once to each of those nodes.
+// 2. A node scans its shards one after another, in ring order, and feeds all rows into one pipeline. It therefore
+//    sends one partial aggregate for each group, or one list of top rows, however many shards it leads.
+// 3. A fragment with joins also receives references to the snapshots of all other shards. It reads the joined
+//    collections from its own replica if that has the same state, and otherwise directly from the owners.
+//
+// Nothing is persisted. If a node fails or loses a snapshot, the query fails with WRITE_CONFLICT and is retried.
+//
+// Invariants:
+// F1. Every shard that owns data is scanned by exactly one node.
+// F2. All nodes read the same snapshot, with the definitions under which the query was planned.
 import type { Value } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { shardName } from '@themisdb/sharding';
+import { shardName, type ShardMap } from '@themisdb/sharding';
 import {
   wholeRing,
+  type FragmentRequest,
   type FragmentRunner,
-  type ShardRows,
+  type NodeRows,
   type Transaction,
 } from '@themisdb/storage';
-import type { CatalogView, FragmentHost } from '@themisdb/storage/internal';
+import { schemaChanged, type CatalogView, type FragmentHost } from '@themisdb/storage/internal';
 import { viewOf } from './distributed-view.ts';
 import { coverCollection, recovering } from './engine.ts';
 import { ownersOf, ShardStates } from './shard-states.ts';
+import { mapOfStates } from './snapshot-provider.ts';
 
 export interface FragmentsDeps {
-  /** Returns the number of shards that own data. */
-  shardCount(): number;
+  /** Returns the shard map as this node last saw it. */
+  map(): ShardMap;
+  /** Returns the catalog of the whole database as of a snapshot. */
+  catalogAt(states: ShardStates): Promise<CatalogView>;
   /** Begins a read-only transaction on shard snapshots that the caller keeps open. */
   beginOn(states: ShardStates, catalog: CatalogView): Transaction;
 }
 
-/**
- * Runs query fragments, which are the parts of a plan that read a single shard. A fragment runs on the node
- * that holds the shard's snapshot, so only its results cross the network.
- */
+/** Runs this node's share of query fragments. */
 export class Fragments implements FragmentHost {
   /** The function that executes fragments. It is set by the query engine. */
   runner: FragmentRunner | undefined;
@@ -33,35 +48,76 @@ export class Fragments implements FragmentHost {
     this.#deps = deps;
   }
 
+  /** The number of shards that own data. */
   get shards(): number {
-    return this.#deps.shardCount();
+    return this.#deps.map().shards.length;
   }
 
-  async *run(
-    { shard, state, catalog }: Parameters<FragmentHost['run']>[0],
-    fragment: Value,
-  ): AsyncGenerator<Value, void> {
+  async *run(request: FragmentRequest, shardCatalog: CatalogView): AsyncGenerator<Value, void> {
     if (this.runner === undefined)
       throw themisError('NOT_IMPLEMENTED', { message: 'this node does not run queries' });
-    const transaction = this.#deps.beginOn(ShardStates.of(shard, state), catalog);
+    const deps = this.#deps;
+    const { collections, scanned, states } = request;
+    const all =
+      collections.length > 1
+        ? new ShardStates(mapOfStates(deps.map(), states, new Map()), states)
+        : undefined;
+    const catalog =
+      all === undefined || isPlannedWith(request, shardCatalog)
+        ? shardCatalog
+        : await deps.catalogAt(all);
+    if (!isPlannedWith(request, catalog)) throw schemaChanged();
+    const begun: Transaction[] = [];
+    const begin = (on: ShardStates): Transaction =>
+      begun[begun.push(deps.beginOn(on, catalog)) - 1]!;
     try {
-      yield* this.runner(transaction, fragment);
+      const parts = scanned.map(({ shard, position }) => {
+        return { position, transaction: begin(ShardStates.of(shard, states.get(shard)!)) };
+      });
+      const joins = all === undefined ? parts[0]!.transaction : begin(all);
+      yield* this.runner({ parts, joins }, request.fragment);
     } finally {
-      transaction.rollback();
+      for (const transaction of begun) transaction.rollback();
     }
   }
 }
 
-/** Runs a fragment on every shard that owns data. The results are in ring order. */
+/** Checks invariant F2 for the definitions. */
+function isPlannedWith({ collections, schema }: FragmentRequest, catalog: CatalogView): boolean {
+  return collections.every((id) => catalog.byId(id)?.schemaVersion === schema.get(id));
+}
+
+/**
+ * Runs a fragment on every node that leads a shard with data.
+ * @param collections The ids of the scanned collection and then of the joined ones.
+ */
 export async function runOnShards(
   snapshot: KvSnapshot,
-  collectionId: number,
+  collections: readonly number[],
   fragment: Value,
-): Promise<readonly ShardRows[]> {
+): Promise<readonly NodeRows[]> {
   const view = viewOf(snapshot);
-  const states = await coverCollection(view, collectionId);
-  return ownersOf(states.map, wholeRing).map((shard) => ({
-    shard: shardName(shard),
-    rows: recovering(view, states.at(shard).run(collectionId, fragment)),
-  }));
+  const states = await coverCollection(view, collections[0]!);
+  for (const joined of collections.slice(1)) await coverCollection(view, joined);
+  const byNode = new Map<number | undefined, { shard: number; position: number }[]>();
+  ownersOf(states.map, wholeRing).forEach((shard, position) => {
+    const { node } = states.at(shard);
+    if (!byNode.has(node)) byNode.set(node, []);
+    byNode.get(node)!.push({ shard, position });
+  });
+  return [...byNode.values()].map((scanned) => {
+    const needed =
+      collections.length > 1 ? [...states.states.keys()] : scanned.map(({ shard }) => shard);
+    const request: FragmentRequest = {
+      fragment,
+      collections,
+      schema: view.schema,
+      scanned,
+      states: new Map(needed.map((shard) => [shard, states.at(shard)])),
+    };
+    return {
+      shards: scanned.map(({ shard, position }) => ({ name: shardName(shard), position })),
+      rows: recovering(view, states.at(scanned[0]!.shard).run(request)),
+    };
+  });
 }

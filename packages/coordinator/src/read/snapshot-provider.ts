@@ -244,7 +244,7 @@ export class SnapshotProvider {
  * Builds the shard map from the ring ranges that each shard reports. Ranges that nobody reports belong to
  * unavailable shards, and keep their last known owner. Returns `last` if nothing has changed.
  */
-function mapOfStates(
+export function mapOfStates(
   last: ShardMap,
   states: ReadonlyMap<number, ShardSnapshot>,
   outages: ReadonlyMap<number, Error>,

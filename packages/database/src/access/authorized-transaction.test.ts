@@ -98,4 +98,12 @@ describe.each(Object.entries(wrappers))('%s', (_name, wrap) => {
     });
     await expect(call(wrap(user, isRequired), method)).rejects.toBe(reachedStore);
   });
+
+  test('a fragment needs entity:read on every collection that it joins', () => {
+    const transaction = wrap(user, (_, request) => request.collection !== collection.name);
+    const open = { ...collection, name: 'open' };
+    expect(() => transaction.runOnShards(open, null, { joined: [open, collection] })).toThrow(
+      expect.objectContaining({ code: 'PERMISSION_DENIED' }),
+    );
+  });
 });

@@ -22,7 +22,8 @@ import type {
   SearchRequest,
   SeriesWrite,
   SeriesWritten,
-  ShardRows,
+  FragmentReads,
+  NodeRows,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -167,9 +168,13 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.measure(collection, index, query);
   }
 
-  runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]> {
-    this.#checkRead(collection);
-    return this.inner.runOnShards(collection, fragment);
+  runOnShards(
+    collection: CollectionInfo,
+    fragment: Value,
+    reads?: FragmentReads,
+  ): Promise<readonly NodeRows[] | undefined> {
+    for (const each of [collection, ...(reads?.joined ?? [])]) this.#checkRead(each);
+    return this.inner.runOnShards(collection, fragment, reads);
   }
 
   count(collection: CollectionInfo): Promise<number> {

@@ -1,11 +1,12 @@
 import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/storage';
-import type { EvaluationContext } from '../runtime/contract.ts';
+import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import type { Pipeline } from '../plan/node.ts';
+import type { Chain } from './chain.ts';
 
 /**
- * A serializable part of a query that a shard executes for the coordinating node. Plans are plain data, except for
+ * A serializable part of a query that a node executes for the coordinating node. Plans are plain data, except for
  * collections and indexes, which are replaced by their ids.
  */
 export interface Fragment {
@@ -13,7 +14,9 @@ export interface Fragment {
   readonly body: Value;
   /** Values of the body's free variables and parameters. */
   readonly inputs: ValueObject;
-  /** The output columns, in order: variables first, then projected attributes. */
+  /** See `GatherNode.position`. */
+  readonly position: string;
+  /** The output columns, in order: these variables, the projected attributes, and the position. */
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
   readonly namespace: string;
@@ -25,15 +28,23 @@ export interface Fragment {
   readonly memoryBytes: number;
 }
 
-/** The summary that a shard sends after its last row. */
+/** The executable form of a fragment. */
+export interface FragmentProgram {
+  readonly chain: Chain;
+  /** Returns the row with which the chain starts, given the values of the free variables. */
+  firstRow(inputs: readonly Value[]): Row;
+  /** The registers of the output columns. The last one holds the position. */
+  readonly outputs: readonly number[];
+}
+
+/** The summary that a node sends after its last row. */
 export interface FragmentSummary {
   readonly scannedFull: number;
   readonly scannedIndex: number;
   readonly filtered: number;
-  /** Absent in the summary of an older node. */
-  readonly spilledBytes?: number;
-  readonly rows: number;
-  readonly runtimeMs: number;
+  readonly spilledBytes: number;
+  /** For each scanned shard: its position, the rows that passed the scan's filters, and the elapsed time. */
+  readonly parts: readonly (readonly [position: number, rows: number, runtimeMs: number])[];
   readonly warnings: readonly {
     readonly code: Parameters<EvaluationContext['warn']>[0];
     readonly message: string;

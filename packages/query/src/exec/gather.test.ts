@@ -1,3 +1,4 @@
+import type { Coordinator } from '@themisdb/coordinator';
 import { describe, expect, test } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
@@ -39,6 +40,13 @@ const queries = [
   'FOR d IN docs COLLECT g = d.group INTO rows = d.n RETURN [g, SUM(rows)]',
   'LET top = 400 FOR d IN docs FILTER d.n >= top COLLECT g = d.group AGGREGATE l = MIN(d._key) RETURN { g, l }',
   'FOR d IN docs FILTER d.n < 3 FOR e IN docs FILTER e.n == d.n + 1 RETURN [d.n, e.n]',
+  'FOR d IN docs FOR e IN docs FILTER e._key == CONCAT("k", d.at.x) RETURN [d.n, e.half]',
+  'FOR d IN docs FOR e IN docs FILTER e.half == d.n RETURN [d, e.group]',
+  'FOR d IN docs FOR e IN docs FILTER e.half == d.n COLLECT g = e.group AGGREGATE s = SUM(d.n) RETURN [g, s]',
+  'FOR d IN docs FOR t IN d.tags FOR e IN docs FILTER e._key == CONCAT("k", t) SORT e.n DESC LIMIT 7 RETURN [d, e]',
+  'FOR d IN docs FOR t IN d.tags COLLECT tag = t WITH COUNT INTO c RETURN [tag, c]',
+  'FOR d IN docs SORT d.group LIMIT 20, 100 RETURN d.n',
+  'FOR d IN docs SORT d.n COLLECT AGGREGATE ns = PUSH(d.n) RETURN ns',
   'RETURN [SUM(FOR d IN docs FILTER d.half > 100 RETURN d.n), @x]',
 ];
 
@@ -54,12 +62,57 @@ describe('a query on several shards', () => {
         const plan = await database.query(`EXPLAIN ${text}`, params);
         if (!JSON.stringify(plan).includes('on each of 4 shards')) unused.push(text);
       }
-      // Two queries are not pushed down: COLLECT INTO needs all rows on the coordinator, and an index
-      // scan must keep its order.
-      expect(unused.map((text) => /INTO rows|FOR e/.exec(text)?.[0])).toEqual([
+      // Three queries are not pushed down: COLLECT INTO and PUSH need all rows on the coordinator, and an
+      // index scan must keep its order.
+      expect(unused.map((text) => /INTO rows|FOR e|PUSH/.exec(text)?.[0])).toEqual([
         'INTO rows',
         'FOR e',
+        'PUSH',
       ]);
+    }));
+
+  test('runs on the shards inside a transaction, until it writes to the collection', () =>
+    onShards(async (database) => {
+      const text = 'PROFILE FOR d IN docs COLLECT AGGREGATE s = SUM(d.n) RETURN s';
+      const transaction = database.store.begin();
+      const sumAndShards = async (): Promise<unknown[]> => {
+        const run = await database.start(text, {}, {}, { transaction });
+        const [sum] = await run.all();
+        return [sum, run.profile!.nodes.find(({ type }) => type === 'gather')!.shards?.length];
+      };
+      expect(await sumAndShards()).toEqual([124_750, 4]);
+      await database.query('INSERT { n: 250 } INTO docs', {}, {}, { transaction });
+      expect(await sumAndShards()).toEqual([125_000, undefined]);
+      transaction.rollback();
+    }));
+
+  test('a serializable transaction conflicts with a write to the data that the shards read for it', () =>
+    onShards(async (database) => {
+      await database.load('totals', []);
+      const transaction = database.store.begin();
+      const count = 'FOR d IN docs FILTER d.half >= 0 COLLECT WITH COUNT INTO c RETURN c';
+      const [total] = await database.query(count, {}, {}, { transaction });
+      await database.query('INSERT { half: 1 } INTO docs');
+      await database.query('INSERT { total: @total } INTO totals', { total }, {}, { transaction });
+      await expect(transaction.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+    }));
+
+  test('a cached plan is replaced when the number of shards changes', () =>
+    onShards(async (database) => {
+      const text = 'PROFILE FOR d IN docs COLLECT AGGREGATE s = SUM(d.n) RETURN s';
+      const planText = async (): Promise<string> => {
+        const run = await database.start(text);
+        await run.all();
+        return run.profile!.planText;
+      };
+      expect(await planText()).toContain('on each of 4 shards');
+      const store = database.store as Coordinator;
+      for await (const _ of store.moveRange({
+        range: store.shardMap.rangesOf(4)[0]!,
+        from: 4,
+        to: 3,
+      }));
+      expect(await planText()).toContain('on each of 3 shards');
     }));
 
   test('reports the work of each shard', () =>
@@ -80,7 +133,7 @@ describe('a query on several shards', () => {
       const run = await database.start('FOR d IN docs FILTER DATE_YEAR("?") == d.n RETURN d');
       await run.all();
       expect(new Set(run.warnings.map(({ message }) => message)).size).toBe(run.warnings.length);
-      const failing = 'FOR d IN docs COLLECT g = d.n AGGREGATE p = PUSH(d) RETURN [g, p]';
+      const failing = 'FOR d IN docs COLLECT g = d.n AGGREGATE p = UNIQUE(d) RETURN [g, p]';
       const error = await database
         .query(failing, {}, { memoryLimit: 10_000 })
         .catch((e: unknown) => e);

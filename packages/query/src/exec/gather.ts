@@ -1,68 +1,102 @@
 import { isArray, objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import type { CollectionInfo, ShardRows } from '@themisdb/storage';
-import type { Fragment, FragmentSummary } from './fragment.ts';
+import type { CollectionInfo, FragmentReads, NodeRows } from '@themisdb/storage';
+import { openChain } from './chain.ts';
+import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
 import { HeldMemory, estimateBatchBytes } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
-export interface GatherDeps extends Pick<Fragment, 'body' | 'variables' | 'projections'> {
+export interface GatherDeps extends Pick<
+  Fragment,
+  'body' | 'position' | 'variables' | 'projections'
+> {
   readonly collection: CollectionInfo;
+  readonly reads: FragmentReads;
   /** The registers that the fragment reads from the input row. */
   readonly inputs: readonly { readonly name: string; readonly register: number }[];
-  /** The output registers: first those of the variables, then those of the projections. */
+  /** The registers of the fragment's output columns. */
   readonly registers: readonly number[];
+  /** Whether each node sends its rows in the order of its shards. Aggregates and top rows have no such order. */
+  readonly isInScanOrder: boolean;
+  /** Returns the fragment as a program for this node. See `Transaction.runOnShards` for the reasons. */
+  lowerLocally(): FragmentProgram;
 }
 
 /**
- * The scatter-gather operator. It runs a part of the query (a fragment) on every shard, and emits the
- * rows of one shard after another.
+ * The scatter-gather operator. It runs a part of the query (a fragment) on every node that leads a shard. Scanned rows
+ * are emitted in ring order, so their order does not depend on which node leads which shard.
  */
 export function makeGather(nodeId: number, deps: GatherDeps): Operator {
   return { nodeId, open: (input, run) => gatherRows(input, nodeId, deps, run) };
 }
 
+/** Batches of the fragment's output columns. */
+type Columns = AsyncGenerator<readonly Row[], void>;
+
 async function* gatherRows(input: Batches, nodeId: number, deps: GatherDeps, run: Run): Batches {
-  const { collection, registers } = deps;
-  for await (const batch of input) {
-    for (const outer of batch) {
-      const fragment = fragmentFor(outer, deps, run);
-      const shards = (await run.transaction.runOnShards(collection, fragment)).map(
-        (shard) => new ShardReader(shard),
-      );
-      const held = new HeldMemory(run.memory);
-      const warned = new Set<string>();
-      try {
-        // Start all shards in parallel.
-        for (const shard of shards) shard.fetch();
-        for (const shard of shards) {
-          for (let rows = await shard.next(); rows !== undefined; rows = await shard.next()) {
-            if (run.checkpoint()) await run.pause();
-            if (rows.length === 0) continue;
-            const out = rows.map((values) => {
-              const row = outer.slice();
-              registers.forEach((register, i) => (row[register] = values[i]!));
-              return row;
-            });
-            held.charge(estimateBatchBytes(out));
-            yield out;
-            held.release();
-          }
-          note(shard, { nodeId, warned, run });
+  const { collection, reads, registers } = deps;
+  const held = new HeldMemory(run.memory);
+  try {
+    for await (const batch of input) {
+      for (const outer of batch) {
+        const fragment = fragmentFor(outer, deps, run);
+        const nodes = await run.transaction.runOnShards(collection, fragment, reads);
+        const batches =
+          nodes === undefined ? runLocally(outer, deps, run) : fromNodes(nodes, nodeId, deps, run);
+        for await (const rows of batches) {
+          if (run.checkpoint()) await run.pause();
+          if (rows.length === 0) continue;
+          const out = rows.map((values) => {
+            const row = outer.slice();
+            registers.forEach((register, i) => (row[register] = values[i]!));
+            return row;
+          });
+          held.charge(estimateBatchBytes(out));
+          yield out;
+          held.release();
         }
-      } finally {
-        held.release();
-        await Promise.all(shards.map((shard) => shard.close()));
       }
     }
+  } finally {
+    held.release();
+  }
+}
+
+async function* runLocally(outer: Row, deps: GatherDeps, run: Run): Columns {
+  const { chain, firstRow, outputs } = deps.lowerLocally();
+  const first = firstRow(deps.inputs.map(({ register }) => outer[register]!));
+  for await (const batch of openChain(chain, first, run))
+    yield batch.map((row) => outputs.map((register) => row[register]!));
+}
+
+async function* fromNodes(
+  nodes: readonly NodeRows[],
+  nodeId: number,
+  { isInScanOrder }: GatherDeps,
+  run: Run,
+): Columns {
+  const readers = nodes.map((node) => new NodeReader(node));
+  try {
+    if (isInScanOrder) {
+      const byPosition: NodeReader[] = [];
+      for (const reader of readers)
+        for (const { position } of reader.shards) byPosition[position] = reader;
+      for (const [position, reader] of byPosition.entries()) yield* reader.upTo(position);
+    }
+    for (const reader of readers) yield* reader.upTo(Infinity);
+    note(readers, nodeId, run);
+  } finally {
+    await Promise.all(readers.map((reader) => reader.close()));
   }
 }
 
 function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
-  const { body, variables, projections } = deps;
+  const { body, position, variables, projections } = deps;
   const inputs = deps.inputs.map(({ name, register }) => [name, outer[register]!]);
   const { namespace, user, nowMs } = run.context;
   const fragment: Fragment = {
     body,
     inputs: objectFrom(Object.fromEntries(inputs) as ValueObject),
+    position,
     variables,
     projections,
     namespace,
@@ -77,71 +111,97 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
   });
 }
 
-/**
- * The summary for a shard that did not run the fragment, because it has never stored an entity of the
- * collection.
- */
-const noWork: FragmentSummary = {
-  scannedFull: 0,
-  scannedIndex: 0,
-  filtered: 0,
-  rows: 0,
-  runtimeMs: 0,
-  warnings: [],
-};
-
-function note(
-  { shard, summary }: ShardReader,
-  {
-    nodeId,
-    warned,
-    run,
-  }: { readonly nodeId: number; readonly warned: Set<string>; readonly run: Run },
-): void {
+/** Adds the nodes' statistics and warnings to the query's. */
+function note(readers: readonly NodeReader[], nodeId: number, run: Run): void {
   const { counters, context, profiler } = run;
-  const { scannedFull, scannedIndex, filtered, rows, runtimeMs, warnings } = summary ?? noWork;
-  counters.scannedFull += scannedFull;
-  counters.scannedIndex += scannedIndex;
-  counters.filtered += filtered;
-  run.noteSpill(nodeId, summary?.spilledBytes ?? 0);
-  // Shards report the same warnings, so remove duplicates.
-  const fresh = warnings.filter(({ message }) => !warned.has(message));
-  for (const { code, message } of fresh) {
-    context.warn(code, message);
-    warned.add(message);
+  // A node sends no summary if its shards have never stored an entity of the collection.
+  const summaries = readers.flatMap(({ summary }) => summary ?? []);
+  const warned = new Set<string>();
+  for (const { scannedFull, scannedIndex, filtered, spilledBytes, warnings } of summaries) {
+    counters.scannedFull += scannedFull;
+    counters.scannedIndex += scannedIndex;
+    counters.filtered += filtered;
+    run.noteSpill(nodeId, spilledBytes);
+    // The nodes report the same warnings, so remove duplicates.
+    for (const { code, message } of warnings) {
+      if (!warned.has(message)) context.warn(code, message);
+      warned.add(message);
+    }
   }
-  profiler?.noteShard(nodeId, { shard, rows, runtimeMs });
+  if (profiler === undefined) return;
+  const parts = new Map(summaries.flatMap(({ parts: all }) => all.map((part) => [part[0], part])));
+  const shards = readers.flatMap((reader) => reader.shards);
+  for (const { name, position } of shards.toSorted((a, b) => a.position - b.position)) {
+    const [, rows = 0, runtimeMs = 0] = parts.get(position) ?? [];
+    profiler.noteShard(nodeId, { shard: name, rows, runtimeMs });
+  }
 }
 
-/** Reads one shard's rows, prefetching one batch. */
-class ShardReader {
-  readonly shard: string;
+/** A node keeps working until this many bytes of its rows are waiting on the coordinating node. */
+const bufferedBytesMax = 512 * 1024;
+
+/** Reads the rows of one node ahead of their use, so that all nodes work in parallel. */
+class NodeReader {
+  readonly shards: NodeRows['shards'];
   summary: FragmentSummary | undefined;
-  readonly #rows: ShardRows['rows'];
-  #next: Promise<IteratorResult<Value, void>> | undefined;
+  readonly #rows: NodeRows['rows'];
+  readonly #buffered: { rows: readonly Row[]; readonly bytes: number }[] = [];
+  #bufferedBytes = 0;
+  /** The fetch in flight. It stays here if it fails, so that `upTo` reports the error. */
+  #fetching: Promise<void> | undefined;
+  #isDone = false;
 
-  constructor({ shard, rows }: ShardRows) {
-    this.shard = shard;
+  constructor({ shards, rows }: NodeRows) {
+    this.shards = shards;
     this.#rows = rows;
+    this.#fetch();
   }
 
-  fetch(): void {
-    this.#next = this.#rows.next();
-    // The error is reported to the caller of `next`.
-    this.#next.catch(() => undefined);
-  }
-
-  /** Returns undefined after the last batch. An empty batch is a heartbeat from a busy shard. */
-  async next(): Promise<readonly Row[] | undefined> {
-    const next = await this.#next!;
-    if (next.done === true) return undefined;
-    this.fetch();
-    if (isArray(next.value)) return next.value as unknown as readonly Row[];
-    this.summary = next.value as unknown as FragmentSummary;
-    return [];
+  /**
+   * Yields rows until the node ends or sends a row from a shard after `position`. An empty batch is a heartbeat
+   * from a busy node.
+   */
+  async *upTo(position: number): Columns {
+    for (;;) {
+      const [first] = this.#buffered;
+      if (first === undefined) {
+        if (this.#fetching === undefined) return;
+        await this.#fetching;
+        if (this.#buffered.length === 0) yield [];
+        continue;
+      }
+      const { rows } = first;
+      const end = rows.findIndex((row) => (row.at(-1) as number) > position);
+      if (end !== -1) {
+        first.rows = rows.slice(end);
+        return yield rows.slice(0, end);
+      }
+      this.#bufferedBytes -= this.#buffered.shift()!.bytes;
+      this.#fetch();
+      yield rows;
+    }
   }
 
   async close(): Promise<void> {
+    this.#isDone = true;
     await this.#rows.return().catch(() => undefined);
+  }
+
+  #fetch(): void {
+    if (this.#isDone || this.#fetching !== undefined || this.#bufferedBytes >= bufferedBytesMax)
+      return;
+    this.#fetching = this.#rows.next().then(({ done, value }) => {
+      this.#fetching = undefined;
+      if (done === true) this.#isDone = true;
+      else if (!isArray(value)) this.summary = value as unknown as FragmentSummary;
+      else if (value.length > 0) {
+        const rows = value as unknown as Row[];
+        const bytes = estimateBatchBytes(rows);
+        this.#buffered.push({ rows, bytes });
+        this.#bufferedBytes += bytes;
+      }
+      this.#fetch();
+    });
+    this.#fetching.catch(() => undefined);
   }
 }

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, type Value } from '@themisdb/base';
 import type { Catalog } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
@@ -21,7 +21,7 @@ import { makeCountCollect, makeHashCollect, makeSortedCollect } from './collect.
 import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
 import { makeFilter, type Test } from './filter.ts';
-import { pipelineValue, type Fragment } from './fragment.ts';
+import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.ts';
 import { makeGather } from './gather.ts';
 import type { CollectDeps } from './group.ts';
 import { Layout } from './layout.ts';
@@ -32,7 +32,7 @@ import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeMaterialize } from './materialize.ts';
 import { makeModify } from './modify.ts';
-import type { Operator } from './operator.ts';
+import type { Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort, makeTopSort } from './sort.ts';
 import { makeSubquery } from './subquery.ts';
@@ -68,23 +68,27 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
 /** Lowers a fragment to operators, and returns its input and output registers. */
 export function lowerFragment(
   body: Pipeline,
-  { inputs, variables, projections }: Pick<Fragment, 'inputs' | 'variables' | 'projections'>,
+  inputNames: readonly string[],
+  { position, variables, projections }: Pick<Fragment, 'position' | 'variables' | 'projections'>,
   schema: Schema,
-): {
-  readonly chain: Chain;
-  readonly layout: Layout;
-  readonly inputs: readonly { readonly name: string; readonly register: number }[];
-  readonly registers: readonly number[];
-} {
+): FragmentProgram {
   const lowering = new Lowering(schema);
   const { layout } = lowering;
-  const given = Object.keys(inputs).map((name) => ({ name, register: layout.declare(name) }));
+  const inputs = inputNames.map((name) => layout.declare(name));
+  const positionRegister = layout.declare(position);
   const chain = lowering.chain(body);
-  const registers = [
+  const outputs = [
     ...variables.map((name) => layout.register(name)!),
     ...projections.map(({ variable, steps }) => layout.projection(variable, steps)!),
+    positionRegister,
   ];
-  return { chain, layout, inputs: given, registers };
+  const firstRow = (values: readonly Value[]): Row => {
+    const row = layout.emptyRow();
+    inputs.forEach((register, i) => (row[register] = values[i]!));
+    row[positionRegister] = 0;
+    return row;
+  };
+  return { chain, firstRow, outputs };
 }
 
 class Lowering implements LoweringTools {
@@ -202,6 +206,10 @@ class Lowering implements LoweringTools {
           value: this.compile(expression),
           descending,
         }));
+        if (node.tieBreaker !== undefined) {
+          const register = layout.register(node.tieBreaker)!;
+          keys.push({ value: (row) => row[register]!, descending: false });
+        }
         return node.top === undefined
           ? makeSort(node.id, keys)
           : makeTopSort(node.id, keys, this.compile(node.top));
@@ -256,17 +264,33 @@ class Lowering implements LoweringTools {
   }
 
   #lowerGather(node: GatherNode): Operator {
-    const { layout } = this;
-    const { collection, variables, projections } = node;
-    const inputs = [...variablesOfPipeline(node.body)].map((name) => {
-      return { name, register: layout.register(name)! };
-    });
+    const { layout, catalog, indexKinds } = this;
+    const { body, position, variables, projections } = node;
+    const names = [...variablesOfPipeline(body)];
+    const inputs = names.map((name) => ({ name, register: layout.register(name)! }));
     const registers = [
       ...variables.map((name) => layout.declare(name)),
       ...projections.map(({ variable, steps }) => layout.declareProjection(variable, steps)),
+      layout.declare(position),
     ];
-    const body = pipelineValue(node.body);
-    return makeGather(node.id, { collection, body, variables, projections, inputs, registers });
+    const [scan, ...joins] = body.filter((each) => each.type === 'scan');
+    const last = body.findLast(({ type }) => type !== 'materialize')!;
+    let local: FragmentProgram | undefined;
+    return makeGather(node.id, {
+      collection: node.collection,
+      reads: {
+        joined: joins.map(({ collection }) => collection),
+        isFullScan: scan!.access.type === 'full',
+      },
+      body: pipelineValue(body),
+      position,
+      variables,
+      projections,
+      inputs,
+      registers,
+      isInScanOrder: last.type !== 'collect' && last.type !== 'sort',
+      lowerLocally: () => (local ??= lowerFragment(body, names, node, { catalog, indexKinds })),
+    });
   }
 
   #lowerCount({ id, collection, variable, words }: CountNode): Operator {

@@ -1,11 +1,11 @@
 import { objectFrom, type Env, type Value, type ValueObject } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
-import type { Transaction } from '@themisdb/storage';
+import type { FragmentSources, Transaction } from '@themisdb/storage';
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { openChain } from './chain.ts';
 import { pipelineOf, type Fragment, type FragmentSummary } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
-import type { Row } from './operator.ts';
+import type { Operator, Row, Run } from './operator.ts';
 import { Execution, type ExecutionOptions } from './run.ts';
 
 export interface FragmentServices extends Pick<
@@ -29,7 +29,7 @@ const sentAfterMs = 50;
  * a heartbeat that lets the coordinator check its deadline.
  */
 export async function* runFragment(
-  transaction: Transaction,
+  { parts, joins: transaction }: FragmentSources,
   given: Value,
   services: FragmentServices,
 ): AsyncGenerator<Value, void> {
@@ -37,7 +37,8 @@ export async function* runFragment(
   const startMs = clock.monotonicMs();
   const fragment = fragmentOf(given as ValueObject);
   const { catalog } = transaction;
-  const program = lowerFragment(pipelineOf(fragment.body, catalog), fragment, {
+  const body = pipelineOf(fragment.body, catalog);
+  const program = lowerFragment(body, Object.keys(fragment.inputs), fragment, {
     catalog,
     indexKinds: services.indexKinds,
   });
@@ -56,11 +57,20 @@ export async function* runFragment(
     profiler: undefined,
     nowMs: fragment.nowMs,
   });
-  const row = program.layout.emptyRow();
-  for (const { name, register } of program.inputs) row[register] = fragment.inputs[name]!;
-  const batches = openChain(program.chain, row, execution);
+  const { chain, outputs } = program;
+  const scanned: ScannedPart[] = [];
+  const scan = onEachPart(chain.operators[0]!, {
+    parts,
+    position: outputs.at(-1)!,
+    clock,
+    scanned,
+  });
+  const batches = openChain(
+    { ...chain, operators: chain.operators.with(0, scan) },
+    program.firstRow(Object.values(fragment.inputs)),
+    execution,
+  );
   const out = new Outbox(clock);
-  let count = 0;
   let next = batches.next();
   try {
     for (;;) {
@@ -69,8 +79,7 @@ export async function* runFragment(
       if (done === true) break;
       next = batches.next();
       next.catch(() => undefined);
-      count += batch.length;
-      for (const each of batch) out.add(program.registers.map((register) => each[register]!));
+      for (const each of batch) out.add(outputs.map((register) => each[register]!));
       if (out.isDue) yield out.take();
     }
     yield out.take();
@@ -80,8 +89,7 @@ export async function* runFragment(
       scannedIndex,
       filtered,
       spilledBytes,
-      rows: count,
-      runtimeMs: clock.monotonicMs() - startMs,
+      parts: scanned,
       warnings: execution.warnings.map(({ code, message }) => objectFrom({ code, message })),
     } as unknown as FragmentSummary;
     yield objectFrom({ ...summary } as unknown as ValueObject);
@@ -95,6 +103,46 @@ export async function* runFragment(
 }
 
 const warningsMax = 100;
+
+type ScannedPart = FragmentSummary['parts'][number];
+
+interface PartsDeps extends Pick<FragmentSources, 'parts'> {
+  /** The register for the position of the shard. */
+  readonly position: number;
+  readonly clock: Env['clock'];
+  /** Receives the statistics of each shard. */
+  readonly scanned: ScannedPart[];
+}
+
+/** Runs the fragment's first scan on one shard after another, and concatenates the rows. */
+function onEachPart(scan: Operator, { parts, position, clock, scanned }: PartsDeps): Operator {
+  const chain = { operators: [scan], result: undefined };
+  return {
+    nodeId: scan.nodeId,
+    async *open(_input, run, origin) {
+      for (const part of parts) {
+        const startMs = clock.monotonicMs();
+        const row = origin.row.with(position, part.position);
+        let rows = 0;
+        for await (const batch of openChain(chain, row, readingFrom(run, part.transaction))) {
+          rows += batch.length;
+          yield batch;
+        }
+        scanned.push([part.position, rows, clock.monotonicMs() - startMs]);
+      }
+    },
+  };
+}
+
+/** Returns the same execution, with the same budget and counters, that reads through another transaction. */
+function readingFrom(run: Run, transaction: Transaction): Run {
+  return new Proxy(run, {
+    get(target, name) {
+      const member: unknown = name === 'transaction' ? transaction : Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
 
 function fragmentOf(value: ValueObject): Fragment {
   const { projections, ...rest } = value;

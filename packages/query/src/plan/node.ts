@@ -70,9 +70,9 @@ export interface Route extends EqualBound {
 }
 
 /**
- * Runs the first part of a query (`body`) on every shard, and concatenates the rows. The body starts
- * with a scan. It may end with a COLLECT, which then computes only partial aggregates that a later node
- * merges.
+ * Runs the first part of a query (`body`) on the nodes that lead the shards. The body starts with a scan,
+ * which joins may follow. It may end with a top-k sort, or with a COLLECT that computes only partial aggregates
+ * for a later node to merge. Otherwise the rows arrive in the order of their shards.
  */
 export interface GatherNode extends NodeBase {
   readonly type: 'gather';
@@ -80,6 +80,8 @@ export interface GatherNode extends NodeBase {
   readonly collection: CollectionInfo;
   readonly shards: number;
   readonly body: Pipeline;
+  /** The variable that holds the position, in ring order, of the shard that a row was scanned on. */
+  readonly position: string;
   /** The variables that later nodes need. Projected attributes have their own registers. */
   readonly variables: readonly string[];
   readonly projections: readonly { readonly variable: string; readonly steps: readonly string[] }[];
@@ -293,6 +295,8 @@ export interface SortNode extends NodeBase {
   readonly keys: readonly PlanSortKey[];
   /** Makes this a top-k sort. The value is offset + count of a following LIMIT. */
   readonly top: Expression | undefined;
+  /** A variable that orders rows with equal keys. See `GatherNode.position`. */
+  readonly tieBreaker?: string | undefined;
 }
 export interface PlanSortKey {
   readonly expression: Expression;

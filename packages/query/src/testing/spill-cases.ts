@@ -27,7 +27,7 @@ export const spillQueries: readonly string[] = [
   'FOR d IN docs COLLECT m = d.many, f = d.few AGGREGATE s = SUM(d.amount), v = VARIANCE(d.amount), t = MAX(d.text) SORT null RETURN [m, f, s, v, t]',
   'FOR d IN docs COLLECT o = d.odd INTO g = d.n RETURN [o, g]',
   'FOR d IN docs COLLECT m = d.n % 500 AGGREGATE p = PUSH(d.text), u = UNIQUE(d.odd) RETURN [m, p, u]',
-  'FOR d IN docs FOR i IN 1..5 COLLECT AGGREGATE c = COUNT_DISTINCT([d.many, i]), s = SUM(d.amount) RETURN [c, s]',
+  'FOR d IN docs FOR i IN 1..5 COLLECT AGGREGATE c = COUNT_DISTINCT([d.many, i]), s = SUM(d.amount) RETURN [c, ROUND(s * 100)]',
   'FOR d IN docs COLLECT f = d.few AGGREGATE c = COUNT_DISTINCT(d.text), o = COUNT_DISTINCT(d.odd), s = SUM(d.n) RETURN [f, c, o, s]',
   'FOR d IN docs FOR i IN 1..3 RETURN DISTINCT i == 1 ? d.odd : d.text',
   'FOR d IN docs FOR e IN docs FILTER e.many == d.n AND e.n != d.many + 1 RETURN [d.n, e.text]',

@@ -23,6 +23,11 @@ interface Cost {
   readonly raises: number;
 }
 
+interface Profiled {
+  readonly results: unknown[];
+  readonly profile: { readonly nodes: readonly { readonly type: string; readonly rows: number }[] };
+}
+
 type Counters = ReadonlyMap<string, number>;
 
 /**
@@ -364,6 +369,38 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           expect(cluster.network.bytesSent - before).toBeLessThan(3 * textBytes);
           expect(await aql('FOR t IN texts FILTER t.n == 1 RETURN 1')).toHaveLength(rows);
           await untilIdle();
+        }));
+
+    if (isWhole && shards < 100)
+      test('each node sends one row for each group, and only the results of a join', () =>
+        cluster.run(async () => {
+          const [rows, groups, textBytes] = [200, 4, 2000];
+          await client.createCollection({ name: 'visits' });
+          await aql(`FOR n IN 0..${rows - 1} INSERT { n, group: n % ${groups}, code: n % 20,
+            person: CONCAT("p", n % 20), text: REPEAT("x", ${textBytes}) } INTO visits`);
+          await untilIdle();
+          /** Returns the results, and the number of rows that the coordinating node received. */
+          const profiled = async (text: string): Promise<[unknown[], number]> => {
+            const before = cluster.network.bytesSent;
+            const { results, profile } = await client.request<Profiled>('POST', '/query/aql', {
+              json: { query: `PROFILE ${text}` },
+            });
+            expect(cluster.network.bytesSent - before).toBeLessThan((rows * textBytes) / 5);
+            return [results, profile.nodes.find(({ type }) => type === 'gather')!.rows];
+          };
+          const [counts, partials] = await profiled(
+            'FOR v IN visits COLLECT g = v.group WITH COUNT INTO n RETURN n',
+          );
+          expect(counts).toEqual(Array(groups).fill(rows / groups));
+          expect(partials).toBeLessThanOrEqual(nodes * groups);
+          const [top, candidates] = await profiled('FOR v IN visits SORT v.n LIMIT 3 RETURN v.n');
+          expect(top).toEqual([0, 1, 2]);
+          expect(candidates).toBeLessThanOrEqual(nodes * 3);
+          for (const condition of ['p._key == v.person', 'p.code + 0 == v.code']) {
+            const [joined, received] = await profiled(`FOR v IN visits FOR p IN people
+              FILTER ${condition} AND p.email + v.n == 14 SORT v.n RETURN v.n`);
+            expect([joined, received]).toEqual([[7], 1]);
+          }
         }));
 
     test('a join or a traversal within one shard key value reads one shard', async () => {

@@ -2,13 +2,22 @@ import type { Value } from '@themisdb/base';
 import type { TokenRange } from '@themisdb/sharding';
 import type { Transaction } from './transaction.ts';
 
-/**
- * Runs a query fragment in a transaction that reads one shard. The fragment and its result are opaque to the store.
- */
+/** Runs a query fragment on one node. The fragment and its result are opaque to the store. */
 export type FragmentRunner = (
-  transaction: Transaction,
+  sources: FragmentSources,
   fragment: Value,
 ) => AsyncGenerator<Value, void>;
+
+/** The read-only transactions of a fragment. They all read the snapshot of the query. */
+export interface FragmentSources {
+  /**
+   * One transaction for each shard that this node scans, which sees only that shard. `position` is the rank of the
+   * shard among all shards of the query, in ring order.
+   */
+  readonly parts: readonly { readonly position: number; readonly transaction: Transaction }[];
+  /** Reads the joined collections, wherever their shards are. */
+  readonly joins: Transaction;
+}
 
 /**
  * The token ranges that a shard owns, in ascending order. They are stored only after the shard has taken

@@ -69,6 +69,8 @@ export interface TransactionOptions {
  * would change what it read or wrote must wait.
  */
 export interface PriorityLock {
+  /** The monotonic time of the transaction's first conflict. */
+  readonly sinceMs: number;
   end(): void;
 }
 
@@ -127,13 +129,20 @@ export interface IndexBound {
   readonly inclusive: boolean;
 }
 
+/** The data that a query fragment reads, besides the collection that it scans first. */
+export interface FragmentReads {
+  readonly joined?: readonly CollectionInfo[] | undefined;
+  /** Whether the fragment reads every entity of the scanned collection, and not only an index range. */
+  readonly isFullScan?: boolean | undefined;
+}
+
 /**
- * The rows of a query fragment on one shard. The fragment runs as the generator is consumed, and stops
+ * The rows of a query fragment on one node. The fragment runs as the generator is consumed, and stops
  * when it is closed.
  */
-export interface ShardRows {
-  /** Such as `shard-001`. */
-  readonly shard: string;
+export interface NodeRows {
+  /** The shards that the node scans, in ring order. `name` is like `shard-001`; see `FragmentSources`. */
+  readonly shards: readonly { readonly name: string; readonly position: number }[];
   readonly rows: AsyncGenerator<Value, void>;
 }
 
@@ -260,10 +269,15 @@ export interface Transaction {
     query: Value,
   ): AsyncGenerator<void, readonly number[], void>;
   /**
-   * Runs a query fragment on the leader of every shard; see `Store.fragments`. Only for read-only
-   * transactions, because a fragment's reads are not validated.
+   * Runs a query fragment once on every node that leads a shard; see `Store.fragments`. Returns undefined if the
+   * caller must read the data itself. That is the case if the shards cannot see the transaction's data (its own
+   * writes, or the state as of an earlier time), or if its read set would become larger than necessary.
    */
-  runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]>;
+  runOnShards(
+    collection: CollectionInfo,
+    fragment: Value,
+    reads?: FragmentReads,
+  ): Promise<readonly NodeRows[] | undefined>;
   /** Returns the exact number of entities that the transaction sees in a collection. */
   count(collection: CollectionInfo): Promise<number>;
   /**

@@ -158,11 +158,16 @@ export class PinnedState {
     this.#inDoubt = this.#inDoubt.filter((other) => other !== entry);
   }
 
-  #mustBeReadable(schema: SchemaVersions): void {
+  /** @throws TRANSACTION_ENDED if the state has been released. */
+  mustBeOpen(): void {
     if (this.#isReleased)
       throw themisError('TRANSACTION_ENDED', {
         message: 'the transaction has ended; begin another',
       });
+  }
+
+  #mustBeReadable(schema: SchemaVersions): void {
+    this.mustBeOpen();
     mustMatchSchema(this.state.view.catalog, schema);
   }
 }

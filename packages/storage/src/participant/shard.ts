@@ -158,6 +158,8 @@ export interface SnapshotHead {
  * It rejects with WRITE_CONFLICT if the snapshot turns out to lack an acknowledged write.
  */
 export interface ShardSnapshot extends SnapshotHead {
+  /** The node that holds the snapshot, unless it is this node. */
+  readonly node?: number | undefined;
   /**
    * Returns a wrapper of this state that checks the given definition versions before each read. The
    * caller may add to the map later.
@@ -174,8 +176,8 @@ export interface ShardSnapshot extends SnapshotHead {
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists>;
   /** See `Transaction.measure`. */
   measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
-  /** Runs a query fragment that reads the collection with this id. */
-  run(collection: number, fragment: Value): AsyncGenerator<Value, void>;
+  /** Runs a query fragment on the node that holds this snapshot. */
+  run(request: FragmentRequest): AsyncGenerator<Value, void>;
   /**
    * Confirms that the replica was the leader when it pinned this state (ReadIndex).
    * @throws WRITE_CONFLICT if it has lost the leadership since.
@@ -183,6 +185,19 @@ export interface ShardSnapshot extends SnapshotHead {
   confirm(): Promise<void>;
   /** Unpins the state, including all wrappers returned by `withSchema`. Idempotent. */
   release(): void;
+}
+
+/** One node's share of a query fragment. */
+export interface FragmentRequest {
+  readonly fragment: Value;
+  /** The ids of the collections that the fragment reads: first the scanned one, then the joined ones. */
+  readonly collections: readonly number[];
+  /** The versions of the definitions with which the query was planned. */
+  readonly schema: SchemaVersions;
+  /** The shards to scan, whose snapshots are all on that node. See `FragmentSources.parts`. */
+  readonly scanned: readonly { readonly shard: number; readonly position: number }[];
+  /** The snapshots of the scanned shards. A fragment with joins gets the snapshots of all shards. */
+  readonly states: ReadonlyMap<number, ShardSnapshot>;
 }
 
 /** A record that a search found. */

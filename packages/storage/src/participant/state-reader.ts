@@ -25,20 +25,12 @@ import type { ParticipantContext } from './context.ts';
 import type { PinnedState } from './in-doubt.ts';
 import { ownedIn } from './preconditions.ts';
 import type { Patch } from './recent-states.ts';
-import type { RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
+import type { FragmentRequest, RecordHit, SchemaVersions, ShardSnapshot } from './shard.ts';
 
-/**
- * Runs query fragments on a snapshot of a shard. The caller keeps the snapshot open until the fragment ends.
- */
+/** Runs query fragments. The caller keeps the snapshots on this node open until the fragment ends. */
 export interface FragmentHost {
-  run(
-    pinned: {
-      readonly shard: number;
-      readonly state: ShardSnapshot;
-      readonly catalog: CatalogView;
-    },
-    fragment: Value,
-  ): AsyncGenerator<Value, void>;
+  /** @param catalog The catalog of one scanned shard, which lacks the collections that are empty there. */
+  run(request: FragmentRequest, catalog: CatalogView): AsyncGenerator<Value, void>;
 }
 
 /** Reads a snapshot of this node's replica. See `ShardSnapshot`. */
@@ -166,18 +158,22 @@ export class StateReader implements ShardSnapshot {
     return this.#context.indexReader.edges(view, collection, request, this.#changesOf(collection));
   }
 
-  async *run(collection: number, fragment: Value): AsyncGenerator<Value, void> {
-    await this.#pinned.settle({ collection }, this.#schema);
-    const { views, keys } = this.#context;
-    const { view } = this.#pinned.state;
-    const { catalog } = view;
-    if (catalog.byId(collection) === undefined) return;
-    // The caller may release the state while the fragment is still running.
-    views.holdAgain(view);
+  async *run(request: FragmentRequest): AsyncGenerator<Value, void> {
+    const { collections, schema, states } = request;
+    const collection = collections[0]!;
+    const pinnedOf = (shard: number): PinnedState => (states.get(shard) as StateReader).#pinned;
+    const catalogOf = (shard: number): CatalogView => pinnedOf(shard).state.view.catalog;
+    for (const { shard } of request.scanned) await pinnedOf(shard).settle({ collection }, schema);
+    const scanned = request.scanned.filter(({ shard }) => catalogOf(shard).byId(collection));
+    if (scanned.length === 0) return;
+    // The caller may release the snapshots while the fragment is still running.
+    const local = [...states.values()].filter((state) => state instanceof StateReader);
+    for (const state of local) state.#pinned.mustBeOpen();
+    for (const state of local) state.#context.views.holdAgain(state.#pinned.state.view);
     try {
-      yield* this.#fragments!.run({ shard: keys.shard, state: this, catalog }, fragment);
+      yield* this.#fragments!.run({ ...request, scanned }, catalogOf(scanned[0]!.shard));
     } finally {
-      views.release(view);
+      for (const state of local) state.#context.views.release(state.#pinned.state.view);
     }
   }
 

@@ -30,6 +30,12 @@ export class HeldLog implements CommandLog {
     return { type: 'taken', term, stored: Promise.resolve() };
   }
 
+  /** Commits the entries that were held back, and stops holding new ones. */
+  async commitHeld(): Promise<void> {
+    this.isHeld = false;
+    await this.#machine.apply(this.held.splice(0));
+  }
+
   reserve(): Promise<void> | undefined {
     return undefined;
   }

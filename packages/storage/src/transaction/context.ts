@@ -5,7 +5,7 @@ import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts'
 import type { CollectionRules } from '../contract/store.ts';
 import type {
   ScanRequest,
-  ShardRows,
+  NodeRows,
   Timestamp,
   TransactionOptions,
 } from '../contract/transaction.ts';
@@ -64,9 +64,9 @@ export interface TransactionContext {
   /** The coordinator provides the next three functions. See `Transaction`. */
   readonly runOnShards?: (
     snapshot: KvSnapshot,
-    collectionId: number,
+    collectionIds: readonly number[],
     fragment: Value,
-  ) => Promise<readonly ShardRows[]>;
+  ) => Promise<readonly NodeRows[]>;
   readonly collectionVersionOnShards?: (
     snapshot: KvSnapshot,
     collectionId: number,

@@ -1,7 +1,10 @@
+import { makeMemoryEngine } from '@themisdb/kv';
+import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Store } from '../contract/store.ts';
 import type { Transaction } from '../contract/transaction.ts';
+import { openHeld } from '../testing/held-log.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { runTransaction } from './run.ts';
 
@@ -154,4 +157,25 @@ describe('with retry priority after a conflict', () => {
       await write(store, (t) => t.update(c, idOf(c, 'a'), doc({ by: 'last' })));
       expect(store.stats().transactionsOpen).toBe(0);
     }));
+});
+
+test('a retry waits until the commit that it conflicted with is visible', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const { store, log } = await openHeld({ env, engine: makeMemoryEngine() });
+    const notes = await store.createCollection('default', { name: 'notes' });
+    log.isHeld = true;
+    const altered = store.alterCollection(notes, { schema: undefined });
+    await env.timers.sleep(1);
+    let attempts = 0;
+    const written = runTransaction(store, {}, (t) => {
+      attempts++;
+      return t.insert(t.catalog.byId(notes.id)!, doc({}));
+    });
+    written.catch(() => undefined);
+    await env.timers.sleep(500);
+    await log.commitHeld();
+    await Promise.all([altered, written]);
+    expect(attempts).toBe(2);
+  });
 });

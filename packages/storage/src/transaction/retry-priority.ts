@@ -8,8 +8,6 @@ export type WaitFor = (priorityLock: Promise<void>) => Promise<void>;
 /** A priority lock that is held or waited for. */
 export interface PriorityHolder extends PriorityLock {
   readonly age: number;
-  /** The monotonic time of the transaction's first conflict. */
-  readonly sinceMs: number;
   readonly footprint: Footprint;
   readonly ended: Promise<void>;
   isOver: boolean;

@@ -1,4 +1,4 @@
-import { assert, type Value, type ValueObject, type Lease } from '@themisdb/base';
+import { type Value, type ValueObject, type Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import { beingChanged } from '../catalog/migrations.ts';
@@ -23,7 +23,8 @@ import type {
   PutOptions,
   RefusedRow,
   ScanRequest,
-  ShardRows,
+  FragmentReads,
+  NodeRows,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -36,6 +37,7 @@ import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from './footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
+import { runOnShards } from './fragments.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './writer.ts';
@@ -141,10 +143,12 @@ export class StoreTransaction implements Transaction {
     return measureIndex(this.#state, collection, index, query);
   }
 
-  async runOnShards(collection: CollectionInfo, fragment: Value): Promise<readonly ShardRows[]> {
-    this.#state.mustBeOpen();
-    assert(this.readOnly, 'the reads of a fragment are not added to a read set');
-    return await this.#state.context.runOnShards!(this.#state.snapshot(), collection.id, fragment);
+  runOnShards(
+    collection: CollectionInfo,
+    fragment: Value,
+    reads: FragmentReads = {},
+  ): Promise<readonly NodeRows[] | undefined> {
+    return runOnShards(this.#state, collection, fragment, reads);
   }
 
   validate(): Promise<void> | undefined {
@@ -315,6 +319,10 @@ export class StoreTransaction implements Transaction {
 
   chargeTo(memory: Lease): void {
     if (this.#state.status === 'open') this.#state.memory ??= memory;
+  }
+
+  get context(): TransactionContext {
+    return this.#state.context;
   }
 
   /** The id of the locked collection for which a retry has to wait, if any. */

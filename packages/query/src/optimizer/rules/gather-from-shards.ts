@@ -2,6 +2,7 @@ import { hasServerKeys } from '@themisdb/storage';
 import type { Expression } from '../../plan/expression.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { CollectNode, GatherNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
+import { estimateAccess, estimatePipeline } from '../cost.ts';
 import { reference } from '../../plan/build.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { Usage } from '../../plan/usage.ts';
@@ -9,8 +10,8 @@ import { definitionsOf, expressionsOf, variablesOfPipeline } from '../../plan/va
 import { usesGlobalIndex } from '../../plan/route.ts';
 
 /**
- * Pushes the first part of a query down to every shard (scatter-gather): a scan with its filters, optionally followed
- * by a partial aggregation or a top-k sort. This reduces network traffic and the coordinator's work.
+ * Pushes the first part of a query down to the shards (scatter-gather): a scan with its filters and joins, optionally
+ * followed by a partial aggregation or a top-k sort. This reduces network traffic and the coordinator's work.
  */
 export const gatherFromShards: Rule = {
   name: 'gather-from-shards',
@@ -20,11 +21,14 @@ export const gatherFromShards: Rule = {
     const at = pipeline.findIndex((node) => !givesOneRow(node));
     const scan = pipeline[at];
     if (scan?.type !== 'scan' || !canRunOnShard(scan)) return pipeline;
-    let end = at + 1;
-    while (isForEachRow(pipeline[end])) end++;
-    const split = splitAt(pipeline, { at, end, scan }, context);
-    if (split === undefined) return pipeline;
-    return [...pipeline.slice(0, at), gather(split, scan, context), ...split.rest];
+    const position = `#${context.id()}`;
+    const nodes = pipeline.slice(at);
+    for (const end of possibleEnds(nodes, context)) {
+      const split = splitAt(nodes, end, position, context);
+      if (split !== undefined)
+        return [...pipeline.slice(0, at), gather(split, position, context), ...split.rest];
+    }
+    return pipeline;
   },
 };
 
@@ -33,62 +37,100 @@ interface Split {
   readonly rest: Pipeline;
 }
 
-interface Found {
-  readonly at: number;
-  /** The position after the last FILTER or LET that can run on the shards together with the scan. */
-  readonly end: number;
-  readonly scan: ScanNode;
+/** A fragment with joins carries a reference to every shard, which pays off only above this many rows for each. */
+const joinedRowsPerShardMin = 10;
+/** Every node builds its own copy of a hash table, so a larger one is built once, by the coordinator. */
+const broadcastRowsMax = 100_000;
+
+/**
+ * Returns the numbers of leading nodes that could form the fragment, longest first: the first scan with its
+ * filters, and then each join that can follow on the same node.
+ */
+function possibleEnds(nodes: Pipeline, context: RuleContext): readonly number[] {
+  const estimates = estimatePipeline(nodes, context.statistics);
+  const ends: number[] = [];
+  for (let end = 1; ; end++) {
+    while (isForEachRow(nodes[end])) end++;
+    ends.unshift(end);
+    const next = nodes[end];
+    const outerRows = estimates[end - 1]!.rows;
+    if (next?.type === 'enumerate' && isEachMovable(next)) continue;
+    if (next?.type !== 'scan' || !canJoinOnShard(next, outerRows, context)) return ends;
+  }
 }
 
-function splitAt(pipeline: Pipeline, found: Found, context: RuleContext): Split | undefined {
-  const { at, end, scan } = found;
-  const body = pipeline.slice(at, end);
-  const next = pipeline[end];
-  const rest = pipeline.slice(end + 1);
+function canJoinOnShard(join: ScanNode, outerRows: number, context: RuleContext): boolean {
+  const { access, collection } = join;
+  if (outerRows < joinedRowsPerShardMin * context.shards || !isEachMovable(join)) return false;
+  if (hasServerKeys(collection) || collection.colocatedIn !== undefined) return false;
+  if (access.type !== 'hash') return access.type === 'primary' || access.type === 'index';
+  const { rows } = estimateAccess(access.build, join, context.statistics);
+  return rows <= Math.min(broadcastRowsMax, outerRows);
+}
+
+function splitAt(
+  nodes: Pipeline,
+  end: number,
+  position: string,
+  context: RuleContext,
+): Split | undefined {
+  const body = nodes.slice(0, end);
+  const scans = scansOf(body);
+  const scan = scans[0]!;
+  const next = nodes[end];
+  const rest = nodes.slice(end + 1);
   if (next?.type === 'collect' && canBeSplit(next, scan)) {
     const { partial, whole } = inTwoStages(next, context);
     return { body: [...body, partial], rest: [whole, ...rest] };
   }
+  // An index scan may have been chosen for its order, which concatenating the shards' rows would lose.
+  const mayBeOrdered = scan.access.type === 'index' || scan.access.type === 'kind';
   if (next?.type === 'sort' && next.top !== undefined && isEachMovable(next)) {
     const decodes = (node: PlanNode): boolean =>
-      node.type === 'materialize' && node.variable === scan.variable;
+      node.type === 'materialize' && scans.some(({ variable }) => variable === node.variable);
     const sort = { ...next, id: context.id() };
     return {
       body: [...body, sort, ...rest.filter(decodes)],
-      rest: [next, ...rest.filter((node) => !decodes(node))],
+      rest: [{ ...next, tieBreaker: position }, ...rest.filter((node) => !decodes(node))],
     };
   }
-  // An index scan may have been chosen for its order, which concatenating the shards' rows would lose.
-  if (scan.access.type === 'index' || scan.access.type === 'kind') return undefined;
-  if (scan.output.document === 'record') return undefined;
+  if (mayBeOrdered || scans.some(({ output }) => output.document === 'record')) return undefined;
+  // A LIMIT probably needs only the first shard's rows, so the other nodes would join in vain.
+  if (scans.length > 1)
+    return next?.type === 'limit' ? undefined : { body, rest: nodes.slice(end) };
+  // Enumerating an array only multiplies the rows to be sent.
+  if (body.some(({ type }) => type === 'enumerate')) return undefined;
   const isFiltered = scan.filters.length > 0 || body.some(({ type }) => type === 'filter');
-  return isFiltered ? { body, rest: pipeline.slice(end) } : undefined;
+  return isFiltered ? { body, rest: nodes.slice(end) } : undefined;
 }
 
-function gather({ body, rest }: Split, scan: ScanNode, context: RuleContext): GatherNode {
+function gather({ body, rest }: Split, position: string, context: RuleContext): GatherNode {
   const used = variablesOfPipeline(rest);
-  const variables = new Set(body.flatMap(definitionsOf).filter((name) => used.has(name)));
   const last = body.at(-1)!;
   const isGrouped = last.type === 'collect';
-  const usage = Usage.of(scan.variable, rest);
-  const { document, projections } = scan.output;
-  if (isGrouped || document === 'none') variables.delete(scan.variable);
-  const isUsed = (steps: readonly string[]): boolean =>
-    usage.paths.some((path) => steps.every((step, i) => step === path[i]));
+  const scans = scansOf(body);
+  const projected = isGrouped ? [] : scans.filter(({ output }) => output.document === 'none');
+  const isSent = (name: string): boolean =>
+    used.has(name) && !projected.some(({ variable }) => variable === name);
   return {
     type: 'gather',
     id: context.id(),
-    collection: scan.collection,
+    collection: scans[0]!.collection,
     shards: context.shards,
     body,
-    variables: [...(isGrouped ? definitionsOf(last) : variables)],
-    projections:
-      isGrouped || document !== 'none'
-        ? []
-        : projections
-            .filter(({ steps }) => isUsed(steps))
-            .map(({ steps }) => ({ variable: scan.variable, steps })),
+    position,
+    variables: isGrouped ? definitionsOf(last) : body.flatMap(definitionsOf).filter(isSent),
+    projections: projected.flatMap(({ variable, output }) => {
+      const { paths } = Usage.of(variable, rest);
+      return output.projections
+        .filter(({ steps }) => paths.some((path) => steps.every((step, i) => step === path[i])))
+        .map(({ steps }) => ({ variable, steps }));
+    }),
   };
+}
+
+function scansOf(nodes: Pipeline): readonly ScanNode[] {
+  return nodes.filter((node) => node.type === 'scan');
 }
 
 /** Whether a node turns a single input row into a single output row. */
@@ -117,7 +159,10 @@ function isEachMovable(node: PlanNode): boolean {
 function canBeSplit(node: CollectNode, { access }: ScanNode): boolean {
   // A reverse index scan may have replaced a descending SORT. Merging partial groups would lose that order.
   const isReverse = node.method === 'sorted' && access.type === 'index' && access.reverse;
-  return node.into === undefined && !isReverse && isEachMovable(node);
+  // PUSH keeps every value in input order, so partial results would save nothing and lose that order.
+  const keepsRows =
+    node.into !== undefined || node.aggregates.some((each) => each.function === 'PUSH');
+  return !keepsRows && !isReverse && isEachMovable(node);
 }
 
 function inTwoStages(

@@ -113,7 +113,8 @@ test('a key rotation resumes after a restart, after which the old root key is no
   const count =
     'FOR u IN users FILTER u.email == @email UPDATE u WITH { n: u.n + 1 } IN users RETURN NEW.n';
   while ((await server.send('GET', '/api/admin/encryption')).text.includes('rewriting')) {
-    expect((await server.aql(count, { email: secrets[9] })).json.results).toEqual([++writes]);
+    const { json, text } = await server.aql(count, { email: secrets[9] });
+    expect(json.results, text).toEqual([++writes]);
     await sleep(50);
   }
   expect(await versions()).toEqual(new Set([2]));

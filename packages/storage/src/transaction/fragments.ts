@@ -1,0 +1,32 @@
+import type { Value } from '@themisdb/base';
+import type { CollectionInfo } from '../contract/catalog.ts';
+import type { FragmentReads, NodeRows } from '../contract/transaction.ts';
+import { keyText, rangeOf, space, type TextRange } from '../format/keys.ts';
+
+import type { TransactionState } from './state.ts';
+
+/** See `Transaction.runOnShards`. A serializable transaction adds the scanned collection to its read set. */
+export async function runOnShards(
+  state: TransactionState,
+  collection: CollectionInfo,
+  fragment: Value,
+  { joined = [], isFullScan = false }: FragmentReads,
+): Promise<readonly NodeRows[] | undefined> {
+  state.mustBeOpen();
+  const { context, reads, writeBuffer } = state;
+  if (context.runOnShards === undefined || state.asOf !== undefined) return undefined;
+  const ids = [collection, ...joined].map(({ id }) => id);
+  const ranges = ids.map((id): TextRange => {
+    const { gte, lt } = rangeOf(context.keys.owned(space.record, id));
+    return { gte: keyText(gte), lt: keyText(lt) };
+  });
+  const hasWritten = ranges.some(({ gte, lt }) => writeBuffer.records.slice(gte, lt).length > 0);
+  if (hasWritten || state.points !== undefined) return undefined;
+  if (reads !== undefined) {
+    // The nodes do not report which keys and index ranges they read. Marking whole collections instead would
+    // cause conflicts with writes that the query never saw.
+    if (!isFullScan || joined.length > 0) return undefined;
+    reads.addRange(ranges[0]!);
+  }
+  return await context.runOnShards(state.snapshot(), ids, fragment);
+}

@@ -51,6 +51,14 @@ export function compactRange(
   return session._state.compactRange(session, gte, lt, { bottommostLevelCompaction });
 }
 
+/** Opens a database for one sequential read, which needs no block cache and few open files. */
+export async function openNativeReadOnly(path: string): Promise<NativeSession> {
+  const options = { readOnly: true, blockCache: false, maxOpenFiles: 64 };
+  const database = new RocksDB(path, { ...options, skipStatsUpdateOnOpen: true });
+  await database.ready();
+  return database;
+}
+
 /** The result for one key: its value, undefined if it is absent, or an error. */
 export type ReadResult = Uint8Array | undefined | Error;
 

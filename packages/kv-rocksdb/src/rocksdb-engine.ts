@@ -1,3 +1,5 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { assert, emptyBytes, type ThemisError } from '@themisdb/base';
 import {
   operationCount,
@@ -6,6 +8,7 @@ import {
   type KvEngine,
   type KvEntry,
   type KvFileStats,
+  type KvExport,
   type KvRange,
   type KvSnapshot,
   type KvStats,
@@ -17,6 +20,7 @@ import { compactRange, Cursor, openNative, type NativeSession } from './binding.
 import { Compactor } from './compactor.ts';
 import { fromNative } from './errors.ts';
 import { isGuard, type RegionBytes } from './guard-keys.ts';
+import { exportsFolder, FileExport } from './file-export.ts';
 import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
 
@@ -64,6 +68,7 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
       backgroundJobs: options.backgroundJobs ?? 2,
     }),
   );
+  await rm(join(options.path, exportsFolder), { recursive: true, force: true });
   const engine = new Engine(session, options);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
   const { regionPrefixBytes } = options;
@@ -105,6 +110,9 @@ class Snapshot implements KvSnapshot {
 
 class Engine implements KvEngine {
   readonly #session: NativeSession;
+  readonly #path: string;
+  readonly #exports = new Set<FileExport>();
+  #exportCount = 0;
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #compactor: Compactor | undefined;
@@ -122,7 +130,8 @@ class Engine implements KvEngine {
   #operations = 0;
   #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
 
-  constructor(session: NativeSession, { regionBytes, compactorRoundMs = 1000 }: RocksDBOptions) {
+  constructor(session: NativeSession, { path, regionBytes, compactorRoundMs = 1000 }: RocksDBOptions) {
+    this.#path = path;
     this.#session = session;
     this.#reader = new Reader(session);
     this.#writer = new Writer(session, {
@@ -208,6 +217,16 @@ class Engine implements KvEngine {
     return snapshot;
   }
 
+  export(): KvExport | undefined {
+    this.#mustBeOpen();
+    const folder = join(this.#path, exportsFolder, String(++this.#exportCount));
+    const taken = FileExport.take(this.#path, folder);
+    if (taken === undefined) return undefined;
+    this.#exports.add(taken);
+    void taken.ended.then(() => this.#exports.delete(taken));
+    return taken;
+  }
+
   forget(snapshot: Snapshot): void {
     const { shared } = snapshot;
     if (!this.#snapshots.delete(snapshot) || --shared.holders > 0) return;
@@ -285,6 +304,8 @@ class Engine implements KvEngine {
     this.#reader.send(this.#session);
     await Promise.all([this.#compactor?.close(), this.#writer.close()]);
     for (const snapshot of this.#snapshots) snapshot.release();
+    for (const each of this.#exports) each.release();
+    await Promise.all([...this.#exports].map(({ ended }) => ended));
     await Promise.all([...this.#cursors].map((cursor) => cursor.close()));
     await native('closing', () => this.#session.close({ force: true }));
   }

@@ -28,6 +28,11 @@ export interface KvEngine {
   write(batch: KvBatch): Promise<void>;
   /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */
   snapshot(): KvSnapshot;
+  /**
+   * Like `snapshot`, but pins the engine's files, so that a large range can be read outside the main thread. Absent in
+   * engines without files. Returns undefined if the file system does not allow it.
+   */
+  export?(): KvExport | undefined;
   /** Makes all earlier writes durable. */
   flush(): Promise<void>;
   compact(range?: KvRange): Promise<void>;
@@ -70,6 +75,21 @@ export interface KvSnapshot {
    * one is a bug.
    */
   release(): void;
+}
+
+/** A state of the engine that another thread reads. It must be released. */
+export interface KvExport extends KvSnapshot {
+  /**
+   * Yields the entries of a range in key order, in chunks of about `chunkBytes`.
+   * @throws DATA_CORRUPT, DISK_FULL or DISK_IO; STORE_FAILED after the export was released or the engine was closed.
+   */
+  read(range: KvRange, chunkBytes: number): AsyncIterable<PackedEntries>;
+}
+
+/** Entries in one buffer. Each key and each value follows its length, which is a varint. */
+export interface PackedEntries {
+  readonly bytes: Uint8Array;
+  readonly count: number;
 }
 
 export type KvOperation =

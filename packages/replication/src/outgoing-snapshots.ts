@@ -4,7 +4,7 @@ import type { ConfState, Snapshot } from '@themisdb/raft';
 import type { HeldState, StateMachine } from '@themisdb/storage';
 import type { SnapshotRequest } from './contract.ts';
 import { decodeMembership } from './membership.ts';
-import { chunksOf, encodeEnd, encodeHead } from './snapshot-chunks.ts';
+import { encodeEnd, encodeHead, encodePacked } from './snapshot-chunks.ts';
 
 export interface OutgoingOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>;
@@ -17,6 +17,9 @@ export interface OutgoingOptions {
   readonly idleMs: number;
 }
 
+/** A replica that never pauses between writes still sends a snapshot after this many requests. */
+const deferralsMax = 100;
+
 interface PinnedSnapshot {
   readonly id: string;
   readonly state: HeldState;
@@ -27,13 +30,14 @@ interface PinnedSnapshot {
 
 /**
  * Snapshots that this replica pins for peers to fetch. The core gets the metadata immediately. The data
- * is streamed from an engine snapshot on request, at a limited rate. An interrupted peer can resume
+ * is streamed from the pinned state on request, at a limited rate. An interrupted peer can resume
  * after its last key for as long as the snapshot is pinned.
  */
 export class OutgoingSnapshots {
   readonly #options: OutgoingOptions;
   readonly #held = new Map<string, PinnedSnapshot>();
   #latest: PinnedSnapshot | undefined;
+  #deferrals = 0;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
@@ -43,14 +47,18 @@ export class OutgoingSnapshots {
    * Returns a snapshot to send to a peer. The latest snapshot is reused if the retained log, which starts at
    * `firstIndex`, continues it without a gap. The membership must also be unchanged, because a replica
    * rejects a snapshot that does not list it. Otherwise a new snapshot is taken.
+   * @param mayDefer Whether to return undefined at a bad time, in which case the core asks again soon.
    */
-  snapshot(firstIndex: number): Snapshot {
+  snapshot(firstIndex: number, mayDefer = true): Snapshot | undefined {
     const latest = this.#latest;
     if (latest !== undefined && latest.snapshot.metadata.index >= firstIndex - 1) {
       const { membership } = this.#options.machine;
       if (isSame(latest.state.membership, membership)) return latest.snapshot;
     }
-    const state = this.#options.machine.hold();
+    const { machine } = this.#options;
+    if (mayDefer && machine.isBetterHeldLater && ++this.#deferrals < deferralsMax) return undefined;
+    this.#deferrals = 0;
+    const state = machine.hold();
     const { index, term } = state.applied;
     const confState =
       state.membership === undefined
@@ -73,7 +81,7 @@ export class OutgoingSnapshots {
     { id, after }: Omit<SnapshotRequest, 'shard'>,
     signal: AbortSignal,
   ): AsyncIterable<Uint8Array> {
-    if (id === undefined) this.snapshot(this.#options.machine.applied.index + 1);
+    if (id === undefined) this.snapshot(this.#options.machine.applied.index + 1, false);
     const held = id === undefined ? this.#latest : this.#held.get(id);
     if (held === undefined) throw gone(id);
     held.readers++;
@@ -85,14 +93,15 @@ export class OutgoingSnapshots {
       this.#mustHold(held);
       const { clock } = this.#options.env;
       let sinceMs = clock.monotonicMs();
-      for await (const chunk of chunksOf(held.state.entries(after), this.#options.chunkBytes)) {
+      for await (const chunk of held.state.packed(after, this.#options.chunkBytes)) {
         signal.throwIfAborted();
         this.#mustHold(held);
         count += chunk.count;
-        yield chunk.bytes;
+        yield encodePacked(chunk);
         await this.#pause(chunk.bytes.length, clock.monotonicMs() - sinceMs, signal);
         sinceMs = clock.monotonicMs();
       }
+      this.#mustHold(held);
       yield encodeEnd(count);
     } catch (error) {
       // The replica keeps running, because its copy may still be the best one available.

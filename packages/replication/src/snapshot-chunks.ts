@@ -1,4 +1,5 @@
 import { crc32c, utf8Decode, utf8Encode, ByteReader, ByteWriter, ShortBytes } from '@themisdb/base';
+import type { PackedEntries } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { ConfState } from '@themisdb/raft';
 import type { StateEntry } from '@themisdb/storage';
@@ -37,6 +38,15 @@ export function encodeChunk(entries: readonly StateEntry[]): Uint8Array {
   return sealed(out);
 }
 
+/** Like `encodeChunk`, for entries that the engine has already packed. */
+export function encodePacked({ bytes }: PackedEntries): Uint8Array {
+  const out = new ByteWriter(bytes.length + 5);
+  out.u32(0);
+  out.u8(kind.entries);
+  out.raw(bytes);
+  return sealed(out);
+}
+
 export function encodeHead({ id, index, term, confState }: SnapshotHead): Uint8Array {
   const out = new ByteWriter(128);
   out.u32(0);
@@ -72,26 +82,6 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
     if (error instanceof ShortBytes) throw corrupt();
     throw error;
   }
-}
-
-/** Groups entries into chunks of about `chunkBytes`. The caller adds the first and last chunks. */
-export async function* chunksOf(
-  batches: AsyncIterable<readonly StateEntry[]>,
-  chunkBytes: number,
-): AsyncIterable<{ readonly bytes: Uint8Array; readonly count: number }> {
-  let entries: StateEntry[] = [];
-  let bytes = 0;
-  for await (const batch of batches) {
-    for (const entry of batch) {
-      entries.push(entry);
-      bytes += entry.key.length + entry.value.length + 8;
-      if (bytes < chunkBytes) continue;
-      yield { bytes: encodeChunk(entries), count: entries.length };
-      entries = [];
-      bytes = 0;
-    }
-  }
-  if (entries.length > 0) yield { bytes: encodeChunk(entries), count: entries.length };
 }
 
 function readHead(reader: ByteReader): SnapshotHead {

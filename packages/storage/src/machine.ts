@@ -1,4 +1,4 @@
-import { assert, concatBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {
@@ -12,12 +12,11 @@ import type {
 import { metaName, rangeOf } from './format/keys.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
+import { holdState } from './log/held-state.ts';
 import { readPrepared, recover } from './log/recovery.ts';
 import { sharedFlush } from './log/shared-flush.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
-
-const zero = new Uint8Array(1);
 
 /** Implements `StateMachine`, the interface through which the log drives a shard. */
 export class ShardMachine implements StateMachine {
@@ -72,21 +71,11 @@ export class ShardMachine implements StateMachine {
   }
 
   hold(): HeldState {
-    const { views, engine, keys, pipeline } = this.#context;
-    const view = views.hold();
-    // Take the snapshot now, because the engine may be written to before the first read.
-    const snapshot = view.snapshot();
-    const { applied, membership } = pipeline;
-    return {
-      applied,
-      membership,
-      async *entries(after) {
-        const whole = rangeOf(keys.prefix());
-        const range = after === undefined ? whole : { ...whole, gte: concatBytes(after, zero) };
-        for await (const batch of engine.scan(range, { snapshot })) yield batch;
-      },
-      release: () => views.release(view),
-    };
+    return holdState(this.#context);
+  }
+
+  get isBetterHeldLater(): boolean {
+    return this.#context.views.isFrozen && this.#context.engine.export !== undefined;
   }
 
   async install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void> {

@@ -3,6 +3,7 @@ import type {
   KvBatch,
   KvEngine,
   KvEntry,
+  KvExport,
   KvRange,
   KvSnapshot,
   KvStats,
@@ -236,6 +237,10 @@ class CachedEngine implements KvEngine {
 
   approximateSize(range: KvRange): Promise<number> {
     return this.#engine.approximateSize(range);
+  }
+
+  export(): KvExport | undefined {
+    return this.#engine.export?.();
   }
 
   async isCompactionPending(): Promise<boolean> {

@@ -1,3 +1,4 @@
+import type { PackedEntries } from '@themisdb/kv';
 import type { Timestamp } from './transaction.ts';
 
 /**
@@ -82,6 +83,11 @@ export interface StateMachine {
   /** Pins the current state, so that it can be sent as a Raft snapshot. */
   hold(): HeldState;
   /**
+   * Whether a state that is held now would have to be read on the main thread, although a later one would not. That is
+   * the case while a batch is being written to an engine that can export its files.
+   */
+  readonly isBetterHeldLater: boolean;
+  /**
    * Replaces all data with a Raft snapshot, and resolves when it is durable and visible. This is not
    * atomic: the caller must durably record that an installation is in progress, and restart it after a
    * crash.
@@ -111,5 +117,7 @@ export interface HeldState {
    * membership.
    */
   entries(after?: Uint8Array): AsyncIterable<readonly StateEntry[]>;
+  /** Like `entries`, in buffers of about `chunkBytes`. A large state is read in a worker thread. */
+  packed(after: Uint8Array | undefined, chunkBytes: number): AsyncIterable<PackedEntries>;
   release(): void;
 }

@@ -22,7 +22,7 @@ import { w11 } from './workloads/w11-series.ts';
 import { w12 } from './workloads/w12-replicated-write.ts';
 import { w12Profile } from './workloads/w12-profile.ts';
 import { w13 } from './workloads/w13-failover.ts';
-import { w14, w14Split } from './workloads/w14-move.ts';
+import { w14, w14Node, w14Split } from './workloads/w14-move.ts';
 import { w15 } from './workloads/w15-router.ts';
 import { processes } from './workloads/processes.ts';
 import { shardScans } from './workloads/shard-scans.ts';
@@ -46,6 +46,7 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w13,
   w14,
   w14Split,
+  w14Node,
   w15,
   shardScans,
   processes,
@@ -64,6 +65,7 @@ async function main(): Promise<void> {
       'document-bytes': { type: 'string', default: '1000' },
       clients: { type: 'string', default: '16' },
       'kill-leaders': { type: 'boolean', default: false },
+      load: { type: 'string' },
       rounds: { type: 'string', default: '10' },
       rows: { type: 'string', default: '1000000' },
       seconds: { type: 'string', default: '10' },
@@ -99,6 +101,7 @@ async function main(): Promise<void> {
       megabytes: Number(values.megabytes),
       documentBytes: Number(values['document-bytes']),
       clients: Number(values.clients),
+      loadShare: values.load === undefined ? undefined : Number(values.load),
       killsLeaders: values['kill-leaders'],
     };
     for (const workload of chosen.filter((one) => 'runClusters' in one)) {

@@ -14,6 +14,10 @@ export interface ThemisCluster {
   /** The processor time of all nodes. */
   cpuSeconds(): number;
   startRouter(): Promise<ServerProcess>;
+  /** Starts and registers a node that is not a member yet. Returns its id. */
+  startJoining(): Promise<number>;
+  /** Stops a node that has been removed from the cluster. */
+  retire(node: ServerProcess): Promise<void>;
   /** Runs `themisdb verify-shards`, and rejects if that finds a fault. */
   verifyShards(): Promise<void>;
   stop(): Promise<void>;
@@ -21,6 +25,7 @@ export interface ThemisCluster {
 
 export interface ThemisClusterOptions {
   readonly shards?: number;
+  readonly settings?: Readonly<Record<string, unknown>>;
   readonly nodeFlagsOf?: (node: number) => readonly string[];
 }
 
@@ -28,9 +33,9 @@ export interface ThemisClusterOptions {
 export async function startThemisCluster(
   folder: string,
   count: number,
-  { shards = 1, nodeFlagsOf = () => [] }: ThemisClusterOptions = {},
+  { shards = 1, settings, nodeFlagsOf = () => [] }: ThemisClusterOptions = {},
 ): Promise<ThemisCluster> {
-  const config = shards === 1 ? {} : { 'cluster.shards': shards };
+  const config = { ...settings, ...(shards > 1 && { 'cluster.shards': shards }) };
   const servers = await ServerCluster.make({ folder, nodes: count, nodeFlagsOf, config });
   const { nodes } = servers;
   const started: ServerProcess[] = [];
@@ -50,6 +55,17 @@ export async function startThemisCluster(
     createCollection: async (name) => void (await client.createCollection({ name })),
     cpuSeconds: () => nodes.reduce((sum, node) => sum + node.cpuSeconds(), 0),
     startRouter: async () => start(await servers.makeRouter()),
+    startJoining: async () => {
+      const json = await servers.add();
+      started.push(nodes.at(-1)!);
+      nodes.at(-1)!.start();
+      await client.request('POST', '/api/admin/nodes', { json });
+      return json.id;
+    },
+    retire: async (node) => {
+      nodes.splice(nodes.indexOf(node), 1);
+      await node.stop();
+    },
     verifyShards: async () => {
       await Promise.all(nodes.map((node) => node.untilReady()));
       await promisify(execFile)(process.execPath, [

@@ -27,6 +27,8 @@ export interface ClusterContext {
    */
   readonly megabytes: number;
   readonly killsLeaders: boolean;
+  /** The load during a move, as a fraction of the measured peak. Default: ten writes a second for each client. */
+  readonly loadShare: number | undefined;
   /** The size of the documents that move, and the number of clients that use them meanwhile. */
   readonly documentBytes: number;
   readonly clients: number;

@@ -10,6 +10,10 @@ const queries = {
   'count and sum by group':
     'FOR d IN large COLLECT city = d.city AGGREGATE n = COUNT(1), s = SUM(d.age) SORT city RETURN [city, n, s]',
   'top 10': 'FOR d IN large SORT d.amount DESC, d.email LIMIT 10 RETURN d.email',
+  'join by key, then count by group':
+    'FOR d IN large FOR a IN ages FILTER a._key == TO_STRING(d.age) COLLECT decade = a.decade WITH COUNT INTO n RETURN [decade, n]',
+  'hash join that keeps 1 in 1,000':
+    'FOR d IN large FOR a IN ages FILTER a.age == d.age AND d.amount + a.decade < 15 SORT d._key RETURN d._key',
 };
 
 export const shardScans: ClusterWorkload = {
@@ -26,6 +30,12 @@ export const shardScans: ClusterWorkload = {
       );
       try {
         await importDocuments(cluster.client, 'large', context);
+        await cluster.createCollection('ages');
+        await cluster.client
+          .query(
+            'FOR age IN 0..119 INSERT { _key: TO_STRING(age), age, decade: FLOOR(age / 10) } INTO ages',
+          )
+          .all();
         results.push(...(await runQueries(cluster, context, `shards: ${shards}`, responses)));
       } finally {
         await cluster.stop();

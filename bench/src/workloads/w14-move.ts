@@ -9,16 +9,18 @@ import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
 const source = 2;
 
-/**
- * The minimum interval between a client's writes. Old versions move too, so unthrottled clients would
- * inflate the move.
- */
-const roundMs = 100;
+/** The minimum interval between a client's writes under a light load. */
+const lightRoundMs = 100;
 
 interface Balance {
   readonly state: string;
   readonly problem?: string;
   readonly progress?: { readonly done: number; readonly remaining_ms?: number };
+  readonly replica_progress?: {
+    readonly bytes: number;
+    readonly total_bytes: number;
+    readonly remaining_ms?: number;
+  };
 }
 
 /** A progress estimate that the server reported during a move. */
@@ -28,6 +30,15 @@ interface Forecast {
   readonly leftMs: number;
 }
 
+type Watch = (forecast: Forecast) => Promise<void>;
+
+interface Load {
+  readonly ledger: Ledger;
+  readonly clients: number;
+  /** The minimum interval between a client's writes. */
+  readonly roundMs: number;
+}
+
 interface Traffic {
   readonly perSecond: number;
   readonly writes: Latencies;
@@ -35,7 +46,7 @@ interface Traffic {
   readonly failures: readonly string[];
 }
 
-type Operation = 'merge' | 'split';
+type Operation = 'merge' | 'split' | 'add';
 
 function workload(name: string, title: string, operation: Operation): ClusterWorkload {
   return {
@@ -45,7 +56,10 @@ function workload(name: string, title: string, operation: Operation): ClusterWor
       if (context.killsLeaders && context.nodes < 3)
         throw new Error('--kill-leaders needs three nodes');
       const folder = join(context.folder, name);
-      const cluster = await startThemisCluster(folder, context.nodes, { shards: 3 });
+      const cluster = await startThemisCluster(folder, context.nodes, {
+        shards: 3,
+        settings: { 'cluster.autoSplit': false },
+      });
       try {
         return await measure(cluster, context, operation);
       } finally {
@@ -61,6 +75,12 @@ export const w14: ClusterWorkload = workload(
   'merge',
 );
 export const w14Split: ClusterWorkload = workload('W14-split', 'a shard splits in place', 'split');
+
+export const w14Node: ClusterWorkload = workload(
+  'W14-node',
+  'a new node receives a replica',
+  'add',
+);
 
 async function measure(
   cluster: ThemisCluster,
@@ -83,31 +103,39 @@ async function measure(
   console.log(
     `  ${ledger.rows} documents of ${documentBytes} bytes are on shard ${source}; ${clients} clients`,
   );
-  await trafficDuring(ledger, clients, sleep(seconds * 500));
-  const before = await trafficDuring(ledger, clients, sleep(seconds * 1000));
+  const load = { ledger, clients, roundMs: lightRoundMs };
+  await trafficDuring(load, sleep(seconds * 500));
+  if (context.loadShare !== undefined) {
+    const peak = await trafficDuring({ ...load, roundMs: 0 }, sleep(seconds * 1000));
+    load.roundMs = (1000 * clients) / (context.loadShare * peak.perSecond);
+    console.log(`  the peak load is ${Math.round(peak.perSecond)} writes and reads a second`);
+  }
+  const joining = operation === 'add' ? await cluster.startJoining() : undefined;
+  const before = await trafficDuring(load, sleep(seconds * 1000));
 
-  const victims = context.killsLeaders
-    ? [
-        { shard: source, at: 0.3 },
-        { shard: target, at: 0.6 },
-      ]
-    : [];
+  const victims = (context.killsLeaders ? [source, target] : [])
+    .slice(0, operation === 'add' ? 1 : 2)
+    .map((shard, n) => ({ shard, at: 0.3 * (n + 1) }));
   const forecasts: Forecast[] = [];
   const beganMs = performance.now();
-  const moving = reshard(client, operation, source, target, async (forecast) => {
+  const watch = async (forecast: Forecast): Promise<void> => {
     if (Math.floor(10 * forecast.done) > Math.floor(10 * (forecasts.at(-1)?.done ?? 0)))
       console.log(`  ${percent(forecast)} after ${Math.round((forecast.atMs - beganMs) / 1000)} s`);
     forecasts.push(forecast);
     if (forecast.done >= (victims[0]?.at ?? Infinity))
       await killLeader(cluster, victims.shift()!.shard, forecast);
-  });
-  const during = await trafficDuring(ledger, clients, moving);
+  };
+  const moving =
+    joining === undefined
+      ? reshard(client, operation, source, target, watch)
+      : replaceFollower(cluster, joining, watch);
+  const during = await trafficDuring(load, moving);
   const endMs = await moving;
   const tookSeconds = (endMs - beganMs) / 1000;
   console.log(`  the move took ${tookSeconds.toFixed(1)} s`);
-  const after = await trafficDuring(ledger, clients, sleep(seconds * 1000));
+  const after = await trafficDuring(load, sleep(seconds * 1000));
   if (victims.length > 0)
-    throw new Error('the move was over before both leaders were killed: give more --megabytes');
+    throw new Error('the move was over before the leaders were killed: give more --megabytes');
   await ledger.verify();
   await cluster.verifyShards();
   console.log(
@@ -143,16 +171,34 @@ async function reshard(
   operation: Operation,
   from: number,
   to: number,
-  watch?: (forecast: Forecast) => Promise<void>,
+  watch?: Watch,
 ): Promise<number> {
   await client.request('POST', `/api/v1/reshard/${operation}`, {
     json: { from: `shard-${from}`, to: `shard-${to}` },
   });
+  return untilBalanced(client, watch);
+}
+
+/** Moves the source shard's replica from a follower to the new node, which thereby receives all data. */
+async function replaceFollower(cluster: ThemisCluster, by: number, watch: Watch): Promise<number> {
+  const { client, nodes } = cluster;
+  const leaders = [await cluster.leader(1), await cluster.leader(source)];
+  const id = nodes.findIndex((node) => !leaders.includes(node)) + 1;
+  const json = { type: 'replace', id, by };
+  // The job outlives the request, which may fail when a leader is killed.
+  const request = cluster.client.request('POST', '/api/admin/members', { json });
+  await Promise.race([request, sleep(1000)]);
+  request.catch(() => undefined);
+  const endMs = await untilBalanced(client, watch);
+  await cluster.retire(nodes[id - 1]!);
+  return endMs;
+}
+
+async function untilBalanced(client: ThemisClient, watch: Watch | undefined): Promise<number> {
   for (let lastProblem; ; await sleep(250)) {
-    const { state, progress, problem } = await client.request<Balance>(
-      'GET',
-      '/api/admin/rebalance',
-    );
+    const balance = await client.request<Balance>('GET', '/api/admin/rebalance');
+    const { state, problem, replica_progress: copy } = balance;
+    const progress = copy ? { ...copy, done: copy.bytes / copy.total_bytes } : balance.progress;
     const atMs = performance.now();
     if (state === 'balanced') return atMs;
     if (problem !== undefined && problem !== lastProblem)
@@ -169,7 +215,9 @@ async function killLeader(
   forecast: Forecast,
 ): Promise<void> {
   const node = await cluster.leader(shard);
-  const responses = await Promise.all(cluster.nodes.map(({ url }) => fetch(`${url}/readyz`)));
+  const responses = await Promise.all(
+    cluster.nodes.slice(0, 3).map(({ url }) => fetch(`${url}/readyz`)),
+  );
   if (!responses.every(({ ok }) => ok))
     console.log('  a node is still catching up, so writes may have to wait for it after the kill');
   await node.kill();
@@ -183,8 +231,7 @@ async function killLeader(
  * benchmark.
  */
 async function trafficDuring(
-  ledger: Ledger,
-  clients: number,
+  { ledger, clients, roundMs }: Load,
   period: Promise<unknown>,
 ): Promise<Traffic> {
   const writes = new Latencies();
@@ -199,7 +246,7 @@ async function trafficDuring(
         await ledger.write(n);
         writes.add(performance.now() - startedMs);
         await ledger.read(n);
-        await sleep(Math.max(0, startedMs + roundMs - performance.now()));
+        if (roundMs > 0) await sleep(Math.max(0, startedMs + roundMs - performance.now()));
       } catch (error) {
         if (!isThemisError(error)) throw error;
         failures.push(error.code);

@@ -9,7 +9,13 @@ import type { ReadReply, ReadTask } from './file-export.ts';
 
 const batchEntries = 1024;
 
-async function* entriesOf({ folder, scratch, files, gte, lt }: ReadTask): AsyncGenerator<KvEntry[]> {
+async function* entriesOf({
+  folder,
+  scratch,
+  files,
+  gte,
+  lt,
+}: ReadTask): AsyncGenerator<KvEntry[]> {
   await mkdir(scratch);
   try {
     for (const name of files.tables) await link(join(folder, name), join(scratch, name));
@@ -23,7 +29,7 @@ async function* entriesOf({ folder, scratch, files, gte, lt }: ReadTask): AsyncG
     const cursor = new Cursor(session, options);
     try {
       // Start with few entries, and adapt to their size, because a value can take megabytes.
-      for (let count = 16; ; ) {
+      for (let count = 16; ;) {
         const batch = await cursor.read(count);
         yield batch;
         if (batch.length < count) return;

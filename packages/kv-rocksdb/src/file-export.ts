@@ -99,7 +99,7 @@ export class FileExport implements KvExport {
       );
     };
     try {
-      for (let reply = await next(); ; ) {
+      for (let reply = await next(); ;) {
         if ('error' in reply) throw fromNative(reply.error, 'exporting');
         if (reply.chunk === undefined) return;
         // The worker reads the next chunk while the caller sends this one.
@@ -129,7 +129,9 @@ function close(worker: Worker): void {
 }
 
 function released(): Error {
-  return themisError('STORE_FAILED', { message: 'the export of the key-value engine was released' });
+  return themisError('STORE_FAILED', {
+    message: 'the export of the key-value engine was released',
+  });
 }
 
 /** Step 1. Returns undefined if the set of tables changed meanwhile. */

@@ -116,6 +116,11 @@ export interface Replica {
   readonly isAlone: boolean;
   status(): ReplicaStatus;
   /**
+   * The progress of the snapshot that this replica is receiving, if any. It is the average of the bytes downloaded and
+   * the bytes installed, so it reaches the size of the snapshot when the replica has all data.
+   */
+  readonly receivedBytes: number | undefined;
+  /**
    * Waits until a transaction that begins afterwards sees data as fresh as `mode` requires.
    *
    * @throws NO_LEADER if that cannot be confirmed within `options.timeoutMs`.

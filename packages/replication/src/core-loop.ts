@@ -222,11 +222,11 @@ export class CoreLoop {
     const { env, shard, log, machine, group } = this.#context;
     const id = utf8Decode(snapshot.data!);
     const { index, term, confState } = snapshot.metadata;
-    await this.#deps.fetching.installing(id, async (keep) => {
+    await this.#deps.fetching.installing(id, async (keep, onProgress) => {
       await this.#applying.idle();
       const file = snapshotFile(shard, id);
       await log.saveState({ installing: { index, term, confState, file } });
-      await finishInstall({ env, log, machine, shard, keep });
+      await finishInstall({ env, log, machine, shard, keep, onProgress });
     });
     group.set(decodeMembership(machine.membership!));
     this.#deps.reads.applied();

@@ -41,6 +41,11 @@ export class IncomingSnapshot {
     this.file = snapshotFile(place.shard, place.id ?? 'rebuild');
   }
 
+  /** The number of bytes downloaded so far. */
+  get bytes(): number {
+    return this.#position;
+  }
+
   /** Resolves with the snapshot's header once the whole snapshot is durable. */
   async fetch(transport: SnapshotSource, from: number, signal: AbortSignal): Promise<SnapshotHead> {
     try {
@@ -153,6 +158,7 @@ export function snapshotFile(shard: number, id: string): string {
 export async function* readSnapshotFile(
   disk: Disk,
   path: string,
+  onProgress?: (bytes: number) => void,
 ): AsyncIterable<readonly StateEntry[]> {
   const file = await disk.open(path, { readOnly: true });
   try {
@@ -165,6 +171,7 @@ export async function* readSnapshotFile(
       if (chunk.type === 'end') return;
       if (chunk.type === 'entries') yield chunk.entries;
       position += lengthBytes + length;
+      onProgress?.(position);
     }
   } finally {
     await file.close();

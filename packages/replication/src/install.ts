@@ -25,6 +25,8 @@ export async function finishInstall(deps: {
   readonly shard: number;
   /** The file of another snapshot, fetched in the meantime, that must not be removed. */
   readonly keep?: string | undefined;
+  /** Receives the number of bytes installed so far. */
+  readonly onProgress?: ((bytes: number) => void) | undefined;
   /** Aborts the wait for disk space. */
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
@@ -33,7 +35,7 @@ export async function finishInstall(deps: {
   if (pending === undefined) return;
   for (;;) {
     try {
-      await machine.install(readSnapshotFile(env.disk, pending.file));
+      await machine.install(readSnapshotFile(env.disk, pending.file, deps.onProgress));
       break;
     } catch (error) {
       // The old state is already partly overwritten, so the only option is to wait for disk space.

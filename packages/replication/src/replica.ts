@@ -189,6 +189,10 @@ export class RaftReplica implements Replica {
     return this.#context.group.isAlone;
   }
 
+  get receivedBytes(): number | undefined {
+    return this.#fetching.receivedBytes;
+  }
+
   status(): ReplicaStatus {
     return statusOf(this.#context, this.#quiescence.isQuiesced, this.#deps.ticker.heartbeats);
   }

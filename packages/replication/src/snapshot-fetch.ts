@@ -19,10 +19,17 @@ export class SnapshotFetch {
   readonly #context: Pick<ReplicaContext, 'env' | 'shard' | 'transport' | 'step'>;
   #incoming: Incoming | undefined;
   #isInstalling = false;
+  #installedBytes = 0;
   #isClosed = false;
 
   constructor(context: Pick<ReplicaContext, 'env' | 'shard' | 'transport' | 'step'>) {
     this.#context = context;
+  }
+
+  /** See `Replica.receivedBytes`. */
+  get receivedBytes(): number | undefined {
+    const incoming = this.#incoming?.snapshot;
+    return incoming && Math.round((incoming.bytes + this.#installedBytes) / 2);
   }
 
   /**
@@ -46,7 +53,7 @@ export class SnapshotFetch {
       previous?.id === id ? previous.snapshot : new IncomingSnapshot(env, { shard, id });
     const current: Incoming = { id, snapshot: incoming, stop, state: 'fetching' };
     this.#incoming = current;
-    env.log.write('info', 'fetching a snapshot', { from, ...snapshot.metadata });
+    env.log.write('info', 'fetching a snapshot', { shard, from, ...snapshot.metadata });
     incoming
       .fetch(transport, from, stop.signal)
       .then(() => {
@@ -64,16 +71,20 @@ export class SnapshotFetch {
 
   /**
    * Runs an installation. `run` receives the file of any other snapshot being downloaded, which it must
-   * keep.
+   * keep, and a function to which it reports the bytes installed so far.
    */
-  async installing(id: string, run: (keep: string | undefined) => Promise<void>): Promise<void> {
+  async installing(
+    id: string,
+    run: (keep: string | undefined, onProgress: (bytes: number) => void) => Promise<void>,
+  ): Promise<void> {
     this.#isInstalling = true;
     try {
       const next = this.#incoming?.id === id ? undefined : this.#incoming;
-      await run(next?.snapshot.file);
+      await run(next?.snapshot.file, (bytes) => (this.#installedBytes = bytes));
       if (this.#incoming?.id === id) this.#incoming = undefined;
     } finally {
       this.#isInstalling = false;
+      this.#installedBytes = 0;
     }
   }
 

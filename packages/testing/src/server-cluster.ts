@@ -80,6 +80,17 @@ export class ServerCluster {
     });
   }
 
+  /**
+   * Creates an empty node that waits to be added, without starting it. Returns the body with which
+   * `POST /api/admin/nodes` registers it.
+   */
+  async add(): Promise<{ readonly id: number; readonly address: string; readonly url: string }> {
+    const [httpPort, peerPort] = (await freePorts(2)) as [number, number];
+    const n = this.#members.push({ id: ++this.#idMax, httpPort, peerPort }) - 1;
+    this.nodes.push(this.#makeProcess(n, { join: true }));
+    return { id: this.#idMax, address: `127.0.0.1:${peerPort}`, url: this.nodes[n]!.url };
+  }
+
   /** Removes `cluster.join` from a node's configuration. Call this once the node has become a member. */
   settle(n: number): void {
     this.nodes[n]!.configure(this.#configOf(n));

@@ -26,6 +26,12 @@ export interface Balance {
     readonly id: number;
     readonly by?: number;
   }[];
+  readonly replica_progress?: {
+    readonly bytes: number;
+    readonly total_bytes: number;
+    readonly bytes_per_second: number;
+    readonly remaining_ms?: number;
+  };
   readonly leaving: readonly number[];
   readonly unreachable?: readonly number[];
   readonly problem?: string;
@@ -54,9 +60,11 @@ interface BalanceTextOptions {
 }
 
 export function balanceText(
-  { state, ranges, replicas, progress, problem, warning, suggestions, unreachable = [] }: Balance,
+  balance: Balance,
   { dryRun = false, emptyShards = [] }: BalanceTextOptions = {},
 ): string {
+  const { state, ranges, replicas, progress, problem, warning, suggestions } = balance;
+  const { unreachable = [], replica_progress: copied } = balance;
   if (dryRun)
     return ranges.length === 0 ? 'Nothing would move.\n' : `Would move:\n${table(ranges)}`;
   const isDegraded = state === 'balanced' && unreachable.length + emptyShards.length > 0;
@@ -76,6 +84,7 @@ export function balanceText(
   if (first !== undefined && progress !== undefined)
     parts.push(`Shard ${numberOf(first.from)} → ${numberOf(first.to)}: ${describe(progress)}\n`);
   if (ranges.length > 0) parts.push(`Ranges still to move:\n${table(ranges)}`);
+  if (copied !== undefined) parts.push(`Copying replicas: ${describeCopy(copied)}\n`);
   if (replicas.length > 0) parts.push(`Replicas still to place:\n${replicaTable(replicas)}`);
   for (const { type, from, to, reason } of suggestions)
     parts.push(
@@ -98,6 +107,12 @@ function describe(progress: NonNullable<Balance['progress']>): string {
       `${(rate / 1e6).toFixed(1)} MB/s${is_throttled === true ? ' (throttled because request latency has risen)' : ''}`,
     );
   return parts.join(', ') + (remaining_ms === undefined ? '' : `\nETA: ${duration(remaining_ms)}`);
+}
+
+function describeCopy(progress: NonNullable<Balance['replica_progress']>): string {
+  const { bytes, total_bytes: total, bytes_per_second: rate, remaining_ms } = progress;
+  const text = `${Math.floor((100 * bytes) / total)}% complete (${byteSize(bytes)} / ${byteSize(total)}), ${(rate / 1e6).toFixed(1)} MB/s`;
+  return remaining_ms === undefined ? text : `${text}\nETA: ${duration(remaining_ms)}`;
 }
 
 function numberOf(shard: string): string {

@@ -1,4 +1,5 @@
 import { isThemisError } from '@themisdb/base';
+import { sizeOf } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { themisError } from '@themisdb/protocol';
 import type { NodeAddress } from '../state/node-address.ts';
@@ -142,6 +143,11 @@ export class Manager {
     const moves = await this.plan(wanted);
     const [first] = moves;
     if (first === undefined) return;
+    if (wanted.type === 'split') {
+      const share =
+        Number(sizeOf([first.range])) / Number(sizeOf(ranges.shardMap.rangesOf(first.from)));
+      (await this.#survey()).mustHaveRoomToSplit(first.from, share);
+    }
     this.placer.upcoming = wanted.type === 'split' ? first : undefined;
     try {
       if (first.to > ranges.shardCount)
@@ -229,7 +235,7 @@ export class Manager {
     };
   }
 
-  #measure(state: ClusterState, { responses }: Survey): void {
+  #measure(state: ClusterState, { responses, shardBytes: bytes }: Survey): void {
     const { env, ranges, settings } = this.#context;
     const since = `${state.manager.term} ${state.jobs.at(-1)?.id}`;
     if (since !== this.#measuredSince || runningJob(state) !== undefined) this.load.clear();
@@ -241,11 +247,6 @@ export class Manager {
       nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
-    const bytes = new Map(
-      responses.flatMap(({ shard_bytes = {} }) =>
-        Object.entries(shard_bytes).map(([shard, size]) => [Number(shard), size] as const),
-      ),
-    );
     this.#forSize = runningJob(state) ? undefined : splitForSize({ ...load, ...settings, bytes });
     const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
     // A merge could undo a split that was made for size.

@@ -10,6 +10,7 @@ import { mayHold } from '../state/node-limits.ts';
 import { runningJob, type ClusterState } from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext, type WaitOptions } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
+import { ReplicaProgress, type CopyProgress } from './replica-progress.ts';
 import { memberRefused } from '../state/errors.ts';
 import { awaitElections, greet, mustBeAbleToJoin } from './growth.ts';
 import { membersOf } from '../state/shard-directory.ts';
@@ -19,6 +20,7 @@ import { Survey } from '../placement/survey.ts';
 export interface PlacerStatus {
   /** The moves in progress, followed by the planned moves. */
   readonly moves: readonly Move[];
+  readonly progress?: CopyProgress | undefined;
   /** Members that are being drained. */
   readonly leaving: readonly number[];
   /** Nodes that are being added. */
@@ -62,6 +64,7 @@ export class Placer {
   upcoming: { readonly from: number; readonly to: number } | undefined;
   readonly #context: ManagerContext;
   readonly #steps = new Serial();
+  readonly #progress: ReplicaProgress;
   /** For each member that this manager cannot reach, the time at which it became unreachable. */
   readonly #silentMs = new Map<number, number>();
   #term = 0;
@@ -75,6 +78,7 @@ export class Placer {
 
   constructor(context: ManagerContext, everyMs: number) {
     this.#context = context;
+    this.#progress = new ReplicaProgress(context.env.clock);
     this.task = new PeriodicTask(context, everyMs, (signal) => this.#work(signal));
   }
 
@@ -151,7 +155,11 @@ export class Placer {
       return {
         ...lists,
         moves,
-        problem: moves.length === 0 ? obstacleTo(placement, lists) : this.task.problem,
+        progress: this.#progress.of(seen, moves),
+        problem:
+          moves.length === 0
+            ? obstacleTo(placement, lists)
+            : (this.task.problem ?? this.#progress.problemOf(seen, inFlight)),
         warning:
           seen.responses.find(({ refusal }) => refusal)?.refusal ??
           (moves.length === 0 ? certificateLimitWarning(placement) : undefined),
@@ -291,7 +299,7 @@ export class Placer {
   #step(signal: AbortSignal): Promise<boolean> {
     const { env, keeper, copy, survey } = this.#context;
     return this.#steps.run(async () => {
-      const unfinished = this.#collectEnded();
+      const { unfinished, finished } = this.#collectEnded();
       await Promise.all(this.#joining.map((id) => this.#responds(id)));
       const seen = await survey();
       const leaving = String(copy.state!.leaving);
@@ -306,6 +314,7 @@ export class Placer {
       const running = [...this.#begun.values()].map(({ move }) => move);
       const wanted = movesToStart(placement, [...running, ...resumed]);
       const started = wanted.filter(({ shard }) => !this.#isSplitting(shard, placement));
+      this.#progress.note(seen, [...running, ...resumed, ...started], finished);
       if (running.length + resumed.length + started.length === 0) {
         if (wanted.length === 0) this.#idleAt = fingerprint;
         return false;
@@ -353,10 +362,13 @@ export class Placer {
   }
 
   /**
-   * Stops tracking the moves whose time slice has ended, and returns those among them that are unfinished.
+   * Stops tracking the moves whose time slice has ended, and returns them.
    * @throws The error of a failed move.
    */
-  #collectEnded(): readonly BegunMove[] {
+  #collectEnded(): {
+    readonly unfinished: readonly BegunMove[];
+    readonly finished: readonly Move[];
+  } {
     const ended = [...this.#begun.values()].filter(({ outcome }) => outcome !== undefined);
     for (const { move, outcome } of ended) {
       if (typeof outcome !== 'object') continue;
@@ -367,7 +379,10 @@ export class Placer {
       this.#begun.delete(move.shard);
       if (outcome === 'done') this.task.problem = undefined;
     }
-    return ended.filter(({ outcome }) => outcome === 'unfinished');
+    return {
+      unfinished: ended.filter(({ outcome }) => outcome === 'unfinished'),
+      finished: ended.flatMap(({ move, outcome }) => (outcome === 'done' ? move : [])),
+    };
   }
 
   /** Ends the job of each joining node that has received shard 1 and opened the other shards. */
@@ -405,6 +420,7 @@ export class Placer {
       shards: [...shards.keys()].map((shard) => ({
         ...seen.lastPlacementOf(shard),
         owned: ranges.shardMap.rangesOf(shard),
+        bytes: seen.shardBytes.get(shard),
       })),
       nodes: seen.placedNodes(leaving),
     };

@@ -19,6 +19,8 @@ export interface PlacedNode extends Locality {
   readonly isLeaving: boolean;
   /** A full node keeps its replicas but receives no new ones. */
   readonly isFull?: boolean;
+  /** The disk space that the node may still use, if known. */
+  readonly roomBytes?: number | undefined;
   /** False if the node should hold only shard 1. */
   readonly holdsShards?: boolean;
   readonly mayManage?: boolean;
@@ -32,9 +34,14 @@ export interface PlacedShard {
   readonly learners: readonly number[];
   readonly leader?: number;
   readonly owned?: readonly TokenRange[];
+  /** The approximate size of a replica, if known. */
+  readonly bytes?: number | undefined;
   /** Whether the shard has no leader, in which case its membership cannot be changed. */
   readonly isLeaderless?: boolean;
 }
+
+/** A new replica needs this many times its size on disk, because it is downloaded before it is installed. */
+export const roomPerByte = 2;
 
 export interface Move {
   readonly shard: number;
@@ -167,13 +174,18 @@ class Candidates {
         for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
   }
 
-  /** Excludes the nodes whose certificates do not permit this shard. */
-  allowedFor({ shard, owned = [] }: Pick<PlacedShard, 'shard' | 'owned'>): Candidates {
+  /** Excludes the nodes whose certificates do not permit this shard, and those without room for it. */
+  allowedFor(placed: Pick<PlacedShard, 'shard'> & Partial<PlacedShard>): Candidates {
+    const { shard, owned = [], bytes = 0, learners = [] } = placed;
     const isAllowed = ({ limits = {} }: PlacedNode): boolean => mayHold(limits, shard, owned);
-    if (this.all.every(isAllowed)) return this;
-    const nodes = this.all.map((node) =>
-      isAllowed(node) ? node : { ...node, holdsShards: false },
-    );
+    const hasRoom = ({ id, roomBytes = Infinity }: PlacedNode): boolean =>
+      roomBytes >= roomPerByte * bytes || learners.includes(id);
+    if (this.all.every((node) => isAllowed(node) && hasRoom(node))) return this;
+    const nodes = this.all.map((node) => ({
+      ...node,
+      ...(!isAllowed(node) && { holdsShards: false }),
+      ...(!hasRoom(node) && { isFull: true }),
+    }));
     return new Candidates({ nodes, shards: this.#shards, replicas: this.replicas });
   }
 

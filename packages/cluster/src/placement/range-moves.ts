@@ -63,6 +63,12 @@ export function movesFor(
       : wanted.isWhole === true
         ? movesOfRange(map, { from, to, range: { start: systemRangeEnd, end: tokensEnd } })
         : (wanted.type === 'split' ? movesToSplit : movesToMerge)(map, from, to);
+  const owned = sizeOf(map.rangesOf(from));
+  const isHalving = wanted.type === 'split' && wanted.isWhole !== true && owned > 0n;
+  if (isHalving && [0n, owned].includes(sizeOf(moves.map(({ range }) => range))))
+    throw moveRefused(
+      `${shardName(from)} owns the tokens of only one key or shard key value, so a split would not spread its data; to divide a shard key value, use themisdb rebalance move`,
+    );
   if (moves.length > 0) return moves;
   if (wanted.type !== 'move')
     throw moveRefused(

@@ -2,7 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
 import { statusOfNode, type NodeStatus, type Role, type ShardBody } from '../nodes/topology.ts';
-import type { PlacedNode, PlacedShard } from './next-move.ts';
+import { roomPerByte, type PlacedNode, type PlacedShard } from './next-move.ts';
 import { moveRefused } from '../state/errors.ts';
 import { membersOf, type DirectoryEntry, type ShardDirectory } from '../state/shard-directory.ts';
 
@@ -28,6 +28,7 @@ export class Survey {
   readonly #directory: ShardDirectory;
   /** For each shard name, what each node reports about its replica. */
   #reports: ReadonlyMap<string, Reports> | undefined;
+  #bytes: ReadonlyMap<number, number> | undefined;
   /** The status of each member, or undefined if the member did not respond. */
   readonly statuses: ReadonlyMap<number, NodeStatus | undefined>;
 
@@ -67,12 +68,14 @@ export class Survey {
    * fingerprint depends only on the number of nodes.
    */
   get fingerprint(): string {
+    const neededBytes = roomPerByte * Math.max(0, ...this.shardBytes.values());
     return [...this.statuses]
       .map(([id, status]) => [
         id,
         status?.shards_version,
         status?.shard_count,
         status?.is_full,
+        Math.min(status?.room_bytes ?? neededBytes, neededBytes) - neededBytes,
         status?.state?.version,
       ])
       .join(' ');
@@ -80,6 +83,15 @@ export class Survey {
 
   get responses(): readonly NodeStatus[] {
     return [...this.statuses.values()].filter((status) => status !== undefined);
+  }
+
+  /** The approximate size of each shard, without its local indexes. Small shards are left out. */
+  get shardBytes(): ReadonlyMap<number, number> {
+    return (this.#bytes ??= new Map(
+      this.responses.flatMap(({ shard_bytes = {} }) =>
+        Object.entries(shard_bytes).map(([shard, size]) => [Number(shard), size] as const),
+      ),
+    ));
   }
 
   /** The highest 99th percentile latency on any node; 0 if there is no traffic. */
@@ -94,6 +106,7 @@ export class Survey {
       isReachable: status !== undefined,
       isLeaving: leaving.includes(id),
       isFull: status?.is_full === true,
+      roomBytes: status?.room_bytes,
       holdsShards: hasRole(status, 'shard'),
       mayManage: hasRole(status, 'manager'),
       limits: this.#nodes.limitsOf(id),
@@ -160,6 +173,19 @@ export class Survey {
         throw moveRefused(
           `node ${id}, which holds ${name}, has less free disk space than its cluster.diskReserveBytes: make room there, or replace the node`,
         );
+  }
+
+  /** @throws MOVE_REFUSED unless every voter of the shard has room for a copy of the given share of it. */
+  mustHaveRoomToSplit(shard: number, share: number): void {
+    const neededBytes = share * (this.shardBytes.get(shard) ?? 0);
+    const megabytes = (bytes: number): number => Math.ceil(bytes / 1e6);
+    for (const id of this.lastPlacementOf(shard).voters) {
+      const roomBytes = this.statuses.get(id)?.room_bytes ?? Infinity;
+      if (roomBytes < neededBytes)
+        throw moveRefused(
+          `splitting ${shardName(shard)} needs about ${megabytes(neededBytes)} MB on node ${id}, which has ${megabytes(roomBytes)} MB free above its cluster.diskReserveBytes: make room there, or replace the node`,
+        );
+    }
   }
 
   /**

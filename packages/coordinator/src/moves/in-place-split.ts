@@ -134,12 +134,15 @@ export class InPlaceSplit {
     const { from, to, range } = this.#move;
     const [source, target] = [shards.get(from)!, shards.get(to)!];
     const { given, definitions } = await this.#plan(source);
+    this.#logStep('copied');
     const id = await target.expect();
     const abort = (): Promise<unknown> => Promise.allSettled([source.abort(id), target.abort(id)]);
     let own: ShardWriteSet;
     try {
       const timestamp = await source.prepare(id, to, given);
+      this.#logStep('prepared');
       const { checksum, counts } = await this.#seal(members, { id, timestamp });
+      this.#logStep('sealed');
       const transfer = { range, before: [], after: [range], operations: [], counts };
       const taken = encodeTransfer({ ...transfer, split: { checksum } });
       own = { ...writeSetOfTransfer(taken, { definitions }), after: timestamp };
@@ -154,9 +157,16 @@ export class InPlaceSplit {
         if (wasRefused(error)) await abort();
         throw error;
       });
+    this.#logStep('decided');
     await source.commitPrepared(id, version);
+    this.#logStep('committed');
     await target.forget([id]);
     return true;
+  }
+
+  #logStep(step: string): void {
+    const { from, to } = this.#move;
+    this.#deps.env.log.write('debug', 'a split has completed a step', { step, from, to });
   }
 
   /** Returns the write set of the source, and the definitions that the target needs. */

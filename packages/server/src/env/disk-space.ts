@@ -21,17 +21,24 @@ export async function historyBytesMaxOf({
   }
 }
 
-/** Tracks the free space of the file system that holds a folder. Readers never wait, because the disk may hang. */
-export class DiskGauge {
+/** Tracks free disk space. Readers never wait, because the disk may hang. */
+export interface DiskGauge {
+  /** Returns the last measurement and starts the next one. Undefined if there is none. */
+  read(): DiskSpace | undefined;
+  refresh(): Promise<void>;
+}
+
+/** Measures the file system that holds a folder. */
+export class FolderGauge implements DiskGauge {
   readonly #path: string;
   #space: DiskSpace | undefined;
   #measuring: Promise<void> | undefined;
 
   constructor(path: string) {
     this.#path = path;
+    void this.refresh();
   }
 
-  /** Returns the last measurement and starts the next one. Undefined if the folder does not exist. */
   read(): DiskSpace | undefined {
     void this.refresh();
     return this.#space;

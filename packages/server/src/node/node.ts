@@ -43,7 +43,7 @@ import { isSafeUrl } from '../config/external-urls.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
-import { DiskGauge, historyBytesMaxOf } from '../env/disk-space.ts';
+import { FolderGauge, historyBytesMaxOf, type DiskGauge } from '../env/disk-space.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
@@ -92,6 +92,8 @@ export interface NodeOptions extends Pick<
   readonly onReplicaFailed?: ((status: ReplicaStatus) => void) | undefined;
   /** The network between cluster nodes. Default: TCP, with TLS if the node has certificates. */
   readonly network?: Network | undefined;
+  /** Measures the free disk space. Default: that of the data folder, unless the engine is `memory`. */
+  readonly diskGauge?: DiskGauge | undefined;
   /** Overrides authorization. Default: by users and roles, or unrestricted while there are no users. */
   readonly isAllowed?: Authorizer | undefined;
 }
@@ -110,7 +112,7 @@ export interface NodeWatchdog {
 /** The components of a node. Each depends on those before it. */
 interface NodeDeps
   extends
-    Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica'>,
+    Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
     Pick<Services, 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
@@ -212,6 +214,7 @@ export class DatabaseNode {
       onBrokenInvariant = exitForBug,
       onReplicaFailed = exitForFailedReplica,
       network: givenNetwork,
+      diskGauge = settings.engine === 'memory' ? undefined : new FolderGauge(settings.data),
       isAllowed,
       ...given
     } = options;
@@ -306,6 +309,7 @@ export class DatabaseNode {
         logging,
         tracer,
         lostNodes,
+        diskGauge,
         copy,
         external,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
@@ -572,8 +576,7 @@ function makeServices(
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
   metrics.watchShardCalls(given.shards);
-  const disk = config.engine === 'memory' ? undefined : new DiskGauge(config.data);
-  void disk?.refresh();
+  const disk = given.diskGauge;
   metrics.watchOperations({
     data,
     cluster,

@@ -24,12 +24,18 @@ const append = `FOR list IN lists FILTER list._key IN @keys
  */
 export class ListClients {
   readonly #cluster: ServerCluster;
+  readonly #connect: (() => ThemisClient) | undefined;
   readonly #strict: Transaction[] = [];
   /** Reads that may be served from a snapshot of several shards. */
   readonly #snapshots: Transaction[] = [];
+  /** The values that the change feed has reported for each list, and its position. */
+  readonly #feed = new Map(keys.map((key) => [key, [] as number[]]));
+  #feedPosition: string | undefined;
   #next = 1;
 
-  constructor(cluster: ServerCluster) {
+  /** @param connect Returns the client for one operation. Default: one client for each process. */
+  constructor(cluster: ServerCluster, connect?: () => ThemisClient) {
+    this.#connect = connect;
     this.#cluster = cluster;
   }
 
@@ -48,8 +54,15 @@ export class ListClients {
     const client = this.#cluster.client({ timeoutMs: 8000 });
     while (isRunning()) {
       await this.#cluster.sleep(2 * thinkMs * prng.float());
-      await this.#operate(process, client, prng);
+      await this.#operate(process, this.#connect?.() ?? client, prng);
     }
+  }
+
+  /** Follows the change feed until `isRunning` returns false. `check` continues from there. */
+  async follow(isRunning: () => boolean): Promise<void> {
+    const client = this.#cluster.client({ timeoutMs: 8000 });
+    for (; isRunning(); await this.#cluster.sleep(300))
+      await this.#readFeed(this.#connect?.() ?? client).catch(ignoreUnavailable);
   }
 
   async check(client: ThemisClient): Promise<void> {
@@ -151,16 +164,21 @@ export class ListClients {
     }
   }
 
-  async #checkFeed(client: ThemisClient, lists: readonly List[]): Promise<void> {
-    const appended = new Map(keys.map((key) => [key, [] as number[]]));
-    for (let after: string | undefined, hasMore = true; hasMore;) {
+  async #readFeed(client: ThemisClient): Promise<void> {
+    for (let hasMore = true; hasMore;) {
+      const after = this.#feedPosition;
       const page = await client.readChanges({ collection: 'lists', after, waitMs: 0 });
       for (const { document } of page.changes) {
         const { _key, values } = document as unknown as List;
-        appended.get(_key)!.push(...values.slice(-1));
+        this.#feed.get(_key)!.push(...values.slice(-1));
       }
-      [after, hasMore] = [page.next, page.has_more];
+      [this.#feedPosition, hasMore] = [page.next, page.has_more];
     }
+  }
+
+  async #checkFeed(client: ThemisClient, lists: readonly List[]): Promise<void> {
+    await this.#readFeed(client);
+    const appended = this.#feed;
     for (const { _key, values } of lists)
       this.#cluster.violations.check(
         String(appended.get(_key)) === String(values),
@@ -172,4 +190,10 @@ export class ListClients {
 
 function readOf({ _key: key, values }: List): Step {
   return { type: 'read', key, values };
+}
+
+/** Rethrows an error unless a fault explains it, in which case the request may be repeated. */
+export function ignoreUnavailable(error: unknown): void {
+  const isFault = isThemisError(error) && error.kind !== 'invalid' && error.kind !== 'not-found';
+  if (!isFault && !hasCode(error, 'CURSOR_NOT_FOUND', 'TRANSACTION_ENDED')) throw error;
 }

@@ -31,6 +31,8 @@ const settleMsMax = 300_000;
 export class Operator {
   /** The servers that are not members, or whose machine is permanently lost. No faults are injected into them. */
   readonly retired: Set<SimServer> = new Set<SimServer>();
+  /** The servers to which commands are sent. Default: all members, even those that are joining or leaving. */
+  contacts: readonly SimServer[] | undefined;
   readonly #cluster: ServerCluster;
   readonly #prng: Prng;
   #shards: number;
@@ -51,10 +53,10 @@ export class Operator {
     const leaving = this.#prng.pick(this.members);
     const type = this.#prng.pick(['add', 'remove', 'replace'] as const);
     if (type === 'remove' ? this.members.length <= replicas : servers.length >= serversMax) return;
-    if (type === 'replace') this.#retire(leaving);
+    if (type === 'replace') this.retire(leaving);
     if (type === 'remove') {
       await this.#command('/api/admin/members', { type, id: leaving.id });
-      this.#retire(leaving);
+      this.retire(leaving);
     } else await this.addNode(type === 'replace' ? leaving : undefined);
     marks.hit(`the manager completed a node change: ${type}`);
   }
@@ -64,6 +66,12 @@ export class Operator {
     await this.#command('/api/admin/nodes', { id, address: addressOf(id), url: urlOf(id) });
     const change = replaced ? { type: 'replace', id: replaced.id, by: id } : { type: 'add', id };
     await this.#command('/api/admin/members', change);
+  }
+
+  /** Switches a server off for good. */
+  retire(server: SimServer): void {
+    this.retired.add(server);
+    server.stop('power failure');
   }
 
   /** Adds a shard, and moves its share of the ring to it. */
@@ -148,11 +156,6 @@ export class Operator {
     return undefined;
   }
 
-  #retire(server: SimServer): void {
-    this.retired.add(server);
-    server.stop('power failure');
-  }
-
   #command(path: string, json: object): Promise<void> {
     const what = `${path} ${JSON.stringify(json)}`;
     this.#cluster.note(`operator ${what}`);
@@ -181,7 +184,7 @@ export class Operator {
   }
 
   #client(): ReturnType<ServerCluster['client']> {
-    const urls = [urlOf(this.#prng.pick(this.members).id)];
+    const urls = [urlOf(this.#prng.pick(this.contacts ?? this.members).id)];
     return this.#cluster.client({ urls, timeoutMs: 20_000 });
   }
 }

@@ -8,7 +8,7 @@ import {
 import type { ConfigInput } from '@themisdb/server/node';
 import { SimNetwork, SimScheduler, Trace, type LatencyMs } from '@themisdb/testing';
 import { CoverageCounters } from '../coverage/marks.ts';
-import { makeNodeEnv } from '../world/node-env.ts';
+import { makeNodeEnv, type OnLogLine } from '../world/node-env.ts';
 import { Violations } from '../world/violation.ts';
 import { addressOf, SimServer, urlOf } from './sim-server.ts';
 import { withVirtualGlobals } from './virtual-globals.ts';
@@ -49,6 +49,8 @@ export class ServerCluster {
   readonly prng: Prng;
   /** Node n + 1 is at index n. */
   readonly servers: SimServer[] = [];
+  /** Is called with every line that a server logs, including debug lines. */
+  onLog: ((server: SimServer, ...line: Parameters<OnLogLine>) => void) | undefined;
   readonly #options: ServerClusterOptions;
   readonly #latencyMs: LatencyMs;
   readonly #globals: Prng;
@@ -131,6 +133,7 @@ export class ServerCluster {
       epochMs,
       onTrace() {},
       onLog: (level, message, fields) => {
+        this.onLog?.(this.servers[id - 1]!, level, message, fields);
         if (level !== 'debug')
           this.note(`n${id} ${message} ${JSON.stringify(fields, textOfBigInt)}`);
       },

@@ -1,5 +1,6 @@
 import type { Prng } from '@themisdb/base';
 import type { TransportRequest, TransportResponse } from '@themisdb/client';
+import type { DiskSpace } from '@themisdb/protocol';
 import { DatabaseNode, makeConfig, type ConfigInput } from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
@@ -35,6 +36,8 @@ export class SimServer {
   readonly id: number;
   readonly host: string;
   readonly env: NodeEnv;
+  /** The free disk space that the server sees. By default it cannot measure any. */
+  freeBytes: number | undefined;
   readonly #deps: SimServerDeps;
   readonly #inFlight = new Set<SimRequest>();
   #engine: SlowEngine;
@@ -68,6 +71,7 @@ export class SimServer {
       log: env.log,
       network: network.host(this.host),
       openEngine: () => Promise.resolve(this.#engine),
+      diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
       openLog: () => this.#openLog(),
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
       onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),
@@ -114,6 +118,11 @@ export class SimServer {
       if (!request.isSent) request.abort();
     });
     return request.response;
+  }
+
+  #diskSpace(): DiskSpace | undefined {
+    const { freeBytes } = this;
+    return freeBytes === undefined ? undefined : { free_bytes: freeBytes, total_bytes: 1e12 };
   }
 
   async #openLog(): Promise<Wal> {

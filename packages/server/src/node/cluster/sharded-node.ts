@@ -18,7 +18,7 @@ import type { Replica } from '@themisdb/replication';
 import { shardName } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
-import { DiskGauge } from '../../env/disk-space.ts';
+import type { DiskGauge } from '../../env/disk-space.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
 import { firstClusterVersion } from '../storage/folder-version.ts';
 import { RecentLatencies } from './recent-latencies.ts';
@@ -32,6 +32,7 @@ export interface ShardedNodeDeps {
   readonly copy: StateCopy;
   readonly signedRequests?: SignedRequests | undefined;
   readonly audit?: AuditLog;
+  readonly diskGauge?: DiskGauge | undefined;
   /** etcd or PostgreSQL; undefined for the embedded store. */
   readonly external: MetadataStore | undefined;
   /** Called with the replica of each shard that is added while the node runs. */
@@ -65,7 +66,6 @@ export class ShardedNode {
   readonly #admissions: Admissions | undefined;
   #reviewTimer: TimerHandle | undefined;
   readonly #sizes: ShardSizes;
-  readonly #disk: DiskGauge;
   #timer: TimerHandle | undefined;
   /** The last shard map of the manager that the coordinator accepted, as JSON. */
   #suggestedMap: string | undefined;
@@ -75,7 +75,6 @@ export class ShardedNode {
     const settings = config.cluster;
     this.#deps = deps;
     this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
-    this.#disk = new DiskGauge(config.data);
     copy.onAdopt((state) => this.#follow(state));
     if (copy.state !== undefined) this.#suggestMap(copy.state);
     data.acceptJoins((shard, replica) => this.#serve(shard, replica));
@@ -101,19 +100,24 @@ export class ShardedNode {
       ranges: data.coordinator,
       everyMs: settings.manageMs,
     });
-    void this.#disk.refresh();
   }
 
   /** Returns the status fields that only the nodes of a sharded cluster have. */
   report(): NodeReport & { readonly shard_count: number } {
     const { config, data, shards, copy } = this.#deps;
-    const disk = this.#disk.read();
+    const disk = this.#deps.diskGauge?.read();
+    const room = disk && disk.free_bytes - config.cluster.diskReserveBytes;
     const refusal = this.#admissions?.refusal;
+    let received: Record<number, number> | undefined;
+    for (const [shard, { receivedBytes }] of data.shards)
+      if (receivedBytes !== undefined) (received ??= {})[shard] = receivedBytes;
     return {
       refusal: refusal && `node ${this.#deps.cluster.nodes.nodeId} refuses: ${refusal}`,
       roles: config.roles,
       state: { uuid: copy.state?.uuid, version: copy.state?.version },
-      is_full: disk !== undefined && disk.free_bytes < config.cluster.diskReserveBytes,
+      is_full: room !== undefined && room < 0,
+      room_bytes: room && Math.max(0, room),
+      received_bytes: received,
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,

@@ -94,6 +94,17 @@ const balance = z
     replicas: z.array(replicaMove).meta({
       description: 'Replica moves between nodes, starting with the current one.',
     }),
+    replica_progress: z
+      .object({
+        bytes: z.number(),
+        total_bytes: z.number(),
+        bytes_per_second: z.int(),
+        remaining_ms: z.int().optional(),
+      })
+      .optional()
+      .meta({
+        description: 'The estimated progress of the replica moves, if they copy large shards.',
+      }),
     leaving: z.array(z.int()).meta({ description: 'Nodes that are being drained.' }),
     unreachable: z
       .array(z.int())
@@ -162,6 +173,12 @@ export async function balanceOf({ cluster, data }: Services): Promise<object> {
     progress: running && progressBody(manager, running),
     job: last && (jobBody(manager, last) as Balance['job']),
     replicas: placing.moves.map(replicaBody),
+    replica_progress: placing.progress && {
+      bytes: placing.progress.bytes,
+      total_bytes: placing.progress.totalBytes,
+      bytes_per_second: placing.progress.bytesPerSecond,
+      remaining_ms: placing.progress.leftMs,
+    },
     leaving: [...placing.leaving],
     unreachable: [...placing.unreachable],
     problem,

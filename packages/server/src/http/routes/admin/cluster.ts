@@ -71,6 +71,12 @@ const status = {
     .string()
     .meta({ description: 'Why the node has not opened a shard that the manager announced.' }),
   is_full: z.boolean(),
+  room_bytes: z
+    .number()
+    .meta({ description: 'The free disk space above `cluster.diskReserveBytes`.' }),
+  received_bytes: z.record(z.string(), z.number()).meta({
+    description: 'The progress of each replica that the node is receiving, by shard number.',
+  }),
   disk: diskSchema,
   clock_offset_ms: z.int().meta({
     description:

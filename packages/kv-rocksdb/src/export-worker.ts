@@ -3,9 +3,10 @@ import { on } from 'node:events';
 import { copyFile, link, mkdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
-import { packEntries, type KvEntry } from '@themisdb/kv';
+import { packEntries, unpackEntries, type KvEntry } from '@themisdb/kv';
 import { Cursor, openNativeReadOnly } from './binding.ts';
 import type { ReadReply, ReadTask } from './file-export.ts';
+import { mayBeGuard } from './guard-keys.ts';
 
 const batchEntries = 1024;
 
@@ -53,7 +54,8 @@ for await (const [message] of on(port, 'message')) {
   try {
     const chunk = (await chunks.next()).value ?? undefined;
     const transferred = chunk === undefined ? [] : [chunk.bytes.buffer as ArrayBuffer];
-    port.postMessage({ chunk } satisfies ReadReply, transferred);
+    const mayHaveGuards = chunk !== undefined && unpackEntries(chunk).some(mayBeGuard);
+    port.postMessage({ chunk, mayHaveGuards } satisfies ReadReply, transferred);
   } catch (error) {
     port.postMessage({ error: error as Error } satisfies ReadReply, []);
   }

@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { crc32c } from '@themisdb/base';
 import { packEntries, type KvEngine, type KvOperation, type PackedEntries } from '@themisdb/kv';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { guardsOf } from './guard-keys.ts';
 import { openRocksDB } from './rocksdb-engine.ts';
 
 let path: string;
 let engine: KvEngine;
-const open = (): Promise<KvEngine> => openRocksDB({ path, writeBufferBytes: 128 * 1024 });
+const open = (): Promise<KvEngine> =>
+  openRocksDB({ path, writeBufferBytes: 128 * 1024, regionBytes: () => 1 });
 beforeEach(async () => {
   path = mkdtempSync(join(tmpdir(), 'themis-export-'));
   engine = await open();
@@ -46,6 +48,8 @@ test('an export equals a snapshot taken with it, despite writes, flushes and com
   const neighbour = (async () => {
     for (let round = 0; isRunning; round++) await engine.write(batchOf(2, round));
   })();
+  // Exports must hide the engine's guard keys, as scans do.
+  await engine.write(guardsOf(Uint8Array.of(1)));
   const taken = [];
   for (let round = 0; round < 32; round++) {
     await engine.write(batchOf(1, round));

@@ -15,7 +15,13 @@ import { linkSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import type { KvExport, KvRange, PackedEntries } from '@themisdb/kv';
+import {
+  packEntries,
+  unpackEntries,
+  type KvExport,
+  type KvRange,
+  type PackedEntries,
+} from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { fromNative } from './errors.ts';
 
@@ -31,7 +37,9 @@ export interface ReadTask extends KvRange {
   readonly chunkBytes: number;
 }
 
-export type ReadReply = { readonly chunk: PackedEntries | undefined } | { readonly error: Error };
+export type ReadReply =
+  | { readonly chunk: PackedEntries | undefined; readonly mayHaveGuards: boolean }
+  | { readonly error: Error };
 
 interface LinkedFiles {
   readonly manifest: string;
@@ -40,6 +48,8 @@ interface LinkedFiles {
   readonly sizes: Readonly<Record<string, number>>;
 }
 
+type IsGuard = ((key: Uint8Array) => boolean) | undefined;
+
 const attemptsMax = 5;
 /** A worker cannot load TypeScript, so the sources use the compiled file too. */
 const workerFile = new URL('../dist/export-worker.js', import.meta.url);
@@ -47,6 +57,7 @@ const workerFile = new URL('../dist/export-worker.js', import.meta.url);
 export class FileExport implements KvExport {
   readonly #folder: string;
   readonly #files: LinkedFiles;
+  readonly #isGuard: IsGuard;
   /** For each running worker, a promise of its exit. */
   readonly #workers = new Map<Worker, Promise<unknown>>();
   #readCount = 0;
@@ -55,7 +66,8 @@ export class FileExport implements KvExport {
   readonly ended: Promise<void>;
   #isReleased = false;
 
-  private constructor(folder: string, files: LinkedFiles) {
+  private constructor(folder: string, files: LinkedFiles, isGuard: IsGuard) {
+    this.#isGuard = isGuard;
     this.#folder = folder;
     this.#files = files;
     this.ended = new Promise<void>((resolve) => (this.#markReleased = resolve))
@@ -65,11 +77,11 @@ export class FileExport implements KvExport {
   }
 
   /** Links the files of `database` into the new `folder`. Returns undefined if that is impossible. */
-  static take(database: string, folder: string): FileExport | undefined {
+  static take(database: string, folder: string, isGuard: IsGuard): FileExport | undefined {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       try {
         const files = linkFiles(database, folder);
-        if (files !== undefined) return new FileExport(folder, files);
+        if (files !== undefined) return new FileExport(folder, files, isGuard);
       } catch {
         // A file was deleted after it was listed, the disk is full, or the file system has no hard links.
       }
@@ -105,7 +117,11 @@ export class FileExport implements KvExport {
         // The worker reads the next chunk while the caller sends this one.
         const ahead = next();
         ahead.catch(() => undefined);
-        yield reply.chunk;
+        if (!reply.mayHaveGuards) yield reply.chunk;
+        else {
+          const visible = unpackEntries(reply.chunk).filter(({ key }) => !this.#isGuard?.(key));
+          yield* packEntries([visible], Infinity);
+        }
         reply = await ahead;
       }
     } finally {

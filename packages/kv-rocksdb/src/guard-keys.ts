@@ -1,5 +1,5 @@
 import { concatBytes, emptyBytes } from '@themisdb/base';
-import type { KvBatch } from '@themisdb/kv';
+import type { KvBatch, KvEntry } from '@themisdb/kv';
 
 // The binding does not pass the bounds of a scan to RocksDB, so an iterator looks for the next live key beyond its
 // range, and steps over all tombstones on the way. A live key at each end of a region with many deletes stops the
@@ -7,7 +7,7 @@ import type { KvBatch } from '@themisdb/kv';
 
 /**
  * Returns the length of the prefix that defines the region of a key, such as its collection or index. A stored key must be
- * longer than this prefix.
+ * longer than this prefix, which has at most 16 bytes.
  */
 export type RegionBytes = (key: Uint8Array) => number;
 
@@ -27,5 +27,12 @@ export function isGuard(key: Uint8Array, regionBytes: RegionBytes): boolean {
   return (
     key.length === prefixBytes + highest.length &&
     key.subarray(prefixBytes).every((byte) => byte === 0xff)
+  );
+}
+
+/** Returns true for every guard, and for few other entries. It serves threads that do not know the regions. */
+export function mayBeGuard({ key, value }: KvEntry): boolean {
+  return (
+    value.length === 0 && (key.length <= 16 || key.subarray(-16).every((byte) => byte === 0xff))
   );
 }

@@ -130,7 +130,10 @@ class Engine implements KvEngine {
   #operations = 0;
   #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
 
-  constructor(session: NativeSession, { path, regionBytes, compactorRoundMs = 1000 }: RocksDBOptions) {
+  constructor(
+    session: NativeSession,
+    { path, regionBytes, compactorRoundMs = 1000 }: RocksDBOptions,
+  ) {
     this.#path = path;
     this.#session = session;
     this.#reader = new Reader(session);
@@ -220,7 +223,7 @@ class Engine implements KvEngine {
   export(): KvExport | undefined {
     this.#mustBeOpen();
     const folder = join(this.#path, exportsFolder, String(++this.#exportCount));
-    const taken = FileExport.take(this.#path, folder);
+    const taken = FileExport.take(this.#path, folder, this.#isGuard);
     if (taken === undefined) return undefined;
     this.#exports.add(taken);
     void taken.ended.then(() => this.#exports.delete(taken));

@@ -3,4 +3,4 @@ export { makeMemoryEngine, type MemoryEngine, type MemoryEngineOptions } from '.
 export { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 export { withReadCache, type ReadCacheOptions } from './cache/read-cache.ts';
 export { eachOperation, operationCount, putCount, putKey, putValue } from './puts.ts';
-export { packEntries } from './packed-entries.ts';
+export { packEntries, unpackEntries } from './packed-entries.ts';

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@themisdb/base';
+import { ByteReader, ByteWriter } from '@themisdb/base';
 import type { KvEntry, PackedEntries } from './engine.ts';
 
 /** Regroups batches of entries into buffers of about `chunkBytes`. */
@@ -20,4 +20,12 @@ export async function* packEntries(
     }
   }
   if (count > 0) yield { bytes: out.subarray(), count };
+}
+
+/** Returns the entries of a buffer, as views into it. */
+export function unpackEntries({ bytes }: PackedEntries): KvEntry[] {
+  const entries: KvEntry[] = [];
+  for (const from = new ByteReader(bytes); !from.isAtEnd;)
+    entries.push({ key: from.sized(), value: from.sized() });
+  return entries;
 }

@@ -90,7 +90,8 @@ async function killAt(
   server.stop(cluster.prng.pick(['kill', 'power failure'] as const));
   await cluster.sleep(cluster.prng.pick([100, 2500]));
   server.start();
-  while (!(await cluster.isReady(server))) await cluster.sleep(100);
+  // A node that has been removed meanwhile never becomes ready.
+  for (let n = 0; n < 30 && !(await cluster.isReady(server)); n++) await cluster.sleep(100);
 }
 
 const splitSteps: readonly Step[] = [

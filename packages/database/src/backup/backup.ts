@@ -119,7 +119,7 @@ export class BackupSnapshot {
   ): Promise<BackupSnapshot> {
     database.mustBeOpen();
     const { store, env } = database;
-    if (after !== undefined) mustNotBeAheadOfLog(store, after);
+    if (after !== undefined) await mustNotBeAheadOfLog(store, after);
     const timeMs = env.clock.nowMs();
     // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
     // collection grants.

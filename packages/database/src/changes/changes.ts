@@ -27,7 +27,7 @@ export async function readChanges(
 ): Promise<ChangesPage> {
   const { database, namespace } = session;
   const { store } = database;
-  if (after !== undefined && after !== 'now') mustNotBeAheadOfLog(store, after);
+  if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
   return onlyVisible(session, await store.readChanges({ ...filter, namespace, after }));
 }
 
@@ -47,7 +47,10 @@ function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesP
 }
 
 /** @throws INVALID_FIELD if the token is ahead of the change log. */
-export function mustNotBeAheadOfLog(store: ChangeFeed, token: ResumeToken): void {
+export async function mustNotBeAheadOfLog(store: ChangeFeed, token: ResumeToken): Promise<void> {
+  if (store.hasReached(token)) return;
+  // This node may have just started with a clock that is behind, so ask the shards how far they are.
+  await store.changesEnd();
   if (store.hasReached(token)) return;
   throw themisError('INVALID_FIELD', {
     message: `the token ${token} in after is ahead of this database: was the data folder replaced? Read the data again, then continue from now`,

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { assert, utf8Decode } from '@themisdb/base';
+import { packEntries } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { HeldState, StateEntry, StateMachine } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
@@ -10,9 +11,9 @@ import { decodeChunk, type Chunk } from './snapshot-chunks.ts';
 const confState = votersOnly([1]);
 const idleMs = 60_000;
 const entries: readonly StateEntry[] = Array.from({ length: 20 }, (_, n) => {
-  return { key: Uint8Array.of(n), value: new Uint8Array(991).fill(n) };
+  return { key: Uint8Array.of(n), value: new Uint8Array(996).fill(n) };
 });
-/** Each entry fills one chunk: 991 bytes of value, 1 of key and 8 of overhead. */
+/** Each entry fills one chunk: 996 bytes of value, 1 of key and 3 for their lengths. */
 const chunkBytes = 1000;
 
 /** A state machine that counts its pinned snapshots. Its applied index advances with each one. */
@@ -26,18 +27,20 @@ class HoldingMachine {
   hold(): HeldState {
     this.held++;
     const { damage } = this;
-    return {
+    const state: HeldState = {
       applied: { ...this.applied },
       membership: undefined,
       async *entries(after) {
         yield entries.filter(({ key }) => after === undefined || key[0]! > after[0]!);
         if (damage !== undefined) throw damage;
       },
+      packed: (after, bytes) => packEntries(state.entries(after), bytes),
       release: () => {
         this.held--;
         assert(this.held >= 0, 'a state was released more often than held');
       },
     };
+    return state;
   }
 }
 
@@ -79,7 +82,7 @@ async function readAll(
 }
 
 function idOf(outgoing: OutgoingSnapshots): string {
-  return utf8Decode(outgoing.snapshot(8).data!);
+  return utf8Decode(outgoing.snapshot(8)!.data!);
 }
 
 test('a snapshot transfer is rate-limited', () =>
@@ -147,9 +150,9 @@ test('a snapshot is shared between peers until one needs a newer one', () =>
   withOutgoing({}, async ({ machine, outgoing }) => {
     const id = idOf(outgoing);
     machine.applied.index = 9;
-    expect(utf8Decode(outgoing.snapshot(8).data!)).toBe(id);
+    expect(utf8Decode(outgoing.snapshot(8)!.data!)).toBe(id);
     expect(machine.held).toBe(1);
-    const newer = outgoing.snapshot(9);
+    const newer = outgoing.snapshot(9)!;
     expect(newer.metadata.index).toBe(9);
     expect(machine.held).toBe(2);
     outgoing.close();

@@ -24,6 +24,7 @@ import { w12Profile } from './workloads/w12-profile.ts';
 import { w13 } from './workloads/w13-failover.ts';
 import { w14, w14Node, w14Split } from './workloads/w14-move.ts';
 import { w15 } from './workloads/w15-router.ts';
+import { w16 } from './workloads/w16-big-data.ts';
 import { processes } from './workloads/processes.ts';
 import { shardScans } from './workloads/shard-scans.ts';
 
@@ -48,6 +49,7 @@ const workloads: readonly (Workload | ClusterWorkload)[] = [
   w14Split,
   w14Node,
   w15,
+  w16,
   shardScans,
   processes,
 ];

@@ -12,13 +12,17 @@ export interface Postgres {
 }
 
 /** Starts PostgreSQL. If it is not installed, prints the reason and returns undefined. */
-export async function startPostgres(folder: string): Promise<Postgres | undefined> {
+export async function startPostgres(
+  folder: string,
+  overrides: readonly string[] = [],
+): Promise<Postgres | undefined> {
   const settings = [
     'fsync=on',
     'synchronous_commit=on',
     'shared_buffers=1GB',
     'max_wal_size=4GB',
     'max_connections=200',
+    ...overrides,
   ];
   const server = await PostgresProcess.create(folder, settings);
   if (server === undefined) return undefined;

@@ -11,6 +11,7 @@ import {
   makeMessage,
 } from './message.ts';
 import { Raft } from './raft.ts';
+import { broadcastNewEntries } from './replication.ts';
 import { entriesSize } from './size.ts';
 import { basicStatusOf, type BasicStatus, type Status, statusOf } from './status.ts';
 import {
@@ -202,6 +203,11 @@ export class RawNode {
   /** Makes a follower forget its leader, so that it can help to elect another one at once. */
   forgetLeader(): StepOutcome {
     return this.#raft.step(makeMessage(MessageType.ForgetLeader, {}));
+  }
+
+  /** Makes a leader send the entries that `Storage.entries` has withheld. */
+  sendPendingEntries(): void {
+    if (this.#raft.isLeader) broadcastNewEntries(this.#raft);
   }
 
   /** Reports that the last message to `id` could not be sent. */

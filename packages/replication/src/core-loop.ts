@@ -169,8 +169,11 @@ export class CoreLoop {
     this.#outbox = new Map();
     for (const [to, messages] of outbox) {
       this.send(to, messages);
-      for (const { type, snapshot } of messages)
-        if (type === MessageType.Snap) this.#deps.sentSnapshots.sent(to, snapshot!.metadata);
+      for (const { type, snapshot } of messages) {
+        if (type !== MessageType.Snap) continue;
+        this.#deps.sentSnapshots.sent(to, snapshot!.metadata);
+        this.#deps.retained.noteSnapshot(to, snapshot!.metadata.index);
+      }
     }
   }
 

@@ -1,7 +1,7 @@
 import { assert } from '@themisdb/base';
 import { limitSize, type Compacted, type Entry, type Unavailable } from '@themisdb/raft';
 
-interface LogPosition {
+export interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
@@ -11,8 +11,8 @@ const dropped: Entry = { term: 0, index: 0, type: undefined, data: undefined };
 
 /**
  * A contiguous run of durable entries, kept in memory for lagging peers, and the log position that
- * precedes it. The oldest entries are evicted to stay within a size limit. A peer that needs them gets a
- * snapshot.
+ * precedes it. The oldest entries are evicted to stay within a size limit. A peer that needs them is served
+ * from the `Backlog`, or gets a snapshot.
  */
 export class EntryCache {
   #before: LogPosition;
@@ -91,11 +91,20 @@ export class EntryCache {
   }
 
   /** Evicts the oldest entries, but none after `index`, until at most `bytesMax` remain. */
-  shrink(index: number, bytesMax: number): void {
+  shrink(
+    index: number,
+    bytesMax: number,
+    onEvict?: (previous: LogPosition, entry: Entry) => void,
+  ): void {
     let bytes = this.#bytes;
-    let to = this.#before.index;
-    while (to < index && bytes > bytesMax) bytes -= bytesOf(this.#at(++to)!);
-    this.compact(to);
+    let last = this.#before;
+    while (last.index < index && bytes > bytesMax) {
+      const entry = this.#at(last.index + 1)!;
+      onEvict?.(last, entry);
+      bytes -= bytesOf(entry);
+      last = entry;
+    }
+    this.compact(last.index);
   }
 
   /** Drops all entries because a snapshot has replaced them. */
@@ -111,6 +120,6 @@ export class EntryCache {
 }
 
 /** Includes a fixed overhead, so that empty entries count too. */
-function bytesOf({ data }: Entry): number {
+export function bytesOf({ data }: Entry): number {
   return 64 + (data?.length ?? 0);
 }

@@ -9,15 +9,20 @@ export type LoggedGroups = ReadonlyMap<number, readonly WalRecord[]>;
  */
 export class LogReader {
   readonly #wal: Wal;
+  readonly #isLarge: boolean;
   readonly #requested = new Set<number>();
   #first: Promise<LoggedGroups> | undefined;
   #isInitialPassDone = false;
 
-  constructor(wal: Wal) {
+  /** @param isLarge Whether the log may hold a backlog for followers, which need not fit in memory. */
+  constructor(wal: Wal, isLarge = false) {
+    this.#isLarge = isLarge;
     this.#wal = wal;
   }
 
-  read(groups: readonly number[]): Promise<LoggedGroups> {
+  /** @param applied Resolves to the first group's applied index. A large log is read only from that index on. */
+  read(groups: readonly number[], applied?: Promise<number>): Promise<LoggedGroups> {
+    if (this.#isLarge) return this.#readLater(groups, applied);
     if (this.#isInitialPassDone) return this.#readLater(groups);
     for (const group of groups) this.#requested.add(group);
     this.#first ??= Promise.resolve().then(() => {
@@ -27,11 +32,13 @@ export class LogReader {
     return this.#first;
   }
 
-  async #readLater(groups: readonly number[]): Promise<LoggedGroups> {
+  async #readLater(groups: readonly number[], applied?: Promise<number>): Promise<LoggedGroups> {
     const found = new Map<number, WalRecord[]>();
     for (const group of groups) {
       const records: WalRecord[] = [];
-      for await (const batch of this.#wal.replay(group))
+      const isSkipping = applied !== undefined && group === groups[0];
+      const from = isSkipping ? Math.min(await applied, this.#wal.bounds(group)?.last ?? 1) : 1;
+      for await (const batch of this.#wal.replay(group, from))
         for (const record of batch) records.push({ ...record, payload: record.payload.slice() });
       found.set(group, records);
     }

@@ -107,7 +107,8 @@ test('a node that lacks a shard of its peers says so, once', () => {
   const env = makeSimEnv(146);
   let receiver!: RaftReceiver;
   const transport = { ...noTransport, listen: (given: RaftReceiver) => (receiver = given) };
-  const replicas = new NodeReplicas({ env, engine: makeMemoryEngine(), wal: {} as Wal, transport });
+  const wal = { stats: () => ({ liveBytes: 0 }) } as Wal;
+  const replicas = new NodeReplicas({ env, engine: makeMemoryEngine(), wal, transport });
   for (let n = 0; n < 3; n++) receiver.receive(2, { shard: 5 } as RaftBatch);
   expect(replicas.replicas.size).toBe(0);
   expect(env.log.lines).toMatchObject([{ level: 'warn', fields: { peer: 2, shard: 5 } }]);

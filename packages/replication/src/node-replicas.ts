@@ -22,6 +22,8 @@ export interface NodeReplicasOptions extends SharedOptions {
 }
 
 const mebibyte: number = 1024 * 1024;
+/** A larger log is not loaded whole at startup. */
+const loadedLogBytesMax: number = 192 * mebibyte;
 
 /**
  * All replicas of a node. They share the node's engine, WAL, transport and tick timer, so the heartbeats
@@ -54,7 +56,7 @@ export class NodeReplicas {
     this.#nodeId = options.nodeId ?? 1;
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#transport = options.transport ?? noTransport;
-    this.#logReader = new LogReader(options.wal);
+    this.#logReader = new LogReader(options.wal, options.wal.stats().liveBytes > loadedLogBytesMax);
     const { pageCacheBytes: pages = 512 * mebibyte } = options;
     this.#budgets = {
       logCache: new MemoryBudget(options.logCacheBytes ?? 64 * mebibyte),

@@ -26,8 +26,8 @@ export interface SharedOptions extends Pick<
   /** Default 1 MiB. */
   readonly snapshotChunkBytes?: number | undefined;
   /**
-   * Memory for entries that lagging peers may need. A peer that lags further gets a snapshot. Default 64
-   * MiB.
+   * Memory for entries that lagging peers may need. Older entries are read from the WAL (see `RetainedEntries`).
+   * Default 64 MiB.
    */
   readonly logCacheBytes?: number | undefined;
   /** The size limit for the entries of one message. A single entry may exceed it. Default 1 MiB. */
@@ -82,9 +82,12 @@ export async function makeReplica(
   const { env, wal, shard = 1, signal, rebuild = false } = options;
   const members = options.members ?? [nodeId];
   const firstMembers = firstMembership(members, options.learners);
+  const opening = openMachine({ ...options, pageCacheBytes: budgets.pages });
+  // A failure is reported through `opening`.
+  const applied = opening.then((opened) => opened.machine.applied.index).catch(() => Infinity);
   const [{ store, machine }, logged] = await Promise.all([
-    openMachine({ ...options, pageCacheBytes: budgets.pages }),
-    logReader.read(logGroupsOf(shard)),
+    opening,
+    logReader.read(logGroupsOf(shard), applied),
   ]);
   const membership = (): Membership =>
     machine.membership === undefined ? firstMembers : decodeMembership(machine.membership);

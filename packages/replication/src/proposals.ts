@@ -74,7 +74,7 @@ export class Proposals implements CommandLog {
     const { log } = this.#context;
     this.#retained.shrink();
     // Keep one extra entry, because its term is needed for the log matching check of the next.
-    await log.truncateBefore(Math.min(index, log.cache.before.index));
+    await log.truncateBefore(Math.min(index, log.firstIndex() - 1));
   }
 
   /** Wakes the commits whose entries have become durable on this node. */

@@ -12,6 +12,7 @@ import {
 } from '@themisdb/raft';
 import { entryDataOf, entryRecordKind, type AppliedPosition } from '@themisdb/storage';
 import type { Wal, WalRecord } from '@themisdb/wal';
+import { Backlog } from './backlog.ts';
 import { EntryCache } from './entry-cache.ts';
 import type { LoggedGroups } from './log-reader.ts';
 import { decodeState, encodeState, type KnownPeer, type ReplicaState } from './state-record.ts';
@@ -56,6 +57,8 @@ export interface ReplicaLogOptions {
 export class ReplicaLog implements Storage {
   readonly #options: ReplicaLogOptions;
   readonly cache: EntryCache;
+  /** The entries that precede the cache. */
+  readonly backlog: Backlog;
   #state: ReplicaState;
   #stateIndex: number;
   /** The index of the newest durable state record. */
@@ -70,6 +73,8 @@ export class ReplicaLog implements Storage {
   ) {
     this.#options = options;
     this.cache = deps.cache;
+    const { wal, env, shard } = options;
+    this.backlog = new Backlog({ wal, log: env.log, shard, entryOf });
     this.#state = deps.state;
     this.#stateIndex = deps.stateIndex;
   }
@@ -122,7 +127,7 @@ export class ReplicaLog implements Storage {
   }
 
   firstIndex(): number {
-    return this.cache.firstIndex;
+    return (this.backlog.before ?? this.cache.before).index + 1;
   }
 
   lastIndex(): number {
@@ -130,11 +135,13 @@ export class ReplicaLog implements Storage {
   }
 
   term(index: number): number | Compacted | Unavailable {
-    return this.cache.term(index);
+    if (index >= this.cache.before.index) return this.cache.term(index);
+    return this.backlog.term(index) ?? 'compacted';
   }
 
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | Compacted | Unavailable {
-    return this.cache.slice(lo, hi, bytesMax);
+    const isOnDisk = lo < this.cache.firstIndex && lo >= this.firstIndex();
+    return (isOnDisk ? this.backlog : this.cache).slice(lo, hi, bytesMax);
   }
 
   snapshot(): Snapshot | undefined {
@@ -171,6 +178,7 @@ export class ReplicaLog implements Storage {
    */
   async startFrom(before: { readonly index: number; readonly term: number }): Promise<void> {
     const { wal, shard } = this.#options;
+    this.backlog.clear();
     if (before.index > 0 && this.cache.term(before.index) === before.term) {
       this.cache.compact(before.index);
       await this.truncateBefore(before.index);

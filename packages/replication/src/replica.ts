@@ -120,7 +120,10 @@ export class RaftReplica implements Replica {
     const context = (this.#context = this.#makeContext());
     const sentSnapshots = new SentSnapshots(context);
     const { logCache, pending } = deps.budgets;
-    const retained = new RetainedEntries(context, sentSnapshots, logCache);
+    const retained = new RetainedEntries(context, logCache);
+    context.log.backlog.onLoaded = () => {
+      if (!context.isStopped) context.step((core) => core.sendPendingEntries());
+    };
     this.#retained = retained;
     this.#pending = new PendingBytes(pending);
     const { heartbeats, ticking, isLogStalled } = deps.ticker;
@@ -263,7 +266,7 @@ export class RaftReplica implements Replica {
     this.#reads.close();
     this.#deps.outgoing.close();
     await this.#loop.idle();
-    this.#retained.close();
+    await this.#retained.close();
     this.#pending.close();
     this.#deps.onClosed();
   }

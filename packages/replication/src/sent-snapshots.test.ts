@@ -37,23 +37,19 @@ async function withPeer(
 
 test('a snapshot that the peer does not start reading is retried', () =>
   withPeer(async ({ env, sent, failed }) => {
-    expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
     sent.sent(2, { index: 7 });
     await env.timers.sleep(patienceMs - 1);
-    expect(sent.lowestIndex).toBe(7);
     expect(failed).toEqual([]);
     await env.timers.sleep(2);
     expect(failed).toEqual([2]);
-    expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
   }));
 
-test('later entries are retained for as long as the peer reads', () =>
+test('a snapshot has not failed for as long as the peer reads', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
     peer.isReading = true;
     await env.timers.sleep(20 * patienceMs + 1);
     expect(failed).toEqual([]);
-    expect(sent.lowestIndex).toBe(7);
     peer.isReading = false;
     await env.timers.sleep(patienceMs);
     expect(failed).toEqual([2]);
@@ -65,7 +61,6 @@ test('a peer that is done has not failed', () =>
     peer.state = 'replicate';
     await env.timers.sleep(patienceMs + 1);
     expect(failed).toEqual([]);
-    expect(sent.lowestIndex).toBe(Number.POSITIVE_INFINITY);
   }));
 
 test('a newer snapshot is not abandoned with the older one', () =>
@@ -76,7 +71,6 @@ test('a newer snapshot is not abandoned with the older one', () =>
     sent.sent(2, { index: 9 });
     await env.timers.sleep(patienceMs / 2 + 1);
     expect(failed).toEqual([]);
-    expect(sent.lowestIndex).toBe(9);
     await env.timers.sleep(patienceMs / 2);
     expect(failed).toEqual([2]);
   }));

@@ -13,19 +13,12 @@ export type SnapshotSender = Pick<
  */
 export class SentSnapshots {
   readonly #context: SnapshotSender;
-  readonly #indexes = new Map<number, number>();
 
   constructor(context: SnapshotSender) {
     this.#context = context;
   }
 
-  /** The lowest index of any snapshot in transit, or infinity. A peer will need the entries after it. */
-  get lowestIndex(): number {
-    return Math.min(...this.#indexes.values());
-  }
-
   sent(to: number, { index }: Pick<SnapshotMetadata, 'index'>): void {
-    this.#indexes.set(to, index);
     this.#scheduleCheck(to, index);
   }
 
@@ -40,7 +33,6 @@ export class SentSnapshots {
     const member = state.leading === undefined ? undefined : core.status().progress.get(to);
     const isNeeded = member?.state === 'snapshot' && member.pendingSnapshot === index;
     if (isNeeded && outgoing.isRead(index)) return this.#scheduleCheck(to, index);
-    if (this.#indexes.get(to) === index) this.#indexes.delete(to);
     if (isNeeded) step((node) => node.reportSnapshot(to, 'failed'));
   }
 }

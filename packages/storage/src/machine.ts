@@ -70,6 +70,11 @@ export class ShardMachine implements StateMachine {
     this.#context.pipeline.fail(cause);
   }
 
+  approximateBytes(): Promise<number> {
+    const { engine, keys } = this.#context;
+    return engine.approximateSize(rangeOf(keys.prefix()));
+  }
+
   hold(): HeldState {
     return holdState(this.#context);
   }

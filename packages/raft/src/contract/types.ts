@@ -240,7 +240,8 @@ export interface Storage {
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
   /**
    * Returns the entries in [lo, hi), limited to an encoded size of `bytesMax` but including at least one.
-   * `hi` is at most `lastIndex() + 1`.
+   * `hi` is at most `lastIndex() + 1`. If `lo` is applied, the storage may return fewer entries or none while
+   * it loads them, and should then call `RawNode.sendPendingEntries`.
    */
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | Compacted | Unavailable;
   /** Term of entry `index`; known for [firstIndex() - 1, lastIndex()]. */

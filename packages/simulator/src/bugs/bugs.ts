@@ -357,8 +357,8 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('the entries that follow a snapshot in transit are evicted', [
       'replication/src/retained-entries.ts',
-      'Math.min(to, this.#sent.lowestIndex)',
-      'to',
+      'const joiner = this.#joiners.get(id);',
+      'const joiner = this.#joiners.get(-id);',
     ]),
     fixed: { flood: 1.5, snapshotKbPerSecond: 100, logCacheKb: 4, churn: 6 },
   },

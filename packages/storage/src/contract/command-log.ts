@@ -80,6 +80,8 @@ export interface StateMachine {
   apply(entries: readonly LogEntry[]): Promise<void>;
   /** Stops the store after an error that may have left memory and disk inconsistent. */
   fail(cause: unknown): void;
+  /** Estimates the size of the shard on disk. */
+  approximateBytes(): Promise<number>;
   /** Pins the current state, so that it can be sent as a Raft snapshot. */
   hold(): HeldState;
   /**

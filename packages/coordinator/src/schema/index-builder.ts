@@ -63,7 +63,7 @@ export class IndexBuilder {
     let savedMs = clock.monotonicMs();
     let failure: { readonly error: unknown } | undefined;
     const fillPart = (part: (typeof waiting)[number]): Promise<void> =>
-      backfillRange(clock, part, async (range, rows) => {
+      backfillRange(context.env, part, async (range, rows) => {
         if (failure !== undefined) throw failure.error;
         const batch = await this.#send(index, range, rows);
         if (batch === undefined) return undefined;

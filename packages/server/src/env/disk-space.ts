@@ -4,15 +4,13 @@ import type { DiskSpace } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
 
 /** Resolves `store.historyBytesMax` to the share of one process. Returns undefined if no limit applies. */
-export async function historyBytesMaxOf({
-  store,
-  engine,
-  data,
-  processes,
-}: ServerConfig): Promise<number | undefined> {
+export async function historyBytesMaxOf(
+  { store, engine, data, processes }: ServerConfig,
+  isRealDisk: boolean,
+): Promise<number | undefined> {
   const count = processes === 'auto' ? 1 : processes;
   if (store.historyBytesMax > 0) return store.historyBytesMax / count;
-  if (engine === 'memory') return undefined;
+  if (engine === 'memory' || !isRealDisk) return undefined;
   // The data folder may not exist yet.
   for (let path = resolve(data); ; path = dirname(path)) {
     const found = await statfs(path).catch(() => undefined);

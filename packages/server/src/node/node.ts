@@ -277,7 +277,7 @@ export class DatabaseNode {
         memoryBytes: config.memoryBytes,
         queryLimits: config.query,
         retention: { historyMs, changesMs },
-        historyBytesMax: await historyBytesMaxOf(config),
+        historyBytesMax: await historyBytesMaxOf(config, given.env === undefined),
         member: memberOf(nodes, config),
         replication: replicationOf(nodes, config),
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,

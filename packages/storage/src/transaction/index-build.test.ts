@@ -5,6 +5,7 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { IndexSpec } from '../contract/catalog.ts';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import { backfillRange } from './index-build.ts';
 
 const byN: IndexSpec = { type: 'persistent', fields: ['n'] };
 const uniqueN: IndexSpec = { ...byN, unique: true };
@@ -169,3 +170,16 @@ test('dropping the collection ends a build', () =>
     const range = { gte: store.context.keys.whole(2), lt: store.context.keys.whole(5) };
     expect(await allOf(store.context.engine.scan(range))).toEqual([]);
   }));
+
+test('a build that conflicts repeatedly lets time pass, so that a lock can be released', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const releasedMs = env.clock.monotonicMs() + 500;
+    let attempts = 0;
+    await backfillRange(env, { gte: Uint8Array.of(1), lt: Uint8Array.of(2) }, async () => {
+      expect(++attempts).toBeLessThan(50);
+      if (env.clock.monotonicMs() < releasedMs) return undefined;
+      return { rows: 0, bytes: 0, last: undefined };
+    });
+  });
+});

@@ -34,6 +34,7 @@ const batchRowsMax = 1000;
 const batchBytesMax = 4 * 1024 * 1024;
 /** Slow batches are made smaller, so that a batch on another node ends well within the timeout of its RPC. */
 const batchMsMax = 500;
+const backoffMsMax = 100;
 const zero = new Uint8Array(1);
 
 /**
@@ -63,7 +64,7 @@ export async function buildIndex(
 ): Promise<void> {
   const all = rangeOf(context.keys.owned(space.record, index.collectionId));
   let done = 0;
-  await backfillRange(context.env.clock, all, async (range, rows) => {
+  await backfillRange(context.env, all, async (range, rows) => {
     const batch = await backfillBatch(context, index, range, rows);
     if (batch === undefined) return undefined;
     done += batch.rows;
@@ -74,19 +75,22 @@ export async function buildIndex(
 
 /** Backfills a range of record keys, in batches whose size adapts to conflicts, bytes and time. */
 export async function backfillRange(
-  clock: Env['clock'],
+  { clock, timers }: Pick<Env, 'clock' | 'timers'>,
   { gte, lt }: KeyRange,
   runBatch: (range: KeyRange, rows: number) => Promise<IndexedBatch | undefined>,
 ): Promise<void> {
   let from = gte;
   let rows = batchRowsFirst;
-  for (;;) {
+  for (let conflicts = 0; ;) {
     const startMs = clock.monotonicMs();
     const batch = await runBatch({ gte: from, lt }, rows);
     if (batch === undefined) {
       rows = Math.max(1, rows >> 2);
+      // A lock is refused without any I/O, so retrying at once would keep its holder from running.
+      if (++conflicts > 1) await timers.sleep(Math.min(backoffMsMax, 2 ** (conflicts - 2)));
       continue;
     }
+    conflicts = 0;
     if (batch.last === undefined) return;
     assert(compareBytes(batch.last, from) >= 0, 'invariant 3: the backfill advances in key order');
     from = new Uint8Array([...batch.last, ...zero]);

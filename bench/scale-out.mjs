@@ -146,7 +146,9 @@ export async function startCluster({
     child.on('exit', (code) => {
       living.delete(child);
       if (code !== null)
-        note(`node ${id} ended by itself (${code}): ${fs.readFileSync(log, 'utf8').slice(-1500)}`);
+        note(
+          `node ${id} ended unexpectedly (${code}): ${fs.readFileSync(log, 'utf8').slice(-1500)}`,
+        );
     });
     return { id, url, child, log, pid: child.pid, inspector: port + 200 + id };
   });

@@ -69,7 +69,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Runs cleanup work in the background. If there is no async runtime, the work is skipped, and the server
-/// releases the resource by itself after a minute.
+/// releases the resource automatically after a minute.
 fn in_background(work: impl Future<Output = ()> + Send + 'static) {
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(work);

@@ -177,7 +177,7 @@ test('a move says why it waits while the receiver is slower than the writes, whi
     const { problem } = await until(({ state }) => state !== 'moving');
     isWriting = false;
     await writing;
-    expect(problem).toMatch(/node 4 received shard-002 .* more slowly than they arrive/);
+    expect(problem).toMatch(/node 4 received shard-002 .* has not caught up with the later writes/);
     expect(longestMs).toBeLessThan(1000);
     cluster.onLog = undefined;
     receiver.env.disk.slowDown(1);

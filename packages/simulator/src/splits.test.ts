@@ -9,7 +9,7 @@ test(
   300_000,
 );
 
-test('nodes that are added to a single shard fill by themselves', () => {
+test('nodes that are added to a single shard are filled automatically', () => {
   const settings = { 'cluster.shardBytesMax': 1_000_000 };
   const cluster = new ServerCluster({ seed: 1, nodes: 3, shards: 1, settings });
   return cluster.run(async () => {

@@ -96,7 +96,7 @@ async function protectSession(): Promise<void> {
   if (key !== undefined) await openWithKey(key);
   stopWatching?.();
   if (idleMs === undefined) return;
-  // Sign out after a period without user input. The server cannot detect that by itself, because it counts
+  // Sign out after a period without user input. The server cannot detect that, because it counts
   // the console's polling as activity. Showing the sign-in form stops the polling, so the session expires
   // even if the logout request is lost.
   stopWatching = whenIdle(idleMs, () => {

@@ -71,7 +71,7 @@ export class ReplicaProgress {
         return `node ${id}, which is receiving ${name}, does not respond: start it, or run themisdb node remove ${id}`;
       const behindMs = this.#clock.monotonicMs() - (this.#installedMs.get(move.shard) ?? Infinity);
       if (behindMs > catchUpMsMax)
-        return `node ${id} received ${name} ${Math.round(behindMs / 1000)} s ago, but stores its writes more slowly than they arrive: check the disk and the network of that node, or reduce the load`;
+        return `node ${id} received ${name} ${Math.round(behindMs / 1000)} s ago, but has not caught up with the later writes yet: if this persists, check the disk and the network of that node, or reduce the load`;
     }
     return undefined;
   }

@@ -67,7 +67,7 @@ export function movesFor(
   const isHalving = wanted.type === 'split' && wanted.isWhole !== true && owned > 0n;
   if (isHalving && [0n, owned].includes(sizeOf(moves.map(({ range }) => range))))
     throw moveRefused(
-      `${shardName(from)} owns the tokens of only one key or shard key value, so a split would not spread its data; to divide a shard key value, use themisdb rebalance move`,
+      `${shardName(from)} owns the tokens of only one key or shard key value, so a split would not spread its data; to divide a shard key value, use themisdb rebalance --token-range`,
     );
   if (moves.length > 0) return moves;
   if (wanted.type !== 'move')

@@ -2,7 +2,10 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { constants, createContext } from 'node:vm';
 import type { Log } from '@themisdb/base';
 
-const checkMs = 50;
+/** Checks are frequent only near the limit, so that an idle process rarely wakes up. */
+const checkMs = { min: 50, max: 1000 };
+/** A generous estimate of how fast the process can grow. */
+const growthBytesPerMs = 1e6;
 /** Below this share of the limit, V8 alone decides when to collect garbage. */
 const guardedShare = 0.7;
 /** The growth, as a share of the limit, that triggers the next collection. */
@@ -22,9 +25,13 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
   const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as () => void;
   const growthBytes = memoryBytes * growthShare;
   let [lowestResident, lowestRetained, warnedMs] = [0, 0, -Infinity];
-  const timer = setInterval(() => {
+  let timer = setTimeout(check, checkMs.min).unref();
+  function check(): void {
     const resident = process.memoryUsage.rss();
-    if (resident < memoryBytes * guardedShare) return;
+    const spareBytes = memoryBytes * guardedShare - resident;
+    const delayMs = Math.min(checkMs.max, Math.max(checkMs.min, spareBytes / growthBytesPerMs));
+    timer = setTimeout(check, delayMs).unref();
+    if (spareBytes > 0) return;
     const retained = retainedBytes();
     lowestResident = Math.min(lowestResident, resident);
     lowestRetained = Math.min(lowestRetained, retained);
@@ -35,8 +42,8 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
     warnedMs = performance.now();
     const fields = { residentBytes: lowestResident, memoryBytes };
     log.write('warn', 'the process uses more memory than memoryBytes allows', fields);
-  }, checkMs).unref();
-  return () => clearInterval(timer);
+  }
+  return () => clearTimeout(timer);
 }
 
 /** The old generation and all buffers. V8 collects the young generation often enough. */

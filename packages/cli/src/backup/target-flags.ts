@@ -10,7 +10,7 @@ export interface TargetFlags {
 export function withTarget(command: Command): Command {
   return command.option(
     '--passphrase-file <file>',
-    'private file with the passphrase of the backups in the named target',
+    'private file that contains the backup passphrase; only with a [target] argument',
   );
 }
 

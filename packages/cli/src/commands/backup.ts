@@ -119,24 +119,28 @@ const actions: Readonly<Record<string, Action>> = {
 
 export const setupBackup: Setup = (command, terminal) => {
   withTarget(withUrl(command))
-    .option('--full', 'run: take a full backup even if an incremental one is possible', false)
+    .option('--full', 'with run: take a full backup even if an incremental one is possible', false)
     .option(
       '--every <duration>',
-      'schedule: interval between incremental backups (at first 30s)',
+      'with schedule: interval between incremental backups (30s for a new schedule)',
       parseDuration,
     )
     .option(
       '--full-every <duration>',
-      'schedule: interval between full backups (at first 1d)',
+      'with schedule: interval between full backups (1d for a new schedule)',
       parseDuration,
     )
     .option(
       '--keep <duration>',
-      'schedule: how far back the data stays restorable (at first 7d)',
+      'with schedule: how far back in time you can restore (7d for a new schedule)',
       parseDuration,
     )
-    .option('--off', 'schedule: remove the schedule, and keep the existing backups', false)
-    .option('--latest', 'verify: only the newest full backup and its incremental backups', false)
+    .option('--off', 'with schedule: remove the schedule, but keep the existing backups', false)
+    .option(
+      '--latest',
+      'with verify: check only the newest full backup and its incremental backups',
+      false,
+    )
     .addHelpText(
       'after',
       `

@@ -11,7 +11,7 @@ export const setupDoctor: Setup = (command, terminal, fail) => {
   withUrl(command)
     .option(
       '-n, --namespace <name>',
-      'namespace of the requests; you must have a role in it',
+      'namespace that this command uses for its own requests; choose one in which you have a role',
       'default',
     )
     .option('--json', 'print the findings as JSON', false)

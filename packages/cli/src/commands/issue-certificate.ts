@@ -17,7 +17,7 @@ export const setupIssueCertificate: Setup = (command, terminal) => {
     .requiredOption('--config <file>', 'configuration file of the node')
     .requiredOption(
       '--ca <folder>',
-      'folder with the four certificates and nodes.key of a ca folder, and a file named passphrase',
+      'folder that contains the four CA certificates and nodes.key, as created by themisdb secure, and the passphrase of that key in a file named passphrase',
     )
     .addHelpText(
       'after',

@@ -33,13 +33,20 @@ export const setupRestore: Setup = (command, terminal) => {
   withTarget(withUrl(command))
     .option('--to <time>', 'point in time to recover to, such as 2026-12-17T18:00:00Z', parseTime)
     .option('-c, --collection <name>', 'restore one collection into the running cluster')
-    .option('-n, --namespace <name>', 'restore this namespace, or the collection from it')
+    .option(
+      '-n, --namespace <name>',
+      'namespace to restore; with --collection, the namespace that contains the collection',
+    )
     .option('--as <name>', 'new name of the restored collection or namespace')
     .option('--all', 'restore all namespaces and users into the running, empty cluster', false)
-    .option('-d, --data <folder>', 'with a target: empty or new folder for the database', './data')
+    .option(
+      '-d, --data <folder>',
+      'when restoring from [target]: new or empty folder to restore into',
+      './data',
+    )
     .option(
       '--shards <count>',
-      'with a target: number of shards of the restored database, independent of the original (default: 1)',
+      'when restoring from [target]: number of shards in the restored database, which may differ from the original (default: 1)',
       whole(1, 1024),
     )
     .addHelpText(

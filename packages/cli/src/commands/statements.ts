@@ -38,7 +38,11 @@ export const setupStatements: Setup = (command, terminal, fail) => {
         .choices(['total', 'mean', 'max', 'calls', 'errors', 'rows'])
         .default('total'),
     )
-    .option('--unused-indexes', 'list the indexes that no recorded statement uses instead', false)
+    .option(
+      '--unused-indexes',
+      'instead of statements, list the indexes that no recorded statement uses',
+      false,
+    )
     .option('--reset', 'forget the statistics and the slow queries', false)
     .action(
       (

@@ -91,7 +91,7 @@ export class UnfinishedBatch {
     });
   }
 
-  /** A line that failed before the write is not listed in the plan, and is counted by the first part. */
+  /** Returns the part that a line belongs to. Lines that were rejected before the write are not in the plan, and count as part 0. */
   partOf(line: number): number {
     return this.#partOfLine.get(line) ?? 0;
   }

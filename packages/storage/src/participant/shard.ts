@@ -50,7 +50,7 @@ export interface Shard {
   open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot>;
   /**
    * Pins this replica's current state if it equals the state that the leader has pinned, and otherwise
-   * returns undefined. Any replica may serve it. Only the replicas on this node have this method.
+   * returns undefined. This method works on followers too, but exists only for replicas on this node.
    */
   pinCopy?(head: SnapshotHead): ShardSnapshot | undefined;
   /**

@@ -22,7 +22,7 @@ export interface Finding {
 const warnAfterMs = [1000, 10_000];
 
 /**
- * The most time that is counted between two samples, which is twice the usual interval. A longer gap
+ * The gap between two samples is capped at this value, twice the sampling interval. A longer gap
  * means that the whole process was suspended, including the watchdog thread, so the event loop is not to
  * blame.
  */

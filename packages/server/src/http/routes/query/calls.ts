@@ -21,7 +21,7 @@ export const callRoutes: readonly Route[] = kinds.map(({ of, verb, ...place }) =
     path: `/calls/{id}/${of}`,
     runs: here,
     summary: `${verb} the ${of} of a request whose response was not received.`,
-    description: `A client that cancels a request does not learn the id of the ${of} that the request opens, and names the request instead. This works on any node, and also if it overtakes that request, which then fails with REQUEST_CANCELLED.`,
+    description: `A client that cancels a request never receives the id of the ${of} that the request opened, so this route takes the request's X-Themis-Call value instead. Any node accepts the DELETE. If it arrives before the original request, the original request fails with REQUEST_CANCELLED.`,
     params: { id: 'The value of X-Themis-Call in the cancelled request.' },
     responses: { 204: { description: `No ${of} of the call is open on any connected node.` } },
     errors: ['TOO_MANY_REQUESTS'],

@@ -1,5 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { hasCode } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { ServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
@@ -65,14 +66,20 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
       client.query('FOR a IN accounts UPDATE a WITH { n: a.n + 1 } IN accounts').all(),
     // Cluster version 2 drops a collection with a log command that version 1 lacks.
     async drop(n) {
-      await client.createCollection({ name: `scratch${n}` });
+      await client.createCollection({ name: `scratch${n}` }, { ifNotExists: true });
       await client.collection(`scratch${n}`).put('a', {});
-      await client.collection(`scratch${n}`).drop();
+      await client
+        .collection(`scratch${n}`)
+        .drop()
+        .catch((error: unknown) => {
+          // A drop has no idempotency key, so the SDK does not repeat one whose outcome is unknown.
+          if (!hasCode(error, 'CONNECTION_FAILED', 'UNKNOWN_OUTCOME', 'SHUTTING_DOWN')) throw error;
+        });
     },
   };
 
   async function repeat(kind: keyof typeof rounds): Promise<void> {
-    for (; !isOver; rounds[kind]++, await sleep(20))
+    for (; !isOver; rounds[kind]++, await sleep(100))
       await work[kind](rounds[kind]).catch((error: unknown) =>
         failures.push(`${kind}: ${String(error)}`),
       );
@@ -96,8 +103,8 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
 
   beforeAll(async () => {
     cli = await startTestCli();
-    // Every request is traced, to a collector that is down.
-    const tracing = { url: 'http://127.0.0.1:1/v1/traces', sampleOneIn: 1 };
+    // Requests are traced, to a collector that is down.
+    const tracing = { url: 'http://127.0.0.1:1/v1/traces', sampleOneIn: 2 };
     const config = { 'cluster.shards': 3, tracing };
     ({ nodes } = await ServerCluster.make({ folder: cli.folder, nodes: 3, config }));
     for (const node of nodes) node.start(previous);

@@ -37,6 +37,7 @@ function edited(edits: Edits): Build {
   return { NODE_OPTIONS: `--no-warnings --import=${url(main)}` };
 }
 
+const patiently = { timeout: 120_000, interval: 200 };
 const current: Build = {};
 const previous = edited(previousEdits);
 
@@ -53,6 +54,9 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
 
   const themisdb = (...args: readonly string[]): Promise<Run> =>
     cli.run(args, '', { THEMIS_URL: nodes.map(({ url }) => url).join() });
+  /** A node that has just restarted may not be connected to all others yet, so the output is polled. */
+  const outputOf = (...args: readonly string[]): Promise<string> =>
+    themisdb(...args).then(({ out, err }) => out + err);
   const activeVersion = ({ dataFolder }: ServerProcess): unknown =>
     (JSON.parse(readFileSync(join(dataFolder, 'version.json'), 'utf8')) as { active: number })
       .active;
@@ -125,17 +129,17 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
 
   test('is not finalized while a node runs the previous build', async () => {
     for (const node of nodes.slice(0, 2)) await restart(node, current);
-    expect((await themisdb('upgrade')).out).toContain(
-      'version is 1. 2 of 3 nodes run the new release.',
-    );
-    expect((await themisdb('upgrade', 'finalize')).err).toMatch(
-      /UPGRADE_REFUSED: node 3 runs .* upgrade it first/,
-    );
+    await expect
+      .poll(() => outputOf('upgrade'), patiently)
+      .toContain('version is 1. 2 of 3 nodes run the new release.');
+    await expect
+      .poll(() => outputOf('upgrade', 'finalize'), patiently)
+      .toMatch(/UPGRADE_REFUSED: node 3 runs .* upgrade it first/);
   });
 
   test('can be rolled back after all nodes have run the new build', async () => {
     await restart(nodes[2]!, current);
-    expect((await themisdb('upgrade')).out).toContain('themisdb upgrade finalize');
+    await expect.poll(() => outputOf('upgrade'), patiently).toContain('themisdb upgrade finalize');
     await restart(nodes[0]!, previous);
     await restart(nodes[0]!, current);
   });
@@ -143,14 +147,16 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
   test('is finalized only when all nodes are up', async () => {
     const node = nodes[2]!;
     await node.stop();
-    expect((await themisdb('upgrade', 'finalize')).err).toContain('node 3 does not respond');
+    await expect
+      .poll(() => outputOf('upgrade', 'finalize'), patiently)
+      .toContain('node 3 does not respond');
     node.start(edited(futureEdits));
     await node.untilEnd();
     await until(() => /cluster version 1, but .* supports cluster versions 3 to 4/.test(node.log));
     node.start(current);
     await node.untilReady();
     await expect
-      .poll(async () => (await themisdb('upgrade', 'finalize')).out, { timeout: 120_000 })
+      .poll(() => outputOf('upgrade', 'finalize'), patiently)
       .toContain('The cluster version is 2.\n');
     await until(() => nodes.every((each) => activeVersion(each) === 2));
     await expectProgress();

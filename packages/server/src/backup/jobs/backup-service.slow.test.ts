@@ -166,7 +166,10 @@ test('a secured cluster is restored with its users into another one that has few
     user: 'ada',
     grants: [{ role: 'editor', namespaces: ['default'] }],
   });
-  expect(await run(original, '', {})).toMatchObject({ state: 'done', result: { kind: 'full' } });
+  expect(await run(original, '', { full: true })).toMatchObject({
+    state: 'done',
+    result: { kind: 'full' },
+  });
   await send(original, 'POST', '/query/aql', {
     query: 'FOR i IN items FILTER i.n > 10 REMOVE i IN items',
   });

@@ -21,3 +21,4 @@ export * from './serial.ts';
 export * from './short-lived-map.ts';
 export * from './text-file.ts';
 export type * from './tracer.ts';
+export { InFlightList } from './in-flight-list.ts';

@@ -1,6 +1,8 @@
 import type { Clock, TimerHandle, Timers } from './env.ts';
 
 const sweepMs = 10;
+/** This many timers in each `sweepMs` are system timers from the start. */
+const eagerMax = 4;
 
 class LazyTimer implements TimerHandle {
   readonly atMs: number;
@@ -22,7 +24,8 @@ class LazyTimer implements TimerHandle {
 /**
  * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. A new
  * timer is only added to a list. A sweep 10 ms later creates system timers for those that have not been
- * cancelled by then.
+ * cancelled by then. Timers that are set at a low rate skip the list, because the sweep would wake an idle
+ * process twice as often.
  */
 export function lazyTimers(
   clock: Pick<Clock, 'monotonicMs'>,
@@ -30,6 +33,7 @@ export function lazyTimers(
 ): Pick<Timers, 'after'> {
   const fresh: LazyTimer[] = [];
   let sweepAtMs = 0;
+  let eager = { sinceMs: -Infinity, count: 0 };
   const sweep = (): void => {
     const nowMs = clock.monotonicMs();
     for (const timer of fresh.splice(0))
@@ -39,6 +43,8 @@ export function lazyTimers(
     after(delayMs, run) {
       if (delayMs < 2 * sweepMs) return after(delayMs, run);
       const nowMs = clock.monotonicMs();
+      if (Math.abs(nowMs - eager.sinceMs) >= sweepMs) eager = { sinceMs: nowMs, count: 0 };
+      if (eager.count++ < eagerMax) return after(delayMs, run);
       const timer = new LazyTimer(nowMs + delayMs, run);
       // Schedule a sweep for the first timer in the list. Also schedule one if the pending sweep is far
       // overdue or far in the future. That happens when an application's tests switch to fake timers,

@@ -93,6 +93,14 @@ export interface FirstReplica {
   catchUp(timestamp?: Timestamp): Promise<void>;
 }
 
+export interface SplitOptions {
+  readonly nodes: SplitNodes;
+  /** Returns the size of the next step, in bytes, if the range has to be moved. */
+  readonly stepBytes: () => number;
+  /** Returns the size of the next step of a split in place. Default: `stepBytes`. */
+  readonly copyStepBytes?: () => number;
+}
+
 const backOffMs = { min: 20, max: 500 };
 
 /**
@@ -240,10 +248,10 @@ export class Coordinator implements Store, ChangeFeed {
    */
   async *splitRange(
     move: RangeMove,
-    { nodes, stepBytes }: { readonly nodes: SplitNodes; readonly stepBytes: () => number },
+    { nodes, stepBytes, copyStepBytes = stepBytes }: SplitOptions,
   ): AsyncGenerator<MoveStep, void> {
     const split = new InPlaceSplit({ env: this.#options.env, shards: this.#shards, nodes }, move);
-    if (yield* split.run(stepBytes)) await this.refreshMap();
+    if (yield* split.run(copyStepBytes)) await this.refreshMap();
     else yield* this.moveRange(move, { stepBytes });
   }
 

@@ -1,6 +1,6 @@
 import {
   isThemisError,
-  ShortLivedMap,
+  InFlightList,
   ThemisError,
   throwIfAborted,
   Quota,
@@ -81,7 +81,7 @@ class Engine implements QueryEngine {
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
   readonly #planner: Planner;
-  readonly #running = new ShortLivedMap<string, ActiveQuery>();
+  readonly #running = new InFlightList<ActiveQuery>();
   readonly #scheduler: QueryScheduler;
   readonly memory: Quota;
   readonly spill: SpillFolder | undefined;
@@ -143,7 +143,7 @@ class Engine implements QueryEngine {
       return writeInBatches(request, write, { clock, execute: (step) => this.execute(step) });
     }
 
-    const query = new ActiveQuery({
+    const query: ActiveQuery = new ActiveQuery({
       request,
       prepared,
       settings,
@@ -153,7 +153,7 @@ class Engine implements QueryEngine {
       explain: (done) => explainPlan(done, this.#planner.statistics),
       cached: cachedRunOf?.(prepared),
       onEnd: (ended) => {
-        this.#running.delete(ended.id);
+        this.#running.remove(link);
         if (cachedRunOf !== undefined) this.#results.count(ended.stats.resultCache!);
       },
       onFinish: this.#options.onFinish,
@@ -161,7 +161,7 @@ class Engine implements QueryEngine {
       planMs: clock.monotonicMs() - startMs,
       startMs,
     });
-    this.#running.set(query.id, query);
+    const link = this.#running.add(query);
     try {
       await query.start();
     } catch (error) {
@@ -196,11 +196,11 @@ class Engine implements QueryEngine {
   }
 
   running(): readonly RunningQuery[] {
-    return [...this.#running.values()].map((query) => query.describe());
+    return this.#running.values().map((query) => query.describe());
   }
 
   kill(id: string): void {
-    const query = this.#running.get(id);
+    const query = this.#running.values().find((each) => each.id === id);
     if (query !== undefined) return query.kill();
     throw themisError('QUERY_NOT_FOUND', {
       message: `No query with id ${id.slice(0, 40)} is running.`,

@@ -21,6 +21,7 @@ export function parsedQuery(ast: Query): ParsedQuery {
 export class SyntaxTreeCache {
   readonly #textLengthMax: number;
   readonly #trees = new LRUCache<string, Query>({ maxSize: keptLengthMax });
+  #last: { readonly text: string; readonly tree: Query } | undefined;
 
   constructor(textLengthMax: number) {
     this.#textLengthMax = textLengthMax;
@@ -28,9 +29,13 @@ export class SyntaxTreeCache {
 
   /** Returns the syntax tree of `text`. Throws the errors of `parse`. */
   of(text: string): Query {
-    return (
-      this.#trees.get(text) ?? this.#keep(text, parse(text, { textLengthMax: this.#textLengthMax }))
-    );
+    // Routing, authorization and planning ask for the same text one after another.
+    if (text === this.#last?.text) return this.#last.tree;
+    const tree =
+      this.#trees.get(text) ??
+      this.#keep(text, parse(text, { textLengthMax: this.#textLengthMax }));
+    this.#last = text.length < longTextMin ? { text, tree } : undefined;
+    return tree;
   }
 
   /** Whether `of` returns quickly, because the text is short or cached. */

@@ -69,6 +69,7 @@ export class Planner {
   readonly #trees: SyntaxTreeCache;
   /** Keyed by `planKey`. */
   readonly #cache: LRUCache<string, CachedPlan[]>;
+  #last: { readonly text: string; readonly namespace: string; readonly key: string } | undefined;
 
   constructor(
     store: Store,
@@ -100,7 +101,7 @@ export class Planner {
   /** Returns a cached plan for this request, if one is still valid. */
   findCached(request: StepRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
-    const variants = catalog.isPartial === true ? undefined : this.#cache.get(planKey(request));
+    const variants = catalog.isPartial === true ? undefined : this.#cache.get(this.#keyOf(request));
     if (variants === undefined) return undefined;
     const params = engineParams(request.params);
     const hit = variants.find((entry) => this.#fits(entry, catalog, params));
@@ -116,6 +117,19 @@ export class Planner {
     const made = yield* this.#plan(tree, catalog, request, params);
     if (catalog.isPartial !== true) this.#remember(planKey(request), made);
     return { ...made, params: allParams(params, made, request), cached: false };
+  }
+
+  /** Like `planKey`, but reuses the last key for a repeated query, which saves building and hashing a long string. */
+  #keyOf(request: StepRequest): string {
+    const { text, namespace, options, step, transaction } = request;
+    const isPlain =
+      step === undefined &&
+      transaction === undefined &&
+      (options?.fullCount ?? options?.asOf ?? options?.optimizer) === undefined;
+    if (!isPlain) return planKey(request);
+    if (this.#last?.text !== text || this.#last.namespace !== namespace)
+      this.#last = { text, namespace, key: planKey(request) };
+    return this.#last.key;
   }
 
   #catalogOf({ transaction, visibleCatalog }: QueryRequest): Catalog {

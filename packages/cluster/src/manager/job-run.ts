@@ -88,7 +88,11 @@ export class JobRun {
     const stepBytes = (): number => this.#throttle.stepBytes;
     const steps =
       this.job.type === 'split'
-        ? ranges.splitRange(move, { stepBytes, nodes: splitNodesOf(this.#context, move, signal) })
+        ? ranges.splitRange(move, {
+            stepBytes,
+            copyStepBytes: () => this.#throttle.copyStepBytes,
+            nodes: splitNodesOf(this.#context, move, signal),
+          })
         : ranges.moveRange(move, { stepBytes });
     for await (const part of steps) {
       this.#count(part);

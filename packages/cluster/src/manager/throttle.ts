@@ -9,6 +9,8 @@ const shareMin = 1 / 2;
 const shareKept = 3 / 4;
 const shareRegained = 1 / 8;
 const stepBytesMin = 4096;
+/** A step of a split in place takes no locks and yields often, so it can be far larger than a transaction. */
+const copyStepBytesMax = 8 * 1024 * 1024;
 
 /**
  * Keeps range moves within the operator's rate limit, and slows them further while user latency is above the
@@ -30,8 +32,14 @@ export class Throttle {
     return this.#share < 1;
   }
 
+  /** The size of the next transaction of a range move. */
   get stepBytes(): number {
-    return Math.max(stepBytesMin, Math.min(stepBytesMax * this.#share, this.#bytesPerSecond / 10));
+    return this.#stepBytesUpTo(stepBytesMax);
+  }
+
+  /** The size of the next step of a split in place. */
+  get copyStepBytes(): number {
+    return this.#stepBytesUpTo(copyStepBytesMax);
   }
 
   observe(p99Ms: number): void {
@@ -42,5 +50,9 @@ export class Throttle {
   /** Returns how long to pause after a step that moved `bytes` in `tookMs`. */
   pauseMs(bytes: number, tookMs: number): number {
     return Math.max((1000 * bytes) / this.#bytesPerSecond, tookMs / this.#share) - tookMs;
+  }
+
+  #stepBytesUpTo(bytesMax: number): number {
+    return Math.max(stepBytesMin, Math.min(bytesMax * this.#share, this.#bytesPerSecond / 10));
   }
 }

@@ -33,6 +33,8 @@ function after(delayMs: number, run: () => void): TimerHandle {
     if (left <= 0) return run();
     timer = setTimeout(arm, Math.min(Math.ceil(left), delayMaxMs)).unref();
   };
-  timer = setTimeout(arm, Math.min(Math.max(Math.ceil(delayMs), 0), delayMaxMs)).unref();
+  // For a long delay, one more millisecond matters less than waking the process a second time.
+  const slackMs = delayMs >= 100 ? 1 : 0;
+  timer = setTimeout(arm, Math.min(Math.max(Math.ceil(delayMs), 0) + slackMs, delayMaxMs)).unref();
   return { cancel: () => clearTimeout(timer) };
 }

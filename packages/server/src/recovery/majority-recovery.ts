@@ -41,7 +41,7 @@ type Step = z.infer<typeof stepSchema>;
 
 const callMsMax = 10_000;
 const forceMsMax = 60_000;
-const watchMs = 100;
+const watchMs = 200;
 
 /** Continues a cluster without nodes that are permanently lost. */
 export class MajorityRecovery {

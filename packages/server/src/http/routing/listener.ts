@@ -1,5 +1,5 @@
 import { limitToRouter, UserTraffic } from '@themisdb/auth';
-import { hasCode, ShortLivedMap, type InvariantError } from '@themisdb/base';
+import { hasCode, InFlightList, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import type { Authorizer } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -62,7 +62,7 @@ export class Listener {
   readonly #idPrefix: string;
   #ids = 0;
   #idlers: (() => void)[] = [];
-  readonly #inFlight = new ShortLivedMap<number, RequestContext>();
+  readonly #inFlight = new InFlightList<RequestContext>();
 
   constructor({ services, routes, guard, idPrefix }: ListenerOptions) {
     this.#services = services;
@@ -105,7 +105,7 @@ export class Listener {
     const ctx = new RequestContext(this.#services, transport, this.#requestId(transport, number));
     const startedMs = ctx.arrivedMs;
     metrics.inFlight++;
-    this.#inFlight.set(number, ctx);
+    const link = this.#inFlight.add(ctx);
     const endWatch = this.#interruptOnStop(transport);
     let target: Target | undefined;
     let status: number;
@@ -141,7 +141,7 @@ export class Listener {
       status = await this.#fail(ctx, ctx.reportedError(error));
     }
     ctx.end();
-    this.#inFlight.delete(number);
+    this.#inFlight.remove(link);
     endWatch();
     if (ctx.broken !== undefined) await this.#reportBrokenInvariant(ctx, ctx.broken);
     if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();

@@ -339,7 +339,7 @@ const groupBugs: readonly PlantedBug[] = [
     ...bug(
       'installing a snapshot deletes the file of the next one',
       [fetching, 'if (this.#isInstalling) return;', ''],
-      [fetching, 'await run(next?.snapshot.file);', 'await run(undefined);'],
+      [fetching, 'await run(next?.snapshot.file,', 'await run(undefined,'],
       [
         'replication/src/open.ts',
         'const isLost = installing !== undefined &&',

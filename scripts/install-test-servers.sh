@@ -43,20 +43,12 @@ from_conda() {
 
 # PostGIS, the reference for geo queries, comes with a PostgreSQL of its own.
 from_conda /opt/themisdb-postgis initdb postgis
+# SeaweedFS is the S3 server for the tests of backups.
+from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
 if [ "${1:-}" = --deploy ]; then
   from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
   wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')
-fi
-
-# SeaweedFS is the S3 server for the tests of backups.
-seaweedfs=/opt/themisdb-seaweedfs
-if [ -x "$seaweedfs/bin/weed" ]; then
-  say 'SeaweedFS is installed'
-elif timeout 300 micromamba create --yes --quiet --prefix "$seaweedfs" --channel conda-forge seaweedfs >/dev/null 2>&1; then
-  say 'installed SeaweedFS'
-else
-  say "NOT installed: SeaweedFS, which needs micromamba, conda-forge and the right to write $seaweedfs"
 fi
 
 missing=()

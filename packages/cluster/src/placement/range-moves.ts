@@ -45,8 +45,13 @@ export function movesFor(
   { map, shards, sparesFirst }: Ownership,
 ): readonly RangeMove[] {
   const all = Array.from({ length: shards }, (_, n) => n + 1);
-  if (wanted.type === 'rebalance')
+  if (wanted.type === 'rebalance') {
+    const ofFirst = map.rangesOf(1);
+    // An automatic split has reduced shard 1 to the system range, because every node stores that shard.
+    if (!sparesFirst && ofFirst.length === 1 && ofFirst[0]!.end === systemRangeEnd)
+      return movesToEven(map, all.slice(1)).filter((move) => move.from !== 1);
     return movesToEven(map, sparesFirst && shards > 1 ? all.slice(1) : all);
+  }
   const {
     from,
     to = all.slice(1).find((id) => !map.shards.includes(id) && id !== from) ?? shards + 1,

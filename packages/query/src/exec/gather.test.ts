@@ -47,6 +47,10 @@ const queries = [
   'FOR d IN docs FOR t IN d.tags COLLECT tag = t WITH COUNT INTO c RETURN [tag, c]',
   'FOR d IN docs SORT d.group LIMIT 20, 100 RETURN d.n',
   'FOR d IN docs SORT d.n COLLECT AGGREGATE ns = PUSH(d.n) RETURN ns',
+  // The subqueries depend on outer rows of which only some attributes are decoded.
+  'FOR d IN docs FILTER d._key == "k14" RETURN (FOR e IN docs FILTER e.at.x + d.at.x == 9 SORT e.half - d.n LIMIT 2 RETURN e.n)',
+  'FOR d IN docs FILTER d._key == "k14" RETURN (FOR e IN docs FILTER e.half > d.n COLLECT WITH COUNT INTO c RETURN c + LENGTH(d.tags))',
+  'FOR d IN docs FILTER d._key == "k14" RETURN [d, (FOR e IN docs FILTER e.half * 2 < d.at.x RETURN e.n)]',
   'RETURN [SUM(FOR d IN docs FILTER d.half > 100 RETURN d.n), @x]',
 ];
 

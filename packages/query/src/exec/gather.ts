@@ -1,7 +1,8 @@
-import { isArray, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { isArray, makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo, FragmentReads, NodeRows } from '@themisdb/storage';
 import { openChain } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
+import type { Layout, ProjectedAttribute } from './layout.ts';
 import { HeldMemory, estimateBatchBytes } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 
@@ -11,8 +12,8 @@ export interface GatherDeps extends Pick<
 > {
   readonly collection: CollectionInfo;
   readonly reads: FragmentReads;
-  /** The registers that the fragment reads from the input row. */
-  readonly inputs: readonly { readonly name: string; readonly register: number }[];
+  /** The variables that the fragment reads from the input row. */
+  readonly inputs: readonly { readonly name: string; readonly read: (row: Row) => Value }[];
   /** The registers of the fragment's output columns. */
   readonly registers: readonly number[];
   /** Whether each node sends its rows in the order of its shards. Aggregates and top rows have no such order. */
@@ -27,6 +28,28 @@ export interface GatherDeps extends Pick<
  */
 export function makeGather(nodeId: number, deps: GatherDeps): Operator {
   return { nodeId, open: (input, run) => gatherRows(input, nodeId, deps, run) };
+}
+
+/**
+ * Returns a function that reads a variable from a row. If only some attributes of a document were decoded, it
+ * assembles an object from them, which serves the fragment as well as the whole document.
+ */
+export function readerOf(layout: Layout, variable: string): (row: Row) => Value {
+  const whole = layout.register(variable);
+  if (whole !== undefined) return (row) => row[whole]!;
+  const attributes = layout.projectionsOf(variable);
+  return (row) => assemble(attributes, 0, row);
+}
+
+function assemble(attributes: readonly ProjectedAttribute[], depth: number, row: Row): Value {
+  const whole = attributes.find(({ steps }) => steps.length === depth);
+  if (whole !== undefined) return row[whole.register]!;
+  const out = makeObject();
+  for (const name of new Set(attributes.map(({ steps }) => steps[depth]!))) {
+    const below = attributes.filter(({ steps }) => steps[depth] === name);
+    out[name] = assemble(below, depth + 1, row);
+  }
+  return objectFrom(out);
 }
 
 /** Batches of the fragment's output columns. */
@@ -63,7 +86,7 @@ async function* gatherRows(input: Batches, nodeId: number, deps: GatherDeps, run
 
 async function* runLocally(outer: Row, deps: GatherDeps, run: Run): Columns {
   const { chain, firstRow, outputs } = deps.lowerLocally();
-  const first = firstRow(deps.inputs.map(({ register }) => outer[register]!));
+  const first = firstRow(deps.inputs.map(({ read }) => read(outer)));
   for await (const batch of openChain(chain, first, run))
     yield batch.map((row) => outputs.map((register) => row[register]!));
 }
@@ -91,7 +114,7 @@ async function* fromNodes(
 
 function fragmentFor(outer: Row, deps: GatherDeps, run: Run): Value {
   const { body, position, variables, projections } = deps;
-  const inputs = deps.inputs.map(({ name, register }) => [name, outer[register]!]);
+  const inputs = deps.inputs.map(({ name, read }) => [name, read(outer)]);
   const { namespace, user, nowMs } = run.context;
   const fragment: Fragment = {
     body,

@@ -1,6 +1,12 @@
 import type { Value } from '@themisdb/base';
 import type { CompileScope, Row } from '../runtime/contract.ts';
 
+export interface ProjectedAttribute {
+  readonly variable: string;
+  readonly steps: readonly string[];
+  readonly register: number;
+}
+
 /**
  * Assigns registers to the variables of a query and all its subqueries. Registers are never reused, because rows are
  * short and cheap to copy.
@@ -8,6 +14,7 @@ import type { CompileScope, Row } from '../runtime/contract.ts';
 export class Layout implements CompileScope {
   readonly #variables = new Map<string, number>();
   readonly #projections = new Map<string, number>();
+  readonly #attributes: ProjectedAttribute[] = [];
   #width = 0;
 
   get width(): number {
@@ -29,6 +36,7 @@ export class Layout implements CompileScope {
   declareProjection(variable: string, steps: readonly string[]): number {
     const register = this.allocate();
     this.#projections.set(projectionKey(variable, steps), register);
+    this.#attributes.push({ variable, steps, register });
     return register;
   }
 
@@ -39,6 +47,11 @@ export class Layout implements CompileScope {
   projection(variable: string, steps: readonly string[]): number | undefined {
     if (this.#projections.size === 0) return undefined;
     return this.#projections.get(projectionKey(variable, steps));
+  }
+
+  /** Returns the attributes of a variable that have registers of their own. */
+  projectionsOf(variable: string): readonly ProjectedAttribute[] {
+    return this.#attributes.filter((attribute) => attribute.variable === variable);
   }
 
   hoisted(): undefined {

@@ -22,7 +22,7 @@ import { makeCount } from './count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
 import { makeFilter, type Test } from './filter.ts';
 import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.ts';
-import { makeGather } from './gather.ts';
+import { makeGather, readerOf } from './gather.ts';
 import type { CollectDeps } from './group.ts';
 import { Layout } from './layout.ts';
 import { makeLet } from './let.ts';
@@ -267,7 +267,7 @@ class Lowering implements LoweringTools {
     const { layout, catalog, indexKinds } = this;
     const { body, position, variables, projections } = node;
     const names = [...variablesOfPipeline(body)];
-    const inputs = names.map((name) => ({ name, register: layout.register(name)! }));
+    const inputs = names.map((name) => ({ name, read: readerOf(layout, name) }));
     const registers = [
       ...variables.map((name) => layout.declare(name)),
       ...projections.map(({ variable, steps }) => layout.declareProjection(variable, steps)),

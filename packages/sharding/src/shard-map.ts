@@ -42,6 +42,7 @@ export class ShardMap {
   readonly ranges: readonly OwnedRange[];
   /** The ids of all shards that own a range, in ascending order. */
   readonly shards: readonly number[];
+  #byShard: Map<number, OwnedRange[]> | undefined;
   readonly #starts: readonly bigint[];
 
   /** @throws DATA_CORRUPT if the ranges are out of order, overlap, or leave a gap. */
@@ -71,7 +72,11 @@ export class ShardMap {
   }
 
   rangesOf(shard: number): readonly OwnedRange[] {
-    return this.ranges.filter((range) => range.shard === shard);
+    if (this.#byShard === undefined) {
+      this.#byShard = new Map(this.shards.map((id) => [id, []]));
+      for (const range of this.ranges) this.#byShard.get(range.shard)!.push(range);
+    }
+    return this.#byShard.get(shard) ?? [];
   }
 }
 

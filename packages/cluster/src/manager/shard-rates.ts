@@ -21,16 +21,20 @@ export class ShardRates {
     return this.#samples.length === samplesKept;
   }
 
+  /** Shards without requests are left out. */
   get rates(): ReadonlyMap<number, number> {
     const rates = new Map<number, number>();
     const [first, last] = [this.#samples[0], this.#samples.at(-1)];
     if (first === undefined || last === undefined || last.atMs === first.atMs) return rates;
-    for (const [node, counts] of last.counts)
-      for (const [n, count] of counts.entries()) {
-        // A node's counters are reset when it restarts.
-        const added = Math.max(0, count - (first.counts.get(node)?.[n] ?? count));
-        rates.set(n + 1, (rates.get(n + 1) ?? 0) + (1000 * added) / (last.atMs - first.atMs));
-      }
+    for (const [node, counts] of last.counts) {
+      const before = first.counts.get(node) ?? [];
+      counts.forEach((count, n) => {
+        // The difference is negative if the node has restarted, which resets its counters.
+        const added = count - (before[n] ?? count);
+        if (added > 0)
+          rates.set(n + 1, (rates.get(n + 1) ?? 0) + (1000 * added) / (last.atMs - first.atMs));
+      });
+    }
     return rates;
   }
 

@@ -33,6 +33,7 @@ const splitTokensMin = tokensEnd / 256n;
  * cluster gets no suggestions, because its rates are not meaningful.
  */
 export function suggestionsFor({ map, rates, nodes, hotRate }: Load): readonly Suggestion[] {
+  if (rates.size === 0) return [];
   const shards = map.shards
     .map((id) => ({ id, rate: Math.round(rates.get(id) ?? 0), tokens: sizeOf(map.rangesOf(id)) }))
     .sort((a, b) => a.rate - b.rate);

@@ -98,11 +98,14 @@ export class InPlaceSplit {
         const isDone =
           reports.every(({ type }) => type === 'caught-up') && (await this.#commit(members));
         // The share of the range is only a measure of progress. No token changes its owner before the end.
-        const { bytes, entities, expected } = reports[0] as Report<'copying'>;
-        const share = BigInt(Math.max(0, Math.round((1e6 * entities) / Math.max(1, expected))));
-        const end = reached + (sizeOf([range]) * share) / 1_000_000n;
+        // The slowest node counts, which may be one that has restarted and lost its copy.
+        const { bytes, entities, share } = (reports as readonly Report<'copying'>[]).reduce(
+          (slowest, report) => (report.share < slowest.share ? report : slowest),
+        );
+        const end =
+          range.start + (sizeOf([range]) * BigInt(Math.floor(999_999 * share))) / 1_000_000n;
         const start = reached;
-        reached = isDone ? range.end : end < range.end ? end : range.end - 1n;
+        reached = isDone ? range.end : end > reached ? end : reached;
         yield { range: { start, end: reached }, entities, bytes };
         if (isDone) return true;
       } catch (error) {

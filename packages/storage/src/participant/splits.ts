@@ -32,8 +32,8 @@ export type CopyReport =
       /** The bytes and entities that this call has copied. */
       readonly bytes: number;
       readonly entities: number;
-      /** The estimated number of entities in the range. */
-      readonly expected: number;
+      /** The estimated share of the range's entities that the copy holds by now. */
+      readonly share: number;
     }
   | { readonly type: 'sealed'; readonly checksum: number; readonly counts: EntityCounts };
 
@@ -262,7 +262,9 @@ export class ShardSplits {
     const { views, counters } = this.#context;
     const all = views.current.catalog.all().reduce((sum, { id }) => sum + counters.get(id), 0);
     const expected = (all * Number(sizeOf([copy.range]))) / Number(sizeOf(this.#owned) || 1n);
-    return { type: isCaughtUp ? 'caught-up' : 'copying', ...copied, expected };
+    const held = [...copy.counts.values()].reduce((sum, count) => sum + count, 0);
+    const share = Math.min(1, held / Math.max(1, expected));
+    return { type: isCaughtUp ? 'caught-up' : 'copying', ...copied, share };
   }
 
   async #seal(

@@ -100,6 +100,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
           logged.push({ level, fields }),
       },
     },
+    logging: { level: 'info' },
     metrics: new ServerMetrics(),
     access: { snapshot: { isOpen: true } },
     authenticator: { authenticate: () => unrestricted },

@@ -159,9 +159,11 @@ test('a move says why it waits while the receiver is slower than the writes, whi
     const { cluster, client, until } = scene;
     await client.createCollection({ name: 'events' });
     const receiver = await startReplacing(scene);
+    let isInstalled = false;
     cluster.onLog = (server, _level, message, { shard }) => {
-      if (server === receiver && message === 'a snapshot was installed' && shard === 2)
-        receiver.env.disk.slowDown(600_000);
+      if (server !== receiver || message !== 'a snapshot was installed' || shard !== 2) return;
+      isInstalled = true;
+      receiver.env.disk.slowDown(600_000);
     };
     await until(({ replica_progress: progress }) => (progress?.bytes ?? 0) > 0);
     let [isWriting, longestMs] = [true, 0];
@@ -170,7 +172,8 @@ test('a move says why it waits while the receiver is slower than the writes, whi
         const startMs = cluster.nowMs;
         await client.put('events/last', { n });
         longestMs = Math.max(longestMs, cluster.nowMs - startMs);
-        if (n > 150) await cluster.sleep(50);
+        // The download takes four seconds, after which the receiver must be well over 100 entries behind.
+        await cluster.sleep(isInstalled ? 50 : 15);
       }
     };
     const writing = write();

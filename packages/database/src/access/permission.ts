@@ -32,7 +32,8 @@ export const permissions: Readonly<Record<Permission, string>> = {
   'transaction:use': 'Open, commit and roll back transactions.',
   'changes:read': 'Read the change feed.',
   'server:observe': 'Read metrics and the topology.',
-  'server:backup': 'Read everything in the database, of all namespaces, for a backup.',
+  'server:backup':
+    'Read all namespaces for a backup, schedule backups, and restore them into the running cluster.',
   'server:manage': 'Change cluster membership and leadership.',
   'access:manage': 'Manage users and API keys.',
   'audit:read': 'Read the audit logs.',

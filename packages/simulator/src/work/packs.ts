@@ -47,15 +47,17 @@ export class MultiDocumentWrites implements Workload {
   async #write(session: Session, pack: number): Promise<void> {
     const padding = 'x'.repeat(session.prng.below(paddingMax));
     const result = await session.write((replica, env) => {
-      // The numbers increase in commit order, because each write builds on the previous one.
       const body = async (t: Transaction): Promise<number> => {
         const collection = collectionOf(t, name);
-        const n = this.#next++;
+        let n: number | undefined;
         for (let i = 0; i < documents; i++) {
           const there = await readOf(t, collection, `p${pack}-${i}`);
+          // The first read fixes the snapshot. A number that is drawn afterwards exceeds the one that was read, so
+          // the numbers increase in commit order.
+          n ??= this.#next++;
           await put(t, collection, `p${pack}-${i}`, { n, padding }, there);
         }
-        return n;
+        return n!;
       };
       return writing(replica, 'serializable', body, (commit) => session.inTime(commit, env));
     });

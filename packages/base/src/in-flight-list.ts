@@ -7,7 +7,7 @@ export interface InFlightLink<Item> {
 
 /**
  * A doubly linked list for items that come and go at a high rate and are rarely listed, such as requests in flight.
- * It is several times cheaper than a `ShortLivedMap`, because nothing is hashed.
+ * Unlike a `ShortLivedMap`, it hashes nothing.
  */
 export class InFlightList<Item> {
   #last: InFlightLink<Item> | undefined;

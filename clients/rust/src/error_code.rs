@@ -252,6 +252,18 @@ pub enum ErrorCode {
     AqlUserWarning,
     /// The query called FAIL(), or the condition of an ASSERT() call was false.
     AqlFail,
+    /// An SQL statement has a syntax error, a type error or an unknown name. details.sqlstate has
+    /// the PostgreSQL error code.
+    SqlInvalidStatement,
+    /// An SQL statement met a value that it cannot process, as in a division by zero.
+    /// details.sqlstate has the PostgreSQL error code.
+    SqlInvalidData,
+    /// An SQL statement would violate a constraint. details.sqlstate has the PostgreSQL error
+    /// code.
+    SqlConstraintViolation,
+    /// An SQL statement is not allowed in the current state of its transaction or of an object.
+    /// details.sqlstate has the PostgreSQL error code.
+    SqlInvalidState,
     /// This version does not support the requested feature.
     NotImplemented,
     /// The query ran longer than maxRuntime.
@@ -445,6 +457,10 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::AqlAmbiguousType, "AQL_AMBIGUOUS_TYPE", ErrorKind::Invalid, false),
     (ErrorCode::AqlUserWarning, "AQL_USER_WARNING", ErrorKind::Invalid, false),
     (ErrorCode::AqlFail, "AQL_FAIL", ErrorKind::Invalid, false),
+    (ErrorCode::SqlInvalidStatement, "SQL_INVALID_STATEMENT", ErrorKind::Invalid, false),
+    (ErrorCode::SqlInvalidData, "SQL_INVALID_DATA", ErrorKind::Invalid, false),
+    (ErrorCode::SqlConstraintViolation, "SQL_CONSTRAINT_VIOLATION", ErrorKind::Conflict, false),
+    (ErrorCode::SqlInvalidState, "SQL_INVALID_STATE", ErrorKind::Conflict, false),
     (ErrorCode::NotImplemented, "NOT_IMPLEMENTED", ErrorKind::Unsupported, false),
     (ErrorCode::QueryTimeout, "QUERY_TIMEOUT", ErrorKind::Timeout, false),
     (ErrorCode::QueryMemory, "QUERY_MEMORY", ErrorKind::Exhausted, false),

@@ -666,6 +666,30 @@ export const errorCatalog = {
     arango: 1569,
     meaning: 'The query called FAIL(), or the condition of an ASSERT() call was false.',
   },
+  SQL_INVALID_STATEMENT: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'An SQL statement has a syntax error, a type error or an unknown name. details.sqlstate has the PostgreSQL error code.',
+  },
+  SQL_INVALID_DATA: {
+    kind: 'invalid',
+    status: 400,
+    meaning:
+      'An SQL statement met a value that it cannot process, as in a division by zero. details.sqlstate has the PostgreSQL error code.',
+  },
+  SQL_CONSTRAINT_VIOLATION: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'An SQL statement would violate a constraint. details.sqlstate has the PostgreSQL error code.',
+  },
+  SQL_INVALID_STATE: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'An SQL statement is not allowed in the current state of its transaction or of an object. details.sqlstate has the PostgreSQL error code.',
+  },
   NOT_IMPLEMENTED: {
     kind: 'unsupported',
     status: 501,

@@ -23,6 +23,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   raft: { floor: 1 },
   sharding: { floor: 1 },
   aql: { floor: 1 },
+  sql: { floor: 1 },
   pki: { floor: 1, node: true },
   'kv-rocksdb': { floor: 2, node: true },
   wal: { floor: 2 },

@@ -712,6 +712,34 @@ class AqlFail(InvalidError):
     code = "AQL_FAIL"
 
 
+class SqlInvalidStatement(InvalidError):
+    """An SQL statement has a syntax error, a type error or an unknown name. details.sqlstate has
+    the PostgreSQL error code."""
+
+    code = "SQL_INVALID_STATEMENT"
+
+
+class SqlInvalidData(InvalidError):
+    """An SQL statement met a value that it cannot process, as in a division by zero.
+    details.sqlstate has the PostgreSQL error code."""
+
+    code = "SQL_INVALID_DATA"
+
+
+class SqlConstraintViolation(ConflictError):
+    """An SQL statement would violate a constraint. details.sqlstate has the PostgreSQL error
+    code."""
+
+    code = "SQL_CONSTRAINT_VIOLATION"
+
+
+class SqlInvalidState(ConflictError):
+    """An SQL statement is not allowed in the current state of its transaction or of an object.
+    details.sqlstate has the PostgreSQL error code."""
+
+    code = "SQL_INVALID_STATE"
+
+
 class NotImplemented(UnsupportedError):
     """This version does not support the requested feature."""
 
@@ -1036,6 +1064,10 @@ _classes: tuple[type[ThemisError], ...] = (
     AqlAmbiguousType,
     AqlUserWarning,
     AqlFail,
+    SqlInvalidStatement,
+    SqlInvalidData,
+    SqlConstraintViolation,
+    SqlInvalidState,
     NotImplemented,
     QueryTimeout,
     QueryMemory,
@@ -1205,6 +1237,10 @@ __all__ = [
     "SnapshotGone",
     "SnapshotInFuture",
     "SnapshotTooOld",
+    "SqlConstraintViolation",
+    "SqlInvalidData",
+    "SqlInvalidState",
+    "SqlInvalidStatement",
     "StoreFailed",
     "ThemisError",
     "TimedOutError",

@@ -414,6 +414,30 @@ public enum ErrorCode {
   /** The query called FAIL(), or the condition of an ASSERT() call was false. */
   AQL_FAIL(ErrorKind.INVALID, false),
 
+  /**
+   * An SQL statement has a syntax error, a type error or an unknown name. details.sqlstate has
+   * the PostgreSQL error code.
+   */
+  SQL_INVALID_STATEMENT(ErrorKind.INVALID, false),
+
+  /**
+   * An SQL statement met a value that it cannot process, as in a division by zero.
+   * details.sqlstate has the PostgreSQL error code.
+   */
+  SQL_INVALID_DATA(ErrorKind.INVALID, false),
+
+  /**
+   * An SQL statement would violate a constraint. details.sqlstate has the PostgreSQL error
+   * code.
+   */
+  SQL_CONSTRAINT_VIOLATION(ErrorKind.CONFLICT, false),
+
+  /**
+   * An SQL statement is not allowed in the current state of its transaction or of an object.
+   * details.sqlstate has the PostgreSQL error code.
+   */
+  SQL_INVALID_STATE(ErrorKind.CONFLICT, false),
+
   /** This version does not support the requested feature. */
   NOT_IMPLEMENTED(ErrorKind.UNSUPPORTED, false),
 

@@ -1,0 +1,225 @@
+/**
+ * The contract of PostgreSQL's type system, as the binder, the executor and the protocol use it.
+ *
+ * Types are static: a value is a plain `Value`, and only its `SqlType` says how to read it. NULL is `null`
+ * in every type, and no method of a type, cast or storage conversion receives it.
+ *
+ * | Type | Computed value |
+ * |---|---|
+ * | bool, int2, int4, int8, oid, xid, reg* | the plain value; int8 is a `bigint` outside the safe range |
+ * | float4, float8 | a number, or `'NaN'`, `'Infinity'` or `'-Infinity'` |
+ * | numeric | opaque, except that every integer is valid; create others with `input` |
+ * | text, varchar, bpchar, name, char, unknown, uuid, json, tid | a string |
+ * | bytea | hexadecimal digits in lower case |
+ * | date | `2026-01-31`, `infinity` or `-infinity` |
+ * | timestamp, timestamptz | `2026-01-31T12:00:00.000000Z`, `infinity` or `-infinity` |
+ * | time | `12:00:00.000000` |
+ * | interval | `[months, days, microseconds]` |
+ * | jsonb | the value itself; a lone JSON null is `{"$null": true}` |
+ * | arrays, int2vector, oidvector, vector | an array of the elements |
+ * | record | an array of the fields |
+ */
+import type { Node } from '@pgsql/types';
+import type { Value } from '@themisdb/base';
+import type { columnTypeNames } from '@themisdb/protocol';
+
+/** One statement of a parsed text. */
+export interface ParsedStatement {
+  /** The syntax tree. Its `location`s are byte offsets in the whole text, not in this statement. */
+  readonly tree: Node;
+  /** The text of this statement, without the semicolon. */
+  readonly text: string;
+  /** The byte offset of `text` in the whole text. */
+  readonly offset: number;
+}
+
+export interface SqlParser {
+  /** @throws 42601 for a syntax error, and 54001 for a statement that is nested too deeply. */
+  parse(text: string): ParsedStatement[];
+}
+
+/** The types whose values are oids and whose text is the name of a catalog object. */
+export type ObjectKind = 'regclass' | 'regtype' | 'regproc' | 'regnamespace' | 'regrole';
+
+export interface SqlCatalog {
+  /** Looks up a name as written in SQL, which may be quoted or qualified. */
+  oidOf(kind: ObjectKind, name: string): number | undefined;
+  /** The name as written in SQL: quoted and qualified where necessary. */
+  nameOf(kind: ObjectKind, oid: number): string | undefined;
+}
+
+/** The surroundings of an evaluation. */
+export interface SqlContext {
+  /** The value of the setting `TimeZone`. */
+  readonly timeZone: string;
+  /** The start of the transaction. */
+  readonly nowMs: number;
+  /** The current time, for `clock_timestamp()`. */
+  clockMs(): number;
+  /** A number that is at least 0 and less than 1. */
+  random(): number;
+  /** Called before a large result is built. It throws if the memory is not available. */
+  charge(bytes: number): void;
+  readonly catalog: SqlCatalog;
+}
+
+/** `pg_type.typcategory`. */
+export type TypeCategory = 'A' | 'B' | 'D' | 'N' | 'P' | 'S' | 'T' | 'U' | 'X' | 'Z';
+
+export interface RecordField {
+  readonly name: string;
+  readonly type: SqlType;
+}
+
+/** A data type. Each type is one object, so types are compared with `===`. */
+export interface SqlType {
+  readonly oid: number;
+  /** `pg_type.typname`, such as `int4` or `_text`. */
+  readonly name: string;
+  /** The name in messages, such as `integer` or `text[]`. */
+  readonly displayName: string;
+  readonly category: TypeCategory;
+  readonly isPreferred: boolean;
+  /** `pg_type.typlen`: the size in bytes, or a negative number if the size varies. */
+  readonly length: number;
+  /** Whether values can be compared, sorted and grouped. False for json, for example. */
+  readonly isComparable: boolean;
+  /** For arrays, int2vector and oidvector. */
+  readonly element?: SqlType;
+  /** The type of an array of this type. */
+  readonly array?: SqlType;
+  /** For the results of `recordType`. */
+  readonly fields?: readonly RecordField[];
+  /** Parses the text form. */
+  input(text: string, context: SqlContext): Value;
+  output(value: Value, context: SqlContext): string;
+  /** Parses the binary form. */
+  receive(bytes: Uint8Array): Value;
+  send(value: Value): Uint8Array;
+  /**
+   * Exists only if `compareValues` on the values is not the order and equality of the type. The sort keys
+   * of one type compare and hash correctly, and are never null.
+   */
+  readonly sortKey?: (value: Value) => Value;
+  /** Fits a value to a type modifier other than −1: it rounds, pads, truncates or throws. */
+  readonly applyModifier?: (value: Value, typmod: number, isExplicit: boolean) => Value;
+}
+
+/** The part of a ThemisDB column's declaration that determines its values. */
+export interface StoredColumn {
+  readonly type: (typeof columnTypeNames)[number];
+  readonly precision?: number | undefined;
+  readonly scale?: number | undefined;
+}
+
+/** How a column stores the values of a type. A missing conversion leaves the value unchanged. */
+export interface ColumnStorage {
+  readonly column: StoredColumn;
+  /** Expects a value to which the type modifier has been applied. */
+  readonly store?: (value: Value) => Value;
+  readonly storeId?: string;
+  readonly load?: (stored: Value) => Value;
+  readonly loadId?: string;
+  /** Whether `compareValues` on stored values is the order of the type, so that an index serves it. */
+  readonly isOrdered: boolean;
+  /**
+   * For ordered columns: converts any value of the type, even one that the column cannot hold, so that
+   * `compareValues` compares it correctly with stored values. It never throws.
+   */
+  readonly comparable?: (value: Value) => Value;
+  readonly comparableId?: string;
+}
+
+/** A column of a relational collection, seen from SQL. */
+export interface ColumnType extends ColumnStorage {
+  readonly type: SqlType;
+  readonly typmod: number;
+}
+
+export type Volatility = 'immutable' | 'stable' | 'volatile';
+export type CastContext = 'implicit' | 'assignment' | 'explicit';
+
+export interface Cast {
+  /** Missing if the value is unchanged. */
+  readonly convert?: (value: Value, context: SqlContext) => Value;
+  /** The id of `convert` as a strict scalar routine of one argument. */
+  readonly id?: string;
+  readonly volatility: Volatility;
+  readonly canFail: boolean;
+}
+
+/** A strict routine is never called with a null argument. It must not keep or change `args`. */
+export type ScalarRoutine = (args: readonly Value[], context: SqlContext) => Value;
+
+/** With several result columns, each row is an array. */
+export type SetRoutine = (args: readonly Value[], context: SqlContext) => Iterable<Value>;
+
+/** The state of an aggregate for one group. */
+export interface Accumulator {
+  /** Receives every row, also those with null arguments. It does not keep `args`. */
+  add(args: readonly Value[]): void;
+  /** May be called repeatedly, also between calls of `add`. */
+  result(context: SqlContext): Value;
+  /** The state as a value, for `merge` on another accumulator of the same aggregate. */
+  partial(): Value;
+  merge(partial: Value): void;
+  /** The estimated size of the state. */
+  readonly bytes: number;
+}
+
+export interface AggregateRoutine {
+  create(): Accumulator;
+}
+
+/** The implementation of each kind of routine. */
+export interface Implementations {
+  readonly scalar: ScalarRoutine;
+  readonly aggregate: AggregateRoutine;
+  readonly set: SetRoutine;
+}
+
+export type RoutineKind = keyof Implementations;
+
+export interface RoutineFlags {
+  /** Whether a null argument gives null, or no rows. True by default, and false for aggregates. */
+  readonly isStrict?: boolean;
+  /** `immutable` by default. */
+  readonly volatility?: Volatility;
+  /** Whether some arguments cause an error. True by default. */
+  readonly canFail?: boolean;
+}
+
+/** The outcome of overload resolution. */
+export interface ResolvedRoutine extends Required<RoutineFlags> {
+  /** Identifies the implementation in every process; see `routineById`. */
+  readonly id: string;
+  readonly kind: RoutineKind;
+  /** The types to which the arguments must be cast, one for each argument. */
+  readonly parameterTypes: readonly SqlType[];
+  /** A record type if the routine has several result columns. */
+  readonly resultType: SqlType;
+  /** For set-returning routines with several columns. */
+  readonly resultColumns?: readonly RecordField[];
+  /** For set-returning routines whose only column has a name of its own, such as `value`. */
+  readonly columnName?: string;
+}
+
+/** The optional fields of an error. */
+export interface SqlErrorFacts {
+  /** The parser's byte offset. Negative offsets are ignored. */
+  readonly location?: number | undefined;
+  readonly detail?: string | undefined;
+  readonly hint?: string | undefined;
+  readonly schema?: string | undefined;
+  readonly table?: string | undefined;
+  readonly column?: string | undefined;
+  readonly constraint?: string | undefined;
+}
+
+/** The fields of an ErrorResponse. */
+export interface SqlErrorFields extends Omit<SqlErrorFacts, 'location'> {
+  readonly sqlstate: string;
+  readonly message: string;
+  /** Counts characters, from 1. */
+  readonly position?: number | undefined;
+}

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { loadSqlParser, toSqlError, type SqlErrorFields } from './index.ts';
+
+const parser = await loadSqlParser();
+
+function failureOf(text: string): SqlErrorFields | undefined {
+  try {
+    parser.parse(text);
+    return undefined;
+  } catch (error) {
+    return toSqlError(error, text);
+  }
+}
+
+test('a text is split into statements at byte offsets', () => {
+  const statements = parser.parse(`select 'ä'; select 2;;`);
+  expect(statements.map(({ text, offset }) => [text, offset])).toEqual([
+    [`select 'ä'`, 0],
+    ['select 2', 13],
+  ]);
+  expect(parser.parse(' ')).toEqual([]);
+  expect(parser.parse('-- nothing')).toEqual([]);
+});
+
+test('the position of a syntax error counts characters from 1', () => {
+  expect(failureOf(`select 'ä😀' from from`)).toEqual({
+    sqlstate: '42601',
+    message: 'syntax error at or near "from"',
+    position: 18,
+  });
+});
+
+test('deep nesting is refused, and the parser keeps working', () => {
+  expect(failureOf(`select ${'('.repeat(15_000)}1${')'.repeat(15_000)}`)?.sqlstate).toBe('42601');
+  expect(failureOf(`select ${'1+'.repeat(1_100)}1`)?.sqlstate).toBe('54001');
+  expect(failureOf(`select ${'1+'.repeat(50_000)}1`)?.sqlstate).toBe('54001');
+  expect(failureOf(`select ${'1+'.repeat(900)}1`)).toBeUndefined();
+});

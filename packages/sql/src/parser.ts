@@ -1,0 +1,78 @@
+import type { ParseResult } from '@pgsql/types';
+import { utf8Decode, utf8Encode, type ThemisError } from '@themisdb/base';
+import type { ParsedStatement, SqlParser } from './contract.ts';
+import { sqlError } from './errors.ts';
+
+/** The deepest nesting of objects in a tree. Most nodes take two levels. */
+const depthMax = 2_000;
+
+let loaded: Promise<SqlParser> | undefined;
+
+/** Loads PostgreSQL's parser, which is 1.7 MB of WebAssembly, on the first call. */
+export function loadSqlParser(): Promise<SqlParser> {
+  return (loaded ??= load());
+}
+
+async function load(): Promise<SqlParser> {
+  const library = await import('libpg-query');
+  await library.loadModule();
+  return {
+    parse(text) {
+      if (text.trim() === '') return [];
+      if (text.includes('\0'))
+        throw sqlError('22021', 'invalid byte sequence for encoding "UTF8": 0x00');
+      let result: ParseResult;
+      try {
+        result = library.parseSync(text);
+      } catch (error) {
+        throw parseError(error as ParserFailure, text);
+      }
+      if (text.length > depthMax / 4) checkDepth(result);
+      return split(result, text);
+    },
+  };
+}
+
+interface ParserFailure extends Error {
+  readonly sqlDetails?: { readonly cursorPosition?: number };
+}
+
+function parseError({ message, sqlDetails }: ParserFailure, text: string): ThemisError {
+  if (/stack depth|call stack/.test(message)) return tooDeep();
+  if (sqlDetails === undefined)
+    return sqlError('54000', 'the statement is too large to parse', {
+      hint: 'Split it into smaller statements.',
+    });
+  // The position of an error counts characters, unlike the locations in a tree.
+  let end = 0;
+  for (let left = sqlDetails.cursorPosition ?? 0; left > 0 && end < text.length; left--)
+    end += text.codePointAt(end)! > 0xffff ? 2 : 1;
+  return sqlError('42601', message, { location: utf8Encode(text.slice(0, end)).length });
+}
+
+function tooDeep(): ThemisError {
+  return sqlError('54001', 'stack depth limit exceeded', {
+    hint: `Expressions and subqueries can be nested about ${depthMax / 2} levels deep.`,
+  });
+}
+
+function checkDepth(tree: object): void {
+  let level = [tree];
+  for (let depth = 0; level.length > 0; depth++) {
+    if (depth > depthMax) throw tooDeep();
+    const next: object[] = [];
+    for (const node of level)
+      for (const child of Object.values(node) as unknown[])
+        if (typeof child === 'object' && child !== null) next.push(child);
+    level = next;
+  }
+}
+
+function split({ stmts = [] }: ParseResult, text: string): ParsedStatement[] {
+  const bytes = /[^\0-\x7f]/.test(text) ? utf8Encode(text) : undefined;
+  return stmts.map(({ stmt, stmt_location: offset = 0, stmt_len: length }) => {
+    const end = length === undefined ? undefined : offset + length;
+    const own = bytes ? utf8Decode(bytes.subarray(offset, end)) : text.slice(offset, end);
+    return { tree: stmt!, text: own, offset };
+  });
+}

@@ -126,3 +126,18 @@ export function tryFromHex(text: string): Uint8Array | undefined {
   for (let i = 0; i < out.length; i++) out[i] = Number.parseInt(text.slice(2 * i, 2 * i + 2), 16);
   return out;
 }
+
+const base64Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
+
+/** Base64 with padding (RFC 4648, section 4). */
+export function toBase64(bytes: Uint8Array): string {
+  // Collect the characters in an array, because each string concatenation would allocate a 32-byte rope
+  // node.
+  const out: string[] = [];
+  for (let i = 0; i < bytes.length; i += 3) {
+    const group = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
+    for (let shift = 18; shift >= 0; shift -= 6) out.push(base64Alphabet[(group >> shift) & 63]!);
+  }
+  const missing = (3 - (bytes.length % 3)) % 3;
+  return out.fill('=', out.length - missing).join('');
+}

@@ -1,5 +1,5 @@
 export { compileSchema, type Validate, type Violation } from './document/json-schema.ts';
-export { tryCompilePattern } from './document/pattern.ts';
+export { tryCompilePattern } from '@themisdb/protocol/pattern';
 export { SchemaWork } from './document/schema-work.ts';
 export { compileDocumentSchema, type ValidateDocument } from './document/schema-rules.ts';
 export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
@@ -61,7 +61,14 @@ export {
 } from './timeseries/aggregate.ts';
 export type { Point } from './timeseries/counters.ts';
 export { bucketSizeOf, bucketStart, nextBucket, type BucketSize } from './timeseries/buckets.ts';
-export { mustZone, toLocal, toUtc, zoneNames, zoneUnits, type Zone } from './timeseries/zone.ts';
+export {
+  mustZone,
+  toLocal,
+  toUtc,
+  zoneNames,
+  zoneUnits,
+  type Zone,
+} from '@themisdb/protocol/time-zone';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';

@@ -90,8 +90,11 @@ export interface SqlType {
   readonly array?: SqlType;
   /** For the results of `recordType`. */
   readonly fields?: readonly RecordField[];
-  /** Parses the text form. */
-  input(text: string, context: SqlContext): Value;
+  /**
+   * Parses the text form. It does not apply the type modifier, but intervals need it to read a number without
+   * a unit, as in `INTERVAL '90' DAY`.
+   */
+  input(text: string, context: SqlContext, typmod?: number): Value;
   output(value: Value, context: SqlContext): string;
   /** Parses the binary form. */
   receive(bytes: Uint8Array): Value;

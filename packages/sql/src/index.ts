@@ -2,3 +2,36 @@ export type * as pg from '@pgsql/types';
 export type * from './contract.ts';
 export { sqlError, sqlstateOf, toSqlError, unsupported } from './errors.ts';
 export { loadSqlParser } from './parser.ts';
+export {
+  parseQualifiedName,
+  quoteIdentifier,
+  quoteLiteral,
+  restrictedKeywords,
+} from './identifiers.ts';
+export {
+  builtInRoutines,
+  defineFunction,
+  modifierId,
+  resolveFunction,
+  resolveOperator,
+  routineById,
+  routineKindOf,
+  sortKeyId,
+} from './functions/resolve.ts';
+export type { RoutineDefinition } from './routines/definition.ts';
+export { commonType, findCast } from './types/casts.ts';
+export { decodeText } from './types/define.ts';
+export { tryParseBoolean } from './types/integers.ts';
+export { toDocument, toJsonText } from './types/json-forms.ts';
+export { fromJsonb, jsonbNull, toJsonb } from './types/json.ts';
+export { formatType, typeModifier } from './types/modifiers.ts';
+export {
+  allTypes,
+  arrayTypeOf,
+  recordType,
+  typeByName,
+  typeByOid,
+  types,
+} from './types/registry.ts';
+export { columnStorage, sqlTypeOfColumn } from './types/storage.ts';
+export { offsetText, tryTimeZone } from './types/time-zones.ts';

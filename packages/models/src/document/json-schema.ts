@@ -11,7 +11,7 @@ import {
 } from '@themisdb/base';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import { formatChecks } from './formats.ts';
-import { tryCompilePattern } from './pattern.ts';
+import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import { SchemaWork, sizeOf } from './schema-work.ts';
 
 /** A violation of a schema: a JSON Pointer (RFC 6901) to the value, and the rule that it breaks. */

@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import { parseJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { compileSchema } from './json-schema.ts';
-import { tryCompilePattern } from './pattern.ts';
+import { tryCompilePattern } from '@themisdb/protocol/pattern';
 
 const valueOf = (given: unknown): Value => parseJson(JSON.stringify(given));
 const self = { $ref: '#' };

@@ -30,14 +30,25 @@ function formatted(requirement: string, format: string): ColumnTypeRule {
   return text(requirement, (value) => (formatChecks[format]!(value) ? value : undefined));
 }
 
+/** Also accepts the infinities of SQL, which sort before and after all dates as strings. */
+function orInfinite({ store, requirement }: ColumnTypeRule): ColumnTypeRule {
+  const isInfinite = (value: Value): boolean => value === 'infinity' || value === '-infinity';
+  return {
+    store: (value, column) => (isInfinite(value) ? value : store(value, column)),
+    requirement,
+  };
+}
+
 export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
   string: plain('a string', (v) => typeof v === 'string'),
   int: plain('a whole number of 64 bits', (v) => typeof v === 'bigint' || Number.isSafeInteger(v)),
   float: plain('a number', isNumber),
   decimal: { store: tryStoredDecimal, requirement: decimalRequirement },
   bool: plain('true or false', (v) => typeof v === 'boolean'),
-  timestamp: text('a string of the form 2026-01-31T12:00:00Z (RFC 3339)', tryStoredTimestamp),
-  date: formatted('a string of the form 2026-01-31', 'date'),
+  timestamp: orInfinite(
+    text('a string of the form 2026-01-31T12:00:00Z (RFC 3339)', tryStoredTimestamp),
+  ),
+  date: orInfinite(formatted('a string of the form 2026-01-31', 'date')),
   uuid: text('a UUID as a string', tryStoredUuid),
   bytes: text('a string of two hexadecimal digits for each byte, such as "00ff"', tryStoredBytes),
   json: plain('any value', () => true),

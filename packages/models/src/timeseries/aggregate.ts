@@ -12,7 +12,7 @@ import { mapInSteps, type Meter, type Steps } from '../contract/meter.ts';
 import { bucketStart, nextBucket, type BucketSize } from './buckets.ts';
 import { Counters, riseBetween, type Point, type Span } from './counters.ts';
 import { percentile, percentileOf, type SeriesFunction } from './functions.ts';
-import type { Zone } from './zone.ts';
+import type { Zone } from '@themisdb/protocol/time-zone';
 
 /** How buckets without points are filled; `none` leaves them out. */
 export type Fill = 'none' | 'null' | 'previous' | 'linear' | number;

@@ -5,7 +5,7 @@ import {
   tryParseDuration,
   type IsoDuration,
 } from '@themisdb/protocol';
-import { toLocal, toUtc, type Zone } from './zone.ts';
+import { toLocal, toUtc, type Zone } from '@themisdb/protocol/time-zone';
 
 /** Buckets of a fixed length are counted from a Monday at midnight, so that weeks begin on Mondays. */
 const monday: number = daysFromCivil({ year: 2000, month: 1, day: 3 }) * millisPerDay;

@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
-import { Prng } from '@themisdb/base';
+import { Prng, toBase64 } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { both, bothWays, evaluate, type Cases } from '../expression/testing.ts';
-import { toBase64 } from './encoding.ts';
 
 const T = 'AQL_INVALID_ARGUMENT_TYPE';
 const cases: Cases = [

@@ -1,6 +1,6 @@
 import { md5, sha1 } from '@noble/hashes/legacy.js';
 import { sha256, sha512 } from '@noble/hashes/sha2.js';
-import { crc32c, isThemisError, toHex, utf8Encode, type Value } from '@themisdb/base';
+import { crc32c, isThemisError, toBase64, toHex, utf8Encode, type Value } from '@themisdb/base';
 import { parseJsonInSteps, themisError } from '@themisdb/protocol';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toInteger, toText } from '../runtime/convert.ts';
@@ -10,21 +10,6 @@ import { checksumFunction, checksumOf, type Checksum } from './checksum.ts';
 import type { AqlFunction } from './contract.ts';
 import { converting, define, define1, defineSteps, nondeterministic, wrongType } from './define.ts';
 import { Fnv64 } from './fnv.ts';
-
-const base64Alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
-
-/** Base64 with padding (RFC 4648, section 4). */
-export function toBase64(bytes: Uint8Array): string {
-  // Collect the characters in an array, because each string concatenation would allocate a 32-byte rope
-  // node.
-  const out: string[] = [];
-  for (let i = 0; i < bytes.length; i += 3) {
-    const group = (bytes[i]! << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
-    for (let shift = 18; shift >= 0; shift -= 6) out.push(base64Alphabet[(group >> shift) & 63]!);
-  }
-  const missing = (3 - (bytes.length % 3)) % 3;
-  return out.fill('=', out.length - missing).join('');
-}
 
 const hexPairs = Array.from({ length: 256 }, (_, byte) => toHex(Uint8Array.of(byte)));
 

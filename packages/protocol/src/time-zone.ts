@@ -5,8 +5,8 @@ import {
   millisPerHour,
   millisPerMinute,
   millisPerSecond,
-  themisError,
-} from '@themisdb/protocol';
+} from './date-math.ts';
+import { themisError } from './errors.ts';
 
 /**
  * An IANA time zone, backed by the JavaScript engine's database. It only formats given instants, and never reads the

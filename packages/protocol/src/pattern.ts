@@ -6,13 +6,20 @@ const instructionsMax = 10_000;
 /**
  * Compiles a regular expression of the RE2 syntax, which matches in time linear in the text. Returns
  * undefined if the pattern is malformed or too large.
+ *
+ * @param isLongest Prefers the longest match, as POSIX does, instead of the first alternative.
  */
-export function tryCompilePattern(source: string, ignoreCase = false): RE2JS | undefined {
+export function tryCompilePattern(
+  source: string,
+  ignoreCase = false,
+  isLongest = false,
+): RE2JS | undefined {
   if (source.length > instructionsMax || compileCost(source) > 2 * instructionsMax)
     return undefined;
   if (classCost(source, ignoreCase) > 2 * instructionsMax) return undefined;
   try {
-    const pattern = RE2JS.compile(source, ignoreCase ? RE2JS.CASE_INSENSITIVE : 0);
+    const flags = (ignoreCase ? RE2JS.CASE_INSENSITIVE : 0) | (isLongest ? RE2JS.LONGEST_MATCH : 0);
+    const pattern = RE2JS.compile(source, flags);
     return pattern.programSize() > instructionsMax ? undefined : pattern;
   } catch {
     return undefined;

@@ -1,0 +1,118 @@
+/** The shapes of state that the aggregates share. */
+import { isArray, isObject, type Value } from '@themisdb/base';
+import type { Accumulator, SqlContext } from '../contract.ts';
+
+export class Count implements Accumulator {
+  readonly bytes: number = 32;
+  #count = 0;
+
+  /** `count(*)` has no argument. */
+  add(args: readonly Value[]): void {
+    if (args[0] !== null) this.#count++;
+  }
+
+  result(): Value {
+    return this.#count;
+  }
+
+  partial(): Value {
+    return this.#count;
+  }
+
+  merge(partial: Value): void {
+    this.#count += partial as number;
+  }
+}
+
+export interface Reduction<T extends Value> {
+  /** Turns a row without nulls into a state. By default the state is the first argument. */
+  readonly lift?: (args: never) => T;
+  /** An associative operation. */
+  readonly combine: (a: T, b: T) => T;
+  readonly finish?: (state: T, count: number) => Value;
+  /** The result without rows, which is null by default. */
+  readonly empty?: Value;
+}
+
+/** Combines the rows that have no null argument into a state of bounded size. */
+export class Reduce<T extends Value> implements Accumulator {
+  readonly bytes: number = 96;
+  readonly #reduction: Reduction<T>;
+  #state: T | null = null;
+  #count = 0;
+
+  constructor(reduction: Reduction<T>) {
+    this.#reduction = reduction;
+  }
+
+  add(args: readonly Value[]): void {
+    if (args[0] === null || args[1] === null) return;
+    const { lift } = this.#reduction;
+    this.#include(lift === undefined ? (args[0] as T) : lift(args as never), 1);
+  }
+
+  result(): Value {
+    const { finish, empty = null } = this.#reduction;
+    if (this.#state === null) return empty;
+    return finish === undefined ? this.#state : finish(this.#state, this.#count);
+  }
+
+  partial(): Value {
+    return [this.#state, this.#count];
+  }
+
+  merge(partial: Value): void {
+    const [state, count] = partial as readonly [T | null, number];
+    if (state !== null) this.#include(state, count);
+  }
+
+  #include(state: T, count: number): void {
+    this.#state = this.#state === null ? state : this.#reduction.combine(this.#state, state);
+    this.#count += count;
+  }
+}
+
+function sizeOf(value: Value): number {
+  if (typeof value === 'string') return 24 + 2 * value.length;
+  const parts = isArray(value) ? value : isObject(value) ? Object.values(value) : [];
+  return parts.reduce<number>((sum, part) => sum + sizeOf(part), 16);
+}
+
+/** Keeps one item for each row, in order. Without items the result is null. */
+export class Collect<T extends Value> implements Accumulator {
+  bytes = 64;
+  readonly #items: T[] = [];
+  readonly #pick: (args: readonly Value[]) => T | undefined;
+  readonly #finish: (items: readonly T[], context: SqlContext) => Value;
+
+  /** @param pick Returns the item of a row, or undefined to skip the row. */
+  constructor(
+    pick: (args: readonly Value[]) => T | undefined,
+    finish: (items: readonly T[], context: SqlContext) => Value,
+  ) {
+    this.#pick = pick;
+    this.#finish = finish;
+  }
+
+  add(args: readonly Value[]): void {
+    const item = this.#pick(args);
+    if (item !== undefined) this.#push(item);
+  }
+
+  result(context: SqlContext): Value {
+    return this.#items.length === 0 ? null : this.#finish(this.#items, context);
+  }
+
+  partial(): Value {
+    return [...this.#items];
+  }
+
+  merge(partial: Value): void {
+    for (const item of partial as readonly T[]) this.#push(item);
+  }
+
+  #push(item: T): void {
+    this.#items.push(item);
+    this.bytes += sizeOf(item);
+  }
+}

@@ -1,0 +1,275 @@
+/** The aggregate functions (manual, section 9.21), except those of JSON. */
+import type { Numeric, Value } from '@themisdb/base';
+import { sqlError } from '../errors.ts';
+import { total, type Library } from '../routines/definition.ts';
+import {
+  add,
+  divide,
+  isSpecial,
+  multiply,
+  scaleOf,
+  signOf,
+  subtract,
+  type Decimal,
+} from '../types/decimal.ts';
+import { toFloat, toFloat4, type Float } from '../types/floats.ts';
+import { toInt8 } from '../types/integers.ts';
+import { addIntervals, scaleInterval, type Interval } from '../types/interval.ts';
+import { Collect, Count, Reduce, type Reduction } from './accumulators.ts';
+import { comparatorOf } from './comparison.ts';
+import { squareRoot } from './decimal-math.ts';
+import { addInt8, checkedFloat } from './math.ts';
+import { joined } from './strings.ts';
+
+function reduce<T extends Value>(
+  library: Library,
+  signature: string,
+  reduction: Reduction<T>,
+): void {
+  library.aggregate(signature, () => new Reduce(reduction));
+}
+
+function addFloats(a: Float, b: Float): Float {
+  return toFloat(checkedFloat(Number(a) + Number(b), Number(a), Number(b)));
+}
+
+function defineSums(library: Library): void {
+  for (const type of ['int2', 'int4']) reduce(library, `sum(${type}) → int8`, { combine: addInt8 });
+  for (const type of ['int8', 'numeric'])
+    reduce(library, `sum(${type}) → numeric`, { combine: add });
+  for (const type of ['int2', 'int4', 'int8', 'numeric'])
+    reduce<Decimal>(library, `avg(${type}) → numeric`, { combine: add, finish: divide });
+  reduce<Float>(library, 'sum(float4) → float4', {
+    combine: (a, b) => toFloat4(Number(a) + Number(b)),
+  });
+  reduce(library, 'sum(float8) → float8', { combine: addFloats });
+  for (const type of ['float4', 'float8'])
+    reduce(library, `avg(${type}) → float8`, {
+      combine: addFloats,
+      finish: (sum, count) => toFloat(Number(sum) / count),
+    });
+  reduce(library, 'sum(interval) → interval', { combine: addIntervals });
+  reduce<Interval>(library, 'avg(interval) → interval', {
+    combine: addIntervals,
+    finish: (sum, count) => scaleInterval(sum, (part) => part / count),
+  });
+}
+
+const spreads = [
+  ['variance var_samp', 1, false],
+  ['var_pop', 0, false],
+  ['stddev stddev_samp', 1, true],
+  ['stddev_pop', 0, true],
+] as const;
+
+function defineExactSpreads(library: Library): void {
+  for (const [name, lost, isRoot] of spreads) {
+    for (const type of ['int2', 'int4', 'int8', 'numeric']) {
+      reduce<readonly [sum: Decimal, squares: Decimal]>(library, `${name}(${type}) → numeric`, {
+        lift: ([x]: [Decimal]) => [x, multiply(x, x)],
+        combine: (a, b) => [add(a[0], b[0]), add(a[1], b[1])],
+        finish([sum, squares], count) {
+          if (count <= lost) return null;
+          if (isSpecial(sum)) return 'NaN';
+          const numerator = subtract(multiply(count, squares), multiply(sum, sum));
+          if (signOf(numerator) <= 0) return 0;
+          const variance = divide(numerator, multiply(count, count - lost));
+          return isRoot ? squareRoot(variance, scaleOf(variance)) : variance;
+        },
+      });
+    }
+  }
+}
+
+/** The count, the sums, and the sums of the products of deviations from the means. */
+interface Moments {
+  n: number;
+  sx: number;
+  sy: number;
+  sxx: number;
+  syy: number;
+  sxy: number;
+}
+type PackedMoments = readonly Float[];
+
+function unpackMoments(packed: PackedMoments): Moments {
+  const [n, sx, sy, sxx, syy, sxy] = packed.map(Number) as [
+    number,
+    number,
+    number,
+    number,
+    number,
+    number,
+  ];
+  return { n, sx, sy, sxx, syy, sxy };
+}
+
+/** The algorithm of Youngs and Cramer, with PostgreSQL's order of operations. */
+function combineMoments(first: PackedMoments, second: PackedMoments): PackedMoments {
+  const [a, b] = [unpackMoments(first), unpackMoments(second)];
+  const [n, sx, sy] = [a.n + b.n, a.sx + b.sx, a.sy + b.sy];
+  const [dx, dy] =
+    b.n === 1 ? [b.sx * n - sx, b.sy * n - sy] : [a.sx / a.n - b.sx / b.n, a.sy / a.n - b.sy / b.n];
+  const gain = (p: number, q: number): number =>
+    b.n === 1 ? (p * q) / (n * a.n) : (a.n * b.n * p * q) / n;
+  return [
+    n,
+    sx,
+    sy,
+    a.sxx + b.sxx + gain(dx, dx),
+    a.syy + b.syy + gain(dy, dy),
+    a.sxy + b.sxy + gain(dx, dy),
+  ].map(toFloat);
+}
+
+function defineFloatStatistics(library: Library): void {
+  const define = (
+    signature: string,
+    finish: (moments: Moments) => number | null,
+    empty: Value = null,
+  ): void =>
+    reduce<PackedMoments>(library, signature, {
+      lift([y, x = y]: [Float, Float?]) {
+        const deviation = typeof x === 'string' || typeof y === 'string' ? 'NaN' : 0;
+        return [1, x, y, deviation, deviation, deviation];
+      },
+      combine: combineMoments,
+      finish(packed) {
+        const result = finish(unpackMoments(packed));
+        return result === null ? null : toFloat(result);
+      },
+      empty,
+    });
+  for (const [name, lost, isRoot] of spreads)
+    for (const type of ['float4', 'float8'])
+      define(`${name}(${type}) → float8`, ({ n, sxx }) =>
+        n <= lost ? null : isRoot ? Math.sqrt(sxx / (n - lost)) : sxx / (n - lost),
+      );
+  const pairs: Readonly<Record<string, (moments: Moments) => number | null>> = {
+    covar_pop: (m) => m.sxy / m.n,
+    covar_samp: (m) => (m.n < 2 ? null : m.sxy / (m.n - 1)),
+    corr: (m) => (m.sxx === 0 || m.syy === 0 ? null : m.sxy / Math.sqrt(m.sxx * m.syy)),
+    regr_avgx: (m) => m.sx / m.n,
+    regr_avgy: (m) => m.sy / m.n,
+    regr_sxx: (m) => m.sxx,
+    regr_syy: (m) => m.syy,
+    regr_sxy: (m) => m.sxy,
+    regr_slope: (m) => (m.sxx === 0 ? null : m.sxy / m.sxx),
+    regr_intercept: (m) => (m.sxx === 0 ? null : (m.sy - (m.sx * m.sxy) / m.sxx) / m.n),
+    regr_r2: (m) => (m.sxx === 0 ? null : m.syy === 0 ? 1 : (m.sxy * m.sxy) / (m.sxx * m.syy)),
+  };
+  for (const [name, finish] of Object.entries(pairs))
+    define(`${name}(float8, float8) → float8`, finish);
+  define('regr_count(float8, float8) → int8', (m) => m.n, 0);
+}
+
+/** `f(fraction) WITHIN GROUP (ORDER BY x)` is the call `f(fraction, x)`, whose rows must arrive in that order. */
+function defineOrderedSets(library: Library): void {
+  const percentile = (
+    signature: string,
+    pick: (values: readonly Value[], fraction: number) => Value,
+  ): void =>
+    library.aggregate(
+      signature,
+      () =>
+        new Collect<readonly Value[]>(
+          (args) => (args[1] === null ? undefined : [...args]),
+          (rows) => {
+            const values = rows.map((row) => row[1]!);
+            const at = (given: Value): Value => {
+              if (given === null) return null;
+              const fraction = Number(given);
+              if (fraction >= 0 && fraction <= 1) return pick(values, fraction);
+              throw sqlError('22003', `percentile value ${fraction} is not between 0 and 1`);
+            };
+            const wanted = rows[0]![0]!;
+            return Array.isArray(wanted) ? wanted.map(at) : at(wanted);
+          },
+        ),
+    );
+  const discrete = (values: readonly Value[], fraction: number): Value =>
+    values[Math.max(0, Math.ceil(fraction * values.length) - 1)]!;
+  const continuous = (values: readonly Value[], fraction: number): Value => {
+    const position = fraction * (values.length - 1);
+    const [low, high] = [Number(values[Math.floor(position)]), Number(values[Math.ceil(position)])];
+    return toFloat(low === high ? low : low + (position % 1) * (high - low));
+  };
+  percentile('percentile_disc(float8, anyelement) → anyelement', discrete);
+  percentile('percentile_disc(float8[], anyelement) → anyarray', discrete);
+  percentile('percentile_cont(float8, float8) → float8', continuous);
+  percentile('percentile_cont(float8[], float8) → float8[]', continuous);
+  library.aggregate(
+    'mode(anyelement) → anyelement',
+    ({ result }) =>
+      new Collect(
+        (args) => args[0] ?? undefined,
+        (values) => {
+          const compare = comparatorOf(result);
+          let [best, bestLength, start] = [0, 0, 0];
+          values.forEach((value, i) => {
+            if (compare(value, values[start]!) !== 0) start = i;
+            if (i - start >= bestLength) [best, bestLength] = [start, i - start + 1];
+          });
+          return values[best]!;
+        },
+      ),
+  );
+}
+
+export function defineAggregates(library: Library): void {
+  library.aggregate('count(any?) → int8', () => new Count(), total);
+  defineSums(library);
+  defineExactSpreads(library);
+  defineFloatStatistics(library);
+  defineOrderedSets(library);
+  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval anyarray'.split(
+    ' ',
+  )) {
+    for (const [name, direction] of [
+      ['min', -1],
+      ['max', 1],
+    ] as const) {
+      library.aggregate(
+        `${name}(${type}) → ${type}`,
+        ({ result }) => {
+          const compare = comparatorOf(result);
+          return new Reduce<Value>({ combine: (a, b) => (direction * compare(a, b) > 0 ? a : b) });
+        },
+        total,
+      );
+    }
+  }
+  reduce<boolean>(library, 'bool_and every(bool) → bool', { combine: (a, b) => a && b });
+  reduce<boolean>(library, 'bool_or(bool) → bool', { combine: (a, b) => a || b });
+  for (const type of ['int2', 'int4', 'int8']) {
+    reduce<Numeric>(library, `bit_and(${type}) → ${type}`, {
+      combine: (a, b) => toInt8(BigInt(a) & BigInt(b)),
+    });
+    reduce<Numeric>(library, `bit_or(${type}) → ${type}`, {
+      combine: (a, b) => toInt8(BigInt(a) | BigInt(b)),
+    });
+    reduce<Numeric>(library, `bit_xor(${type}) → ${type}`, {
+      combine: (a, b) => toInt8(BigInt(a) ^ BigInt(b)),
+    });
+  }
+  library.aggregate(
+    'array_agg(anyelement) → anyarray',
+    () =>
+      new Collect(
+        (args) => args[0]!,
+        (items) => [...items],
+      ),
+    total,
+  );
+  for (const type of ['text', 'bytea']) {
+    library.aggregate(
+      `string_agg(${type}, ${type}) → ${type}`,
+      () =>
+        new Collect(
+          ([text, separator]) =>
+            text === null ? undefined : ([separator ?? '', text] as [string, string]),
+          (items, context) => joined(items.flat().slice(1), '', context),
+        ),
+    );
+  }
+}

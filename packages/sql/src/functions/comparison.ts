@@ -1,0 +1,50 @@
+import { compareValues, type Value } from '@themisdb/base';
+import type { SqlType } from '../contract.ts';
+import { takesNulls, total, type Library } from '../routines/definition.ts';
+
+const tests: Readonly<Record<string, (order: number) => boolean>> = {
+  '=': (order) => order === 0,
+  '<>': (order) => order !== 0,
+  '<': (order) => order < 0,
+  '<=': (order) => order <= 0,
+  '>': (order) => order > 0,
+  '>=': (order) => order >= 0,
+};
+
+export const comparisonOperators: readonly string[] = Object.keys(tests);
+
+/** The other comparable types, such as varchar and regclass, convert implicitly to one of these. */
+const compared =
+  'bool int2 int4 int8 float4 float8 numeric oid xid tid aclitem text bpchar name char bytea uuid date time timestamp timestamptz interval jsonb vector anyarray anyrecord'.split(
+    ' ',
+  );
+
+/** Compares two values of a type that are not null. */
+export function comparatorOf({ sortKey }: SqlType): (a: Value, b: Value) => number {
+  return sortKey === undefined ? compareValues : (a, b) => compareValues(sortKey(a), sortKey(b));
+}
+
+export function defineComparisons(library: Library): void {
+  for (const [symbol, test] of Object.entries(tests)) {
+    for (const type of compared) {
+      library.generic(
+        `${symbol}(${type}, ${type}) → bool`,
+        ({ parameters }) => {
+          const compare = comparatorOf(parameters[0]!);
+          return (args) => test(compare(args[0]!, args[1]!));
+        },
+        total,
+      );
+    }
+  }
+  library.define(
+    'num_nulls(variadic any) → int4',
+    (args) => args.filter((arg) => arg === null).length,
+    takesNulls,
+  );
+  library.define(
+    'num_nonnulls(variadic any) → int4',
+    (args) => args.filter((arg) => arg !== null).length,
+    takesNulls,
+  );
+}

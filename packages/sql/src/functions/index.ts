@@ -1,0 +1,37 @@
+import { Library } from '../routines/definition.ts';
+import { defineAggregates } from './aggregates.ts';
+import { defineArrays } from './arrays.ts';
+import { defineBinary } from './binary.ts';
+import { defineComparisons } from './comparison.ts';
+import { defineDateTime } from './datetime.ts';
+import { defineExtract } from './extract.ts';
+import { defineDateTimeFormats } from './format-datetime.ts';
+import { defineNumberFormats } from './format-number.ts';
+import { defineJson } from './json.ts';
+import { defineMath } from './math.ts';
+import { definePatterns } from './patterns.ts';
+import { defineStrings } from './strings.ts';
+
+let library: Library | undefined;
+
+/** The built-in routines, which are defined at first use. */
+export function builtIns(): Library {
+  if (library !== undefined) return library;
+  library = new Library();
+  const parts = [
+    defineComparisons,
+    defineMath,
+    defineStrings,
+    defineBinary,
+    definePatterns,
+    defineArrays,
+    defineAggregates,
+    defineDateTime,
+    defineExtract,
+    defineDateTimeFormats,
+    defineNumberFormats,
+    defineJson,
+  ];
+  for (const define of parts) define(library);
+  return library;
+}

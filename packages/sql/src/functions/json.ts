@@ -1,0 +1,381 @@
+/** The operators, functions and aggregates of json and jsonb (manual, section 9.16), without jsonpath. */
+import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
+import type { SqlContext, SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import { stable, takesNulls, total, type Library } from '../routines/definition.ts';
+import type { List } from '../types/containers.ts';
+import { invalidParameter, quoted } from '../types/define.ts';
+import { toDocument, toJsonText } from '../types/json-forms.ts';
+import { documentText, fromJsonb, objectOf, toJsonb } from '../types/json.ts';
+import { types } from '../types/registry.ts';
+import { Collect } from './accumulators.ts';
+import { jsonAccess, jsonbAccess, type JsonAccess } from './json-access.ts';
+import { joined } from './strings.ts';
+
+type Path = readonly (string | null)[];
+const isIndex = (step: string): boolean => /^\s*[+-]?\d{1,9}$/.test(step);
+
+function defineAccessors(library: Library, type: 'json' | 'jsonb', access: JsonAccess): void {
+  const element = (value: Value, index: number): Value =>
+    access.typeOf(value) === 'array' ? (access.elements(value).at(index) ?? null) : null;
+  const follow = (start: Value, path: Path): Value =>
+    path.reduce<Value>((value, step) => {
+      if (value === null || step === null) return null;
+      return isIndex(step) && access.typeOf(value) === 'array'
+        ? element(value, Number(step))
+        : access.member(value, step);
+    }, start);
+  const expect = (value: Value, wanted: string, name: string): Value => {
+    if (access.typeOf(value) === wanted) return value;
+    throw invalidParameter(`cannot call ${type}_${name} on a non-${wanted}`);
+  };
+  const asText = (value: Value): Value => (value === null ? null : access.text(value));
+  for (const [arrow, suffix, result, finish] of [
+    ['>', '', type, (value: Value) => value],
+    ['>>', '_text', 'text', asText],
+  ] as const) {
+    library.define<[Value, string]>(
+      `-${arrow}(${type}, text) → ${result}`,
+      (args) => finish(access.member(args[0], args[1])),
+      total,
+    );
+    library.define<[Value, number]>(
+      `-${arrow}(${type}, int4) → ${result}`,
+      ([value, index]) => finish(element(value, index)),
+      total,
+    );
+    library.define<[Value, Path]>(
+      `#${arrow}(${type}, text[]) → ${result}`,
+      ([value, path]) => finish(follow(value, path)),
+      total,
+    );
+    library.define<[Value, ...Path]>(
+      `${type}_extract_path${suffix}(${type}, variadic text) → ${result}`,
+      ([value, ...path]) => finish(follow(value, path)),
+      total,
+    );
+    library.define<[Value]>(
+      `${type}_array_elements${suffix}(${type}) → setof (value ${result})`,
+      ([value]) => access.elements(expect(value, 'array', 'array_elements')).map(finish),
+    );
+    library.define<[Value]>(
+      `${type}_each${suffix}(${type}) → setof (key text, value ${result})`,
+      ([value]) =>
+        access
+          .entries(expect(value, 'object', 'each'))
+          .map(([key, member]) => [key, finish(member)]),
+    );
+  }
+  library.define<[Value]>(`${type}_object_keys(${type}) → setof text`, ([value]) =>
+    access.entries(expect(value, 'object', 'object_keys')).map(([key]) => key),
+  );
+  library.define<[Value]>(
+    `${type}_array_length(${type}) → int4`,
+    ([value]) => access.elements(expect(value, 'array', 'array_length')).length,
+  );
+  library.define<[Value]>(
+    `${type}_typeof(${type}) → text`,
+    ([value]) => access.typeOf(value),
+    total,
+  );
+}
+
+/** A value with its type. */
+type Typed = readonly [SqlType, Value];
+
+/** Builds values of json or jsonb. The text of json has the spaces that PostgreSQL writes. */
+interface JsonBuilder {
+  value(item: Typed, context: SqlContext): Value;
+  array(items: readonly Typed[], separator: string, context: SqlContext): Value;
+  object(
+    members: readonly (readonly [string, Typed])[],
+    padding: string,
+    context: SqlContext,
+  ): Value;
+}
+
+const jsonBuilder: JsonBuilder = {
+  value: (item, context) => toJsonText(...item, context),
+  array: (items, separator, context) =>
+    `[${joined(
+      items.map((item) => toJsonText(...item, context)),
+      separator,
+      context,
+    )}]`,
+  object: (members, padding, context) =>
+    `{${padding}${joined(
+      members.map(([key, item]) => `${JSON.stringify(key)} : ${toJsonText(...item, context)}`),
+      ', ',
+      context,
+    )}${padding}}`,
+};
+
+const jsonbBuilder: JsonBuilder = {
+  value: (item, context) => toJsonb(toDocument(...item, context)),
+  array: (items, _separator, context) => items.map((item) => toDocument(...item, context)),
+  object: (members, _padding, context) =>
+    objectOf(members.map(([key, item]) => [key, toDocument(...item, context)])),
+};
+
+function keyOf([type, value]: Typed, context: SqlContext): string {
+  if (value === null) throw invalidParameter('the key of a JSON object must not be null');
+  if (
+    type.element !== undefined ||
+    type.fields !== undefined ||
+    type === types.json ||
+    type === types.jsonb
+  )
+    throw invalidParameter('key value must be scalar, not array, composite, or json');
+  const text = toJsonText(type, value, context);
+  return text.startsWith('"') ? (JSON.parse(text) as string) : text;
+}
+
+function pairs(items: readonly Typed[], context: SqlContext): [string, Typed][] {
+  if (items.length % 2 !== 0)
+    throw invalidParameter('argument list must have even number of elements');
+  return Array.from({ length: items.length / 2 }, (_, i) => [
+    keyOf(items[2 * i]!, context),
+    items[2 * i + 1]!,
+  ]);
+}
+
+function defineBuilders(library: Library, type: 'json' | 'jsonb', builder: JsonBuilder): void {
+  const typed = (parameters: readonly SqlType[], values: List): Typed[] =>
+    values.map((value, i) => [parameters[i % parameters.length]!, value]);
+  const flags = { ...stable, ...takesNulls };
+  library.generic<[Value]>(
+    `to_${type}(anyelement) → ${type}`,
+    ({ parameters }) =>
+      ([value], context) =>
+        builder.value([parameters[0]!, value], context),
+    stable,
+  );
+  library.generic(
+    `${type}_build_array(variadic any?) → ${type}`,
+    ({ parameters }) =>
+      (args, context) =>
+        builder.array(typed(parameters, args), ', ', context),
+    flags,
+  );
+  library.generic(
+    `${type}_build_object(variadic any?) → ${type}`,
+    ({ parameters }) =>
+      (args, context) =>
+        builder.object(pairs(typed(parameters, args), context), '', context),
+    flags,
+  );
+  library.define<[List, List?]>(
+    `${type}_object(text[], text[]?) → ${type}`,
+    ([keys, values], context) => {
+      if (values === undefined ? keys.length % 2 !== 0 : values.length !== keys.length)
+        throw sqlError('2202E', 'every key needs exactly one value');
+      const items = values === undefined ? keys : keys.flatMap((key, i) => [key, values[i]!]);
+      return builder.object(pairs(typed([types.text], items), context), '', context);
+    },
+  );
+  library.aggregate(
+    `${type}_agg(anyelement) → ${type}`,
+    ({ parameters }) => {
+      const isStructured = (parameters[0]!.element ?? parameters[0]!.fields) !== undefined;
+      return new Collect(
+        (args) => args[0]!,
+        (items, context) =>
+          builder.array(typed(parameters, items), isStructured ? ', \n ' : ', ', context),
+      );
+    },
+    stable,
+  );
+  library.aggregate(
+    `${type}_object_agg(any, any) → ${type}`,
+    ({ parameters }) =>
+      new Collect(
+        (args) => [...args],
+        (rows, context) =>
+          builder.object(pairs(typed(parameters, rows.flat()), context), ' ', context),
+      ),
+    stable,
+  );
+}
+
+function contains(outer: Value, inner: Value): boolean {
+  if (isObject(inner))
+    return (
+      isObject(outer) &&
+      Object.keys(inner).every(
+        (key) => Object.hasOwn(outer, key) && contains(outer[key]!, inner[key]!),
+      )
+    );
+  if (isArray(inner))
+    return isArray(outer) && inner.every((wanted) => outer.some((item) => contains(item, wanted)));
+  return outer === inner;
+}
+
+/** At the top level, an array also contains each of its scalars. */
+function documentContains(outer: Value, inner: Value): boolean {
+  return contains(outer, isArray(outer) && !isArray(inner) && !isObject(inner) ? [inner] : inner);
+}
+
+function hasKey(document: Value, key: string): boolean {
+  return isObject(document)
+    ? Object.hasOwn(document, key)
+    : isArray(document)
+      ? document.includes(key)
+      : document === key;
+}
+
+function container(document: Value, action: string): List | ValueObject {
+  if (typeof document === 'object' && document !== null) return document;
+  throw invalidParameter(`cannot ${action} scalar`);
+}
+
+function withoutKeys(document: Value, keys: List): Value {
+  const parts = container(document, 'delete from');
+  if (isArray(parts))
+    return parts.filter((item) => typeof item !== 'string' || !keys.includes(item));
+  return objectOf(Object.entries(parts).filter(([key]) => !keys.includes(key)));
+}
+
+type Edit = 'delete' | 'replace' | 'set' | 'insert before' | 'insert after';
+
+function edit(document: Value, path: Path, kind: Edit, value: Value, depth = 0): Value {
+  const step = path[depth];
+  if (step === undefined) return document;
+  if (step === null) throw sqlError('22004', `path element at position ${depth + 1} is null`);
+  const isLast = depth === path.length - 1;
+  const creates = isLast && kind !== 'delete' && kind !== 'replace';
+  if (isObject(document)) {
+    const exists = Object.hasOwn(document, step);
+    if (!exists && !creates) return document;
+    if (isLast && kind === 'delete') return withoutKeys(document, [step]);
+    if (isLast && exists && kind.startsWith('insert'))
+      throw invalidParameter('cannot replace existing key');
+    return objectOf([
+      ...Object.entries(document),
+      [step, isLast ? value : edit(document[step]!, path, kind, value, depth + 1)],
+    ]);
+  }
+  if (!isArray(document)) return document;
+  if (!isIndex(step))
+    throw sqlError(
+      '22P02',
+      `path element at position ${depth + 1} is not an integer: ${quoted(step)}`,
+    );
+  const index = Number(step) + (Number(step) < 0 ? document.length : 0);
+  if (index < 0 || index >= document.length)
+    return !creates ? document : index < 0 ? [value, ...document] : [...document, value];
+  if (!isLast) return document.with(index, edit(document[index]!, path, kind, value, depth + 1));
+  if (kind === 'delete') return document.toSpliced(index, 1);
+  return kind.startsWith('insert')
+    ? document.toSpliced(index + (kind === 'insert after' ? 1 : 0), 0, value)
+    : document.with(index, value);
+}
+
+function stripNulls(document: Value): Value {
+  if (!isObject(document)) return isArray(document) ? document.map(stripNulls) : document;
+  return objectOf(
+    Object.entries(document).flatMap(([key, value]) =>
+      value === null ? [] : [[key, stripNulls(value)] as const],
+    ),
+  );
+}
+
+function stripNullsOfText(value: Value): string {
+  const type = jsonAccess.typeOf(value);
+  if (type === 'array') return `[${jsonAccess.elements(value).map(stripNullsOfText).join(',')}]`;
+  if (type !== 'object') return (value as string).trim();
+  const members = jsonAccess.entries(value).filter(([, member]) => member !== 'null');
+  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${stripNullsOfText(member)}`).join(',')}}`;
+}
+
+function defineJsonb(library: Library): void {
+  const test = <T extends Value>(
+    signature: string,
+    holds: (document: Value, second: T) => boolean,
+  ): void => {
+    library.define<[Value, T]>(
+      `${signature} → bool`,
+      (args) => holds(fromJsonb(args[0]), args[1]),
+      total,
+    );
+  };
+  test('@> jsonb_contains(jsonb, jsonb)', (a, b) => documentContains(a, fromJsonb(b)));
+  test('<@ jsonb_contained(jsonb, jsonb)', (a, b) => documentContains(fromJsonb(b), a));
+  test('? jsonb_exists(jsonb, text)', hasKey);
+  test<Path>('?| jsonb_exists_any(jsonb, text[])', (document, keys) =>
+    keys.some((key) => key !== null && hasKey(document, key)));
+  test<Path>('?& jsonb_exists_all(jsonb, text[])', (document, keys) =>
+    keys.every((key) => key === null || hasKey(document, key)));
+  library.define<[Value, Value]>('|| jsonb_concat(jsonb, jsonb) → jsonb', (args, context) => {
+    const [a, b] = [fromJsonb(args[0]), fromJsonb(args[1])];
+    if (isObject(a) && isObject(b)) return objectOf([...Object.entries(a), ...Object.entries(b)]);
+    const [first, second] = [a, b].map((part) => (isArray(part) ? part : [part])) as [List, List];
+    if (first.length + second.length > 256) context.charge(8 * (first.length + second.length));
+    return [...first, ...second];
+  });
+  library.define<[Value, string]>('-(jsonb, text) → jsonb', ([value, key]) =>
+    withoutKeys(fromJsonb(value), [key]),
+  );
+  library.define<[Value, Path]>('-(jsonb, text[]) → jsonb', ([value, keys]) =>
+    withoutKeys(fromJsonb(value), keys),
+  );
+  library.define<[Value, number]>('-(jsonb, int4) → jsonb', ([value, index]) => {
+    if (isObject(container(fromJsonb(value), 'delete from')))
+      throw invalidParameter('cannot delete from object using integer index');
+    return edit(value, [String(index)], 'delete', null);
+  });
+  library.define<[Value, Path]>('#-(jsonb, text[]) → jsonb', ([value, path]) =>
+    edit(container(fromJsonb(value), 'delete path in'), path, 'delete', null),
+  );
+  type Change = readonly [Value, Path, Value, boolean?];
+  library.define<Change>(
+    'jsonb_set(jsonb, text[], jsonb, bool?) → jsonb',
+    ([target, path, value, creates = true]) =>
+      edit(
+        container(fromJsonb(target), 'set path in'),
+        path,
+        creates ? 'set' : 'replace',
+        fromJsonb(value),
+      ),
+  );
+  library.define<Change>(
+    'jsonb_insert(jsonb, text[], jsonb, bool?) → jsonb',
+    ([target, path, value, isAfter = false]) =>
+      edit(
+        container(fromJsonb(target), 'set path in'),
+        path,
+        isAfter ? 'insert after' : 'insert before',
+        fromJsonb(value),
+      ),
+  );
+  library.define<[Value]>(
+    'jsonb_strip_nulls(jsonb) → jsonb',
+    ([value]) => stripNulls(value),
+    total,
+  );
+  library.define<[Value]>(
+    'jsonb_pretty(jsonb) → text',
+    ([value]) => documentText(fromJsonb(value), ''),
+    total,
+  );
+}
+
+export function defineJson(library: Library): void {
+  defineAccessors(library, 'json', jsonAccess);
+  defineAccessors(library, 'jsonb', jsonbAccess);
+  defineBuilders(library, 'json', jsonBuilder);
+  defineBuilders(library, 'jsonb', jsonbBuilder);
+  defineJsonb(library);
+  library.define<[Value]>(
+    'json_strip_nulls(json) → json',
+    ([value]) => stripNullsOfText(value),
+    total,
+  );
+  for (const signature of ['array_to_json(anyarray)', 'row_to_json(anyrecord)'])
+    library.generic<[Value]>(
+      `${signature} → json`,
+      ({ parameters }) =>
+        ([value], context) =>
+          toJsonText(parameters[0]!, value, context),
+      stable,
+    );
+}

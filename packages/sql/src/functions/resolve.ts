@@ -1,0 +1,224 @@
+/** Resolves calls to routines, and finds the implementation that an id names. */
+import { assert, type Value } from '@themisdb/base';
+import { LRUCache } from 'lru-cache';
+import type {
+  Implementations,
+  ResolvedRoutine,
+  RoutineFlags,
+  RoutineKind,
+  SqlContext,
+  SqlType,
+} from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import { comparisonOperators } from './comparison.ts';
+import { builtIns } from './index.ts';
+import { Library, type Body, type RoutineDefinition } from '../routines/definition.ts';
+import {
+  bestCandidates,
+  callTypes,
+  candidatesOf,
+  exactCandidate,
+  type Candidate,
+} from '../routines/overloads.ts';
+import { findCast } from '../types/casts.ts';
+import { typeByKey, typeKey, types, type TypeKey } from '../types/registry.ts';
+import { columnStorage } from '../types/storage.ts';
+
+const external = new Library();
+const operators = new LRUCache<string, ResolvedRoutine>({ max: 2_048 });
+
+/**
+ * Defines a function of another package. Call it while the module loads, so that `routineById` knows the
+ * function in every process, and pass the result to `resolveFunction`.
+ *
+ * @param signature Such as `pg_get_indexdef(oid, int4?, bool?) → text`; see routines/definition.ts.
+ */
+export function defineFunction<A = readonly Value[]>(
+  signature: string,
+  body: Body<A>,
+  flags?: RoutineFlags,
+): RoutineDefinition {
+  return external.define(signature, body, flags);
+}
+
+/** The definitions of all built-in functions, operators and aggregates. */
+export function builtInRoutines(): Iterable<RoutineDefinition> {
+  return builtIns().all();
+}
+
+/** The kind of the built-in routines with a name. */
+export function routineKindOf(name: string): RoutineKind | undefined {
+  return builtIns().named(name)[0]?.kind;
+}
+
+function resolved(candidate: Candidate, args: readonly SqlType[]): ResolvedRoutine {
+  const { key, kind, columns, isStrict, volatility, canFail } = candidate.definition;
+  const { parameters, result } = callTypes(candidate, args);
+  return {
+    id: `call ${JSON.stringify([key, parameters.map(typeKey), typeKey(result)])}`,
+    kind,
+    parameterTypes: parameters,
+    resultType: result,
+    ...(columns &&
+      (columns.length > 1 ? { resultColumns: columns } : { columnName: columns[0]!.name })),
+    isStrict,
+    volatility,
+    canFail,
+  };
+}
+
+/**
+ * Resolves a call of a function or an aggregate. `count(*)` is `count` without arguments. Literals and
+ * parameters without a type have the type `unknown`.
+ *
+ * @param extraRoutines Results of `defineFunction`, which take precedence over built-in routines.
+ * @throws 42883 if no overload fits, and 42725 if several fit equally well.
+ */
+export function resolveFunction(
+  name: string,
+  argumentTypes: readonly SqlType[],
+  extraRoutines: readonly RoutineDefinition[] = [],
+  location?: number,
+): ResolvedRoutine {
+  const extra = extraRoutines.filter((routine) => routine.name === name);
+  const own = builtIns()
+    .named(name)
+    .filter(({ key }) => !extra.some((routine) => routine.key === key));
+  const candidates = candidatesOf([...extra, ...own], argumentTypes.length);
+  const exact = exactCandidate(candidates, argumentTypes);
+  const best = exact === undefined ? bestCandidates(candidates, argumentTypes) : [exact];
+  if (best.length === 1) return resolved(best[0]!, argumentTypes);
+  const call = `function ${name}(${argumentTypes.map((type) => type.displayName).join(', ')})`;
+  const advice = 'You might need to add explicit type casts.';
+  throw best.length === 0
+    ? sqlError('42883', `${call} does not exist`, {
+        location,
+        hint: `No function matches the given name and argument types. ${advice}`,
+      })
+    : sqlError('42725', `${call} is not unique`, {
+        location,
+        hint: `Could not choose a best candidate function. ${advice}`,
+      });
+}
+
+/**
+ * Resolves an operator. Both parameters of a comparison have the same type. A prefix operator has no left
+ * type and one parameter.
+ *
+ * @throws 42883 if no overload fits, and 42725 if several fit equally well.
+ */
+export function resolveOperator(
+  name: string,
+  left: SqlType | undefined,
+  right: SqlType,
+  location?: number,
+): ResolvedRoutine {
+  const args = left === undefined ? [right] : [left, right];
+  const cacheKey = args.some((type) => type.category === 'P')
+    ? undefined
+    : `${left?.oid} ${name} ${right.oid}`;
+  let routine = cacheKey === undefined ? undefined : operators.get(cacheKey);
+  if (routine === undefined) {
+    routine = chooseOperator(name, args, location);
+    if (cacheKey !== undefined) operators.set(cacheKey, routine);
+  }
+  return routine;
+}
+
+function chooseOperator(
+  name: string,
+  given: readonly SqlType[],
+  location: number | undefined,
+): ResolvedRoutine {
+  const isComparison = comparisonOperators.includes(name);
+  const known = given.find((type) => type !== types.unknown) ?? types.unknown;
+  const assumed = given.map((type) => (type === types.unknown ? known : type));
+  // A real is compared with other numbers in double precision.
+  const widens = isComparison && assumed[0] !== assumed[1];
+  const args = given.map((type) => (widens && type === types.float4 ? types.float8 : type));
+  const candidates = candidatesOf(builtIns().named(name), args.length);
+  const exact = exactCandidate(candidates, assumed);
+  const best = exact === undefined ? bestCandidates(candidates, args) : [exact];
+  if (best.length === 1) {
+    const routine = resolved(best[0]!, args);
+    const [compared] = routine.parameterTypes;
+    if (!isComparison || compared!.isComparable) return routine;
+    throw sqlError(
+      '42883',
+      `could not identify a comparison function for type ${compared!.displayName}`,
+      { location },
+    );
+  }
+  const call = given
+    .map((type) => type.displayName)
+    .toSpliced(-1, 0, name)
+    .join(' ');
+  const advice = 'You might need to add explicit type casts.';
+  throw best.length === 0
+    ? sqlError('42883', `operator does not exist: ${call}`, {
+        location,
+        hint: `No operator matches the given name and argument types. ${advice}`,
+      })
+    : sqlError('42725', `operator is not unique: ${call}`, {
+        location,
+        hint: `Could not choose a best candidate operator. ${advice}`,
+      });
+}
+
+/** The id of `type.sortKey` as a strict scalar routine, if the type has a sort key. */
+export function sortKeyId(type: SqlType): string | undefined {
+  return type.sortKey && `sortKey ${JSON.stringify([typeKey(type)])}`;
+}
+
+/** The id of `type.applyModifier` as a strict scalar routine, unless it would change nothing. */
+export function modifierId(type: SqlType, typmod: number, isExplicit: boolean): string | undefined {
+  return typmod < 0
+    ? undefined
+    : type.applyModifier && `modifier [${type.oid},${typmod},${isExplicit}]`;
+}
+
+const implementations = new LRUCache<string, Implementations[RoutineKind]>({ max: 4_096 });
+
+/** The implementation of a routine, cast, sort key, modifier or storage conversion. */
+export function routineById<K extends RoutineKind = 'scalar'>(id: string): Implementations[K] {
+  let implementation = implementations.get(id);
+  if (implementation === undefined) implementations.set(id, (implementation = instantiate(id)));
+  return implementation as Implementations[K];
+}
+
+/** An id is a word, a space and a JSON array. */
+function instantiate(id: string): Implementations[RoutineKind] {
+  const space = id.indexOf(' ');
+  const word = id.slice(0, space);
+  const [first, second, third] = JSON.parse(id.slice(space)) as unknown[];
+  if (word === 'call') {
+    const definition = external.byKey(first as string) ?? builtIns().byKey(first as string);
+    assert(definition !== undefined, `no routine has the id ${id}`);
+    return definition.instantiate({
+      parameters: (second as TypeKey[]).map(typeByKey),
+      result: typeByKey(third as TypeKey),
+    });
+  }
+  const type = typeByKey(first as TypeKey);
+  const convert = conversionOf(word, type, second, third === true);
+  assert(convert !== undefined, `no conversion has the id ${id}`);
+  return (args: readonly Value[], context: SqlContext) => convert(args[0]!, context);
+}
+
+function conversionOf(
+  word: string,
+  type: SqlType,
+  detail: unknown,
+  isExplicit: boolean,
+): ((value: Value, context: SqlContext) => Value) | undefined {
+  switch (word) {
+    case 'cast':
+      return findCast(type, typeByKey(detail as TypeKey), 'explicit')?.convert;
+    case 'sortKey':
+      return type.sortKey;
+    case 'modifier':
+      return (value) => type.applyModifier!(value, detail as number, isExplicit);
+    default:
+      return columnStorage(type, detail as number)[word as 'store' | 'load' | 'comparable'];
+  }
+}

@@ -1,0 +1,376 @@
+/** The casts between types, as in `pg_cast`, and the choice of a common type. */
+import { isNumber, type Numeric, type Value } from '@themisdb/base';
+import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import {
+  dayTime,
+  isInfinite,
+  localTimestamp,
+  microsOf,
+  midnightOf,
+  timeValue,
+  zonedTimestamp,
+} from './calendar.ts';
+import { checkVector, type List } from './containers.ts';
+import {
+  decimalFromNumber,
+  decimalText,
+  decimalToNumber,
+  isSpecial,
+  round,
+  signOf,
+  unpack,
+  type Decimal,
+} from './decimal.ts';
+import { invalidParameter, quoted, roundHalfEven } from './define.ts';
+import { toFloat, toFloat4, type Float } from './floats.ts';
+import { toInt2, toInt4, toInt8 } from './integers.ts';
+import type { Interval } from './interval.ts';
+import { documentText, documentType, fromJsonb } from './json.ts';
+import { recordType, typeKey, types as t } from './registry.ts';
+import { toName, trimPadding } from './strings.ts';
+import { timeZoneOf } from './time-zones.ts';
+
+type Convert = (value: Value, context: SqlContext) => Value;
+
+interface Rule {
+  /** The weakest context in which the cast applies. */
+  readonly context: CastContext;
+  readonly convert: Convert | undefined;
+  readonly isStable: boolean;
+  readonly canFail: boolean;
+}
+
+const strength = { implicit: 0, assignment: 1, explicit: 2 };
+const rules = new Map<string, Rule>();
+
+function define<T extends Value>(
+  from: SqlType,
+  to: SqlType,
+  context: CastContext,
+  convert?: (value: T, context: SqlContext) => Value,
+  canFail: boolean = convert !== undefined,
+): void {
+  const isStable =
+    convert !== undefined &&
+    [from, to].some((type) => type === t.timestamptz || type === t.regclass);
+  rules.set(`${from.oid} ${to.oid}`, {
+    context,
+    convert: convert as Convert | undefined,
+    isStable,
+    canFail,
+  });
+}
+
+function decimalToInteger(value: Decimal, to: SqlType): Numeric {
+  if (isSpecial(value))
+    throw sqlError(
+      '0A000',
+      `cannot convert ${value === 'NaN' ? 'NaN' : 'infinity'} to ${to.displayName}`,
+    );
+  return typeof value === 'number' ? value : unpack(round(value, 0)).units;
+}
+
+function decimalToFloat(value: Decimal, to: SqlType): Float {
+  const near = to === t.float4 ? Math.fround(decimalToNumber(value)) : decimalToNumber(value);
+  if (isSpecial(value) || (Number.isFinite(near) && (near !== 0 || signOf(value) === 0)))
+    return toFloat(near);
+  throw sqlError(
+    '22003',
+    `${quoted(decimalText(value))} is out of range for type ${to.displayName}`,
+  );
+}
+
+function defineNumberCasts(): void {
+  const integers = [
+    [t.int2, toInt2],
+    [t.int4, toInt4],
+    [t.int8, toInt8],
+  ] as const;
+  for (const [type, check] of integers) {
+    for (const [other] of integers) {
+      if (other.length < type.length) define(other, type, 'implicit');
+      if (other.length > type.length) define<Numeric>(other, type, 'assignment', check);
+    }
+    define(type, t.numeric, 'implicit');
+    define<Numeric>(
+      type,
+      t.float4,
+      'implicit',
+      type === t.int2 ? undefined : (value) => toFloat4(Number(value)),
+      false,
+    );
+    define<Numeric>(
+      type,
+      t.float8,
+      'implicit',
+      type === t.int8 ? (value) => toFloat(Number(value)) : undefined,
+      false,
+    );
+    for (const float of [t.float4, t.float8])
+      define<Float>(float, type, 'assignment', (value) => check(roundHalfEven(Number(value))));
+    define<Decimal>(t.numeric, type, 'assignment', (value) => check(decimalToInteger(value, type)));
+  }
+  define(t.float4, t.float8, 'implicit');
+  define<Float>(t.float8, t.float4, 'assignment', (value) => toFloat4(Number(value)));
+  for (const [float, digits] of [
+    [t.float4, 6],
+    [t.float8, 15],
+  ] as const) {
+    define<Decimal>(t.numeric, float, 'implicit', (value) => decimalToFloat(value, float));
+    define<Float>(
+      float,
+      t.numeric,
+      'assignment',
+      (value) => decimalFromNumber(Number(value), digits),
+      false,
+    );
+  }
+  define(t.int4, t.bool, 'explicit', (value) => value !== 0, false);
+  define(t.bool, t.int4, 'explicit', (value) => (value === true ? 1 : 0), false);
+}
+
+function defineOidCasts(): void {
+  for (const type of [t.oid, t.regclass, t.regtype, t.regproc, t.regnamespace, t.regrole]) {
+    for (const integer of [t.int2, t.int4])
+      define<number>(integer, type, 'implicit', (value) => value >>> 0, false);
+    define<Numeric>(t.int8, type, 'implicit', (value) => {
+      if (value < 0 || value > 0xffff_ffff) throw sqlError('22003', 'OID out of range');
+      return value;
+    });
+    define<number>(type, t.int4, 'assignment', (value) => value | 0, false);
+    define(type, t.int8, 'assignment');
+    define(type, t.oid, 'implicit');
+    define(t.oid, type, 'implicit');
+  }
+  for (const type of [t.text, t.varchar])
+    define<string>(type, t.regclass, 'implicit', (value, context) =>
+      t.regclass.input(value, context),
+    );
+}
+
+function defineStringCasts(): void {
+  for (const type of [t.text, t.varchar, t.bpchar]) {
+    const isPadded = type === t.bpchar;
+    for (const other of [t.text, t.varchar, t.bpchar])
+      define(type, other, 'implicit', isPadded ? trimPadding : undefined, false);
+    define<string>(
+      type,
+      t.name,
+      'implicit',
+      (value) => toName(isPadded ? trimPadding(value) : value),
+      false,
+    );
+    for (const from of [t.name, t.char])
+      define(from, type, type === t.text ? 'implicit' : 'assignment');
+    define<string>(
+      type,
+      t.char,
+      'assignment',
+      (value, context) => t.char.input(value, context),
+      false,
+    );
+    define<boolean>(t.bool, type, 'assignment', (value) => String(value), false);
+  }
+  define(t.pg_node_tree, t.text, 'implicit');
+  define<string>(t.char, t.int4, 'explicit', (value) => value.codePointAt(0) ?? 0, false);
+  define<number>(t.int4, t.char, 'explicit', (value) => {
+    if (value < 0 || value > 127) throw sqlError('22003', '"char" out of range');
+    return value === 0 ? '' : String.fromCharCode(value);
+  });
+}
+
+function defineTimeCasts(): void {
+  const dateOf = (value: string): string => (isInfinite(value) ? value : value.slice(0, 10));
+  const timeOf = (value: string): Value => (isInfinite(value) ? null : value.slice(11, 26));
+  const local = (value: string, context: SqlContext): string =>
+    localTimestamp(value, timeZoneOf(context.timeZone));
+  const zoned = (value: string, context: SqlContext): string =>
+    zonedTimestamp(value, timeZoneOf(context.timeZone));
+  define(t.date, t.timestamp, 'implicit', midnightOf, false);
+  define<string>(t.date, t.timestamptz, 'implicit', (value, context) =>
+    zoned(midnightOf(value), context),
+  );
+  define(t.timestamp, t.timestamptz, 'implicit', zoned);
+  define(t.timestamp, t.date, 'assignment', dateOf, false);
+  define(t.timestamp, t.time, 'assignment', timeOf, false);
+  define(t.timestamptz, t.timestamp, 'assignment', local);
+  define<string>(t.timestamptz, t.date, 'assignment', (value, context) =>
+    dateOf(local(value, context)),
+  );
+  define<string>(t.timestamptz, t.time, 'assignment', (value, context) =>
+    timeOf(local(value, context)),
+  );
+  define<string>(t.time, t.interval, 'implicit', (value) => [0, 0, microsOf(value)], false);
+  define<Interval>(
+    t.interval,
+    t.time,
+    'assignment',
+    (value) => timeValue(dayTime(0, value[2]).micros),
+    false,
+  );
+}
+
+function defineJsonCasts(): void {
+  define<string>(t.json, t.jsonb, 'assignment', (value, context) => t.jsonb.input(value, context));
+  define(t.jsonb, t.json, 'assignment', (value) => documentText(fromJsonb(value)), false);
+  for (const type of [t.bool, t.int2, t.int4, t.int8, t.float4, t.float8, t.numeric]) {
+    const convert = rules.get(`${t.numeric.oid} ${type.oid}`)?.convert;
+    define(t.jsonb, type, 'explicit', (value, context) => {
+      if (type === t.bool && typeof value === 'boolean') return value;
+      if (type === t.bool || !isNumber(value)) {
+        const found = documentType(fromJsonb(value)).replace('number', 'numeric');
+        throw invalidParameter(`cannot cast jsonb ${found} to type ${type.displayName}`);
+      }
+      const decimal = typeof value === 'bigint' ? value : decimalFromNumber(value);
+      return convert === undefined ? decimal : convert(decimal, context);
+    });
+  }
+}
+
+function defineVectorCasts(): void {
+  for (const array of [t._int4, t._float4, t._float8, t._numeric]) {
+    define<readonly (Decimal | null)[]>(array, t.vector, 'assignment', (items) =>
+      checkVector(items.map((item) => (item === null ? null : toFloat4(decimalToNumber(item))))),
+    );
+  }
+  define(t.vector, t._float4, 'implicit');
+}
+
+defineNumberCasts();
+defineOidCasts();
+defineStringCasts();
+defineTimeCasts();
+defineJsonCasts();
+defineVectorCasts();
+
+/** Whether the text form of a type depends on the session. */
+function hasStableText(type: SqlType): boolean {
+  const { category, name, fields } = type.element ?? type;
+  return category === 'D' || name.startsWith('reg') || fields !== undefined;
+}
+
+const unchanged: Rule = {
+  context: 'implicit',
+  convert: undefined,
+  isStable: false,
+  canFail: false,
+};
+
+function ruleOf(from: SqlType, to: SqlType): Rule | undefined {
+  if (from === to) return unchanged;
+  const listed = rules.get(`${from.oid} ${to.oid}`);
+  if (listed !== undefined) return listed;
+  if (from.fields !== undefined && to.oid === t.record.oid) return recordRule(from, to);
+  if (from.element !== undefined && to.element?.array === to)
+    return arrayRule(from.element, to.element);
+  if (from === t.unknown || from.category === 'S') {
+    const context = from === t.unknown ? 'implicit' : 'explicit';
+    if (to.category === 'S' && to !== t.name) return unchanged;
+    return {
+      context,
+      convert: (text, surroundings) => to.input(text as string, surroundings),
+      isStable: hasStableText(to),
+      canFail: true,
+    };
+  }
+  if (to.category !== 'S') return undefined;
+  return {
+    context: 'assignment',
+    convert: (value, context) => to.input(from.output(value, context), context),
+    isStable: hasStableText(from),
+    canFail: false,
+  };
+}
+
+function arrayRule(from: SqlType, to: SqlType): Rule | undefined {
+  const rule = ruleOf(from, to);
+  const convert = rule?.convert;
+  if (rule === undefined || convert === undefined) return rule;
+  return {
+    ...rule,
+    convert: (items, context) =>
+      (items as List).map((item) => (item === null ? null : convert(item, context))),
+  };
+}
+
+function recordRule(from: SqlType, to: SqlType): Rule | undefined {
+  if (to.fields === undefined) return unchanged;
+  if (from.fields!.length !== to.fields.length) return undefined;
+  const parts = to.fields.map((field, i) => ruleOf(from.fields![i]!.type, field.type));
+  if (parts.some((part) => part?.context !== 'implicit')) return undefined;
+  if (parts.every((part) => part!.convert === undefined)) return unchanged;
+  return {
+    context: 'implicit',
+    convert: (items, context) =>
+      (items as List).map((item, i) =>
+        item === null ? null : (parts[i]!.convert?.(item, context) ?? item),
+      ),
+    isStable: parts.some((part) => part!.isStable),
+    canFail: true,
+  };
+}
+
+export function castsImplicitly(from: SqlType, to: SqlType): boolean {
+  return ruleOf(from, to)?.context === 'implicit';
+}
+
+/** Finds the cast that is allowed in a context. It does not apply type modifiers. */
+export function findCast(from: SqlType, to: SqlType, context: CastContext): Cast | undefined {
+  const rule = ruleOf(from, to);
+  if (rule === undefined || strength[rule.context] > strength[context]) return undefined;
+  const { convert, canFail } = rule;
+  const volatility = rule.isStable ? 'stable' : 'immutable';
+  if (convert === undefined) return { volatility, canFail };
+  return {
+    convert,
+    id: `cast ${JSON.stringify([typeKey(from), typeKey(to)])}`,
+    volatility,
+    canFail,
+  };
+}
+
+/**
+ * Chooses the type of a UNION, CASE or similar construct (manual, section 10.5).
+ *
+ * @param construct The name of the construct in messages.
+ * @throws 42804 if the types belong to different categories, and 42846 if a cast is missing.
+ */
+export function commonType(
+  candidates: readonly SqlType[],
+  construct: string,
+  location?: number,
+): SqlType {
+  const known = candidates.filter((type) => type !== t.unknown);
+  let common = known[0] ?? t.text;
+  const { fields } = common;
+  if (fields !== undefined && known.every((type) => type.fields?.length === fields.length)) {
+    return recordType(
+      fields.map(({ name }, i) => ({
+        name,
+        type: commonType(
+          known.map((type) => type.fields![i]!.type),
+          construct,
+          location,
+        ),
+      })),
+    );
+  }
+  for (const type of known) {
+    if (type.category !== common.category)
+      throw sqlError(
+        '42804',
+        `${construct} types ${common.displayName} and ${type.displayName} cannot be matched`,
+        { location },
+      );
+    if (!common.isPreferred && castsImplicitly(common, type) && !castsImplicitly(type, common))
+      common = type;
+  }
+  const stray = known.find((type) => !castsImplicitly(type, common));
+  if (stray === undefined) return common;
+  throw sqlError(
+    '42846',
+    `${construct} could not convert type ${stray.displayName} to ${common.displayName}`,
+    { location },
+  );
+}

@@ -1,0 +1,99 @@
+/** real and double precision. `Number(value)` reads any of their values, also `'NaN'` and the infinities. */
+import { fromDouble, type Numeric, type ThemisError, type Value } from '@themisdb/base';
+import type { SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import { defineType, invalidInput, quoted, viewOf, written } from './define.ts';
+
+export type Float = Numeric | string;
+
+export function toFloat(value: number): Float {
+  return Number.isFinite(value) ? fromDouble(value) : String(value);
+}
+
+export function floatOutOfRange(direction: 'overflow' | 'underflow'): ThemisError {
+  return sqlError('22003', `value out of range: ${direction}`);
+}
+
+export function toFloat4(value: number): Float {
+  const narrow = Math.fround(value);
+  if (!Number.isFinite(narrow) && Number.isFinite(value)) throw floatOutOfRange('overflow');
+  if (narrow === 0 && value !== 0) throw floatOutOfRange('underflow');
+  return toFloat(narrow);
+}
+
+/** The syntax of a decimal number: the sign, the whole digits, the fraction and the exponent. */
+export const numberSyntax: RegExp = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
+
+/** Parses the spellings of NaN and the infinities. */
+export function trySpecialNumber(word: string): string | undefined {
+  if (/^nan$/i.test(word)) return 'NaN';
+  if (!/^[+-]?inf(inity)?$/i.test(word)) return undefined;
+  return word.startsWith('-') ? '-Infinity' : 'Infinity';
+}
+
+function parse(text: string, type: string, round: (value: number) => number): Float {
+  const word = text.trim();
+  if (!numberSyntax.test(word)) {
+    const special = trySpecialNumber(word);
+    if (special === undefined) throw invalidInput(type, text);
+    return special;
+  }
+  const value = round(Number(word));
+  if (!Number.isFinite(value) || (value === 0 && /^[^e1-9]*[1-9]/i.test(word)))
+    throw sqlError('22003', `${quoted(text)} is out of range for type ${type}`);
+  return fromDouble(value);
+}
+
+/** The double with the shortest digits that still rounds to the same real. */
+export function shortestFloat4(value: number): number {
+  if (value === 0) return value;
+  for (let digits = 6; digits < 9; digits++) {
+    const candidate = Number(value.toPrecision(digits));
+    if (Math.fround(candidate) === value) return candidate;
+  }
+  return Number(value.toPrecision(9));
+}
+
+/** Formats a number, with an exponent if it is tiny or at least `plainBelow`. */
+function format(value: number, plainBelow: number): string {
+  if (value === 0) return Object.is(value, -0) ? '-0' : '0';
+  const size = Math.abs(value);
+  if (size >= 1e-4 && size < plainBelow) return String(value);
+  return value.toExponential().replace(/e([+-])(\d)$/, 'e$10$2');
+}
+
+export function float4Text(value: Float): string {
+  return typeof value === 'string' ? value : format(shortestFloat4(Number(value)), 1e6);
+}
+
+/** `Infinity` and `NaN` already sort after all numbers, as strings. */
+function sortKey(value: Float): Value {
+  return value === '-Infinity' ? false : value === 0 ? 0 : value;
+}
+
+export const float4: SqlType = defineType<Float>({
+  oid: 700,
+  name: 'float4',
+  displayName: 'real',
+  category: 'N',
+  length: 4,
+  input: (text) => parse(text, 'real', Math.fround),
+  output: float4Text,
+  receive: (bytes) => toFloat(viewOf(bytes, 4).getFloat32(0)),
+  send: (value) => written(4, (view) => view.setFloat32(0, Number(value))),
+  sortKey,
+});
+
+export const float8: SqlType = defineType<Float>({
+  oid: 701,
+  name: 'float8',
+  displayName: 'double precision',
+  category: 'N',
+  isPreferred: true,
+  length: 8,
+  input: (text) => parse(text, 'double precision', (value) => value),
+  output: (value) => (typeof value === 'string' ? value : format(Number(value), 1e15)),
+  receive: (bytes) => toFloat(viewOf(bytes, 8).getFloat64(0)),
+  send: (value) => written(8, (view) => view.setFloat64(0, Number(value))),
+  sortKey,
+});

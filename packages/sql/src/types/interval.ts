@@ -1,0 +1,243 @@
+import type { SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import {
+  dayTime,
+  microsPerDay,
+  microsPerHour,
+  microsPerMinute,
+  microsPerSecond,
+  roundMicros,
+  timeValue,
+  trimFraction,
+} from './calendar.ts';
+import { defineType, invalidInput, quoted, roundHalfEven, viewOf, written } from './define.ts';
+
+export type Interval = readonly [months: number, days: number, micros: number];
+
+/** Checks the range. The time part is limited to a safe integer, which is 285 years. */
+export function makeInterval(months: number, days: number, micros: number): Interval {
+  if ((months | 0) !== months || (days | 0) !== days || !Number.isSafeInteger(micros))
+    throw sqlError('22008', 'interval out of range');
+  return [months + 0, days + 0, micros + 0];
+}
+
+/** The length of each unit, in exactly one of the three parts. */
+export const unitLengths: Readonly<Record<string, Interval>> = {
+  microseconds: [0, 0, 1],
+  milliseconds: [0, 0, 1_000],
+  second: [0, 0, microsPerSecond],
+  minute: [0, 0, microsPerMinute],
+  hour: [0, 0, microsPerHour],
+  day: [0, 1, 0],
+  week: [0, 7, 0],
+  month: [1, 0, 0],
+  quarter: [3, 0, 0],
+  year: [12, 0, 0],
+  decade: [120, 0, 0],
+  century: [1_200, 0, 0],
+  millennium: [12_000, 0, 0],
+};
+
+const spellings = new Map(
+  [
+    'microseconds microsecond us usec usecs usecond useconds',
+    'milliseconds millisecond ms msec msecs msecond mseconds',
+    'second seconds s sec secs',
+    'minute minutes m min mins',
+    'hour hours h hr hrs',
+    'day days d',
+    'week weeks w',
+    'month months mon mons',
+    'quarter qtr',
+    'year years y yr yrs',
+    'decade decades dec decs',
+    'century centuries c cent',
+    'millennium millennia mil mils',
+  ].flatMap((line) => line.split(' ').map((word, _, [unit]) => [word, unit!] as const)),
+);
+
+/** The usual name of a unit. Other words are only converted to lower case. */
+export function unitName(word: string): string {
+  const lower = word.toLowerCase();
+  return spellings.get(lower) ?? lower;
+}
+
+/** The bits with which a type modifier names its fields, from the largest field to the smallest. */
+const fieldBits = [
+  ['year', 4],
+  ['month', 2],
+  ['day', 8],
+  ['hour', 1_024],
+  ['minute', 2_048],
+  ['second', 4_096],
+] as const;
+export const allIntervalFields = 0x7fff;
+
+/** The fields of a type such as `interval day to second`. */
+export function intervalFields(typmod: number): string[] {
+  return fieldBits.filter(([, bit]) => ((typmod >> 16) & bit) !== 0).map(([field]) => field);
+}
+
+/** Adds up the fields of a text. Fractions spill into the next smaller part, as in PostgreSQL. */
+class IntervalSum {
+  months = 0;
+  days = 0;
+  micros = 0;
+  hasRepeats = false;
+  readonly #units = new Set<string>();
+
+  get isEmpty(): boolean {
+    return this.#units.size === 0;
+  }
+
+  add(amount: number, unit: string): void {
+    this.hasRepeats ||= this.#units.has(unit);
+    this.#units.add(unit);
+    const [months, days, micros] = unitLengths[unit]!;
+    const whole = Math.trunc(amount);
+    const fraction = amount - whole;
+    this.months += whole * months + (months > 1 ? roundHalfEven(fraction * months) : 0);
+    const spilled = fraction * (months === 1 ? 30 : days);
+    this.days += whole * days + Math.trunc(spilled);
+    this.micros += whole * micros + roundHalfEven(fraction * micros + (spilled % 1) * microsPerDay);
+  }
+}
+
+const amount = String.raw`([+-]?(?:\d+(?:\.\d*)?|\.\d+))`;
+const optional = (letters: string): string =>
+  [...letters].map((letter) => `(?:${amount}${letter})?`).join('');
+const isoDuration = new RegExp(`^P${optional('YMWD')}(?:T${optional('HMS')})?$`);
+const isoUnits = ['year', 'month', 'week', 'day', 'hour', 'minute', 'second'];
+const tokens = new RegExp(
+  String.raw`[\s,@]+|(ago)\s*$|([+-]?)\s*(?:(\d+):(\d+(?:\.\d+)?)(?::(\d+(?:\.\d*)?))?|(\d+)-(\d+)|(\d+(?:\.\d*)?|\.\d+)\s*(?!ago)([a-z]*))`,
+  'y',
+);
+
+export function parseInterval(text: string, typmod = -1): Interval {
+  const malformed = (): Error => invalidInput('interval', text, '22007');
+  const outOfRange = (): Error =>
+    sqlError('22015', `interval field value out of range: ${quoted(text)}`);
+  if (text.length > 256) throw malformed();
+  const sum = new IntervalSum();
+  const iso = isoDuration.exec(text);
+  isoUnits.forEach((unit, i) => iso?.[i + 1] !== undefined && sum.add(Number(iso[i + 1]), unit));
+  const lower = iso === null ? text.toLowerCase() : '';
+  const fields = intervalFields(typmod);
+  let direction = 1;
+  for (let at = 0; at < lower.length;) {
+    tokens.lastIndex = at;
+    const match = tokens.exec(lower);
+    if (match === null) throw malformed();
+    at = tokens.lastIndex;
+    const [, ago, signText, first, second, third, years, months, count, word] = match;
+    const sign = signText === '-' ? -1 : 1;
+    if (ago !== undefined) direction = -1;
+    else if (first !== undefined) {
+      const isShort =
+        third === undefined && (second!.includes('.') || fields.join() === 'minute,second');
+      const clock = (isShort ? [0, first, second] : [first, second, third ?? 0]).map(Number);
+      if (clock[1]! > 59 || clock[2]! >= 61) throw outOfRange();
+      clock.forEach((value, i) => sum.add(sign * value, isoUnits[4 + i]!));
+    } else if (years !== undefined) {
+      if (Number(months) > 11) throw outOfRange();
+      sum.add(sign * (Number(years) * 12 + Number(months)), 'month');
+    } else if (count !== undefined) {
+      const isBeforeTime =
+        /^[+-]?\d+(:|\s*h)/.test(lower.slice(at)) ||
+        (fields.join() === 'day,hour' && at < lower.length);
+      const unit = word === '' ? (isBeforeTime ? 'day' : fields.at(-1)!) : spellings.get(word!);
+      if (unit === undefined || unit === 'quarter') throw malformed();
+      sum.add(sign * Number(count), unit);
+    }
+  }
+  if (sum.isEmpty || sum.hasRepeats) throw malformed();
+  return makeInterval(direction * sum.months, direction * sum.days, direction * sum.micros);
+}
+
+function intervalText([months, days, micros]: Interval): string {
+  const parts: string[] = [];
+  let followsNegative = false;
+  const counts = [
+    [Math.trunc(months / 12), 'year'],
+    [months % 12, 'mon'],
+    [days, 'day'],
+  ] as const;
+  for (const [count, unit] of counts) {
+    if (count === 0) continue;
+    parts.push(
+      `${followsNegative && count > 0 ? '+' : ''}${count} ${unit}${count === 1 ? '' : 's'}`,
+    );
+    followsNegative = count < 0;
+  }
+  if (micros !== 0 || parts.length === 0)
+    parts.push(
+      `${micros < 0 ? '-' : followsNegative ? '+' : ''}${trimFraction(timeValue(Math.abs(micros)))}`,
+    );
+  return parts.join(' ');
+}
+
+/** Formats an interval as a duration of ISO 8601. */
+export function isoIntervalText([months, days, micros]: Interval): string {
+  const part = (count: number, letter: string): string => (count === 0 ? '' : `${count}${letter}`);
+  const clock =
+    part(Math.trunc(micros / microsPerHour), 'H') +
+    part(Math.trunc(micros / microsPerMinute) % 60, 'M') +
+    part((micros % microsPerMinute) / microsPerSecond, 'S');
+  const calendar = part(Math.trunc(months / 12), 'Y') + part(months % 12, 'M') + part(days, 'D');
+  return clock === '' && calendar !== '' ? `P${calendar}` : `P${calendar}T${clock || '0S'}`;
+}
+
+/** Sets the parts below a unit to zero. */
+export function truncateInterval([months, days, micros]: Interval, unit: string): Interval {
+  const [unitMonths, unitDays, unitMicros] = unitLengths[unit]!;
+  if (unitMonths > 0) return [months - (months % unitMonths), 0, 0];
+  return [months, days, unitDays > 0 ? 0 : micros - (micros % unitMicros)];
+}
+
+export const interval: SqlType = defineType<Interval>({
+  oid: 1186,
+  name: 'interval',
+  category: 'T',
+  isPreferred: true,
+  length: 16,
+  input: (text, _context, typmod) => parseInterval(text, typmod),
+  output: intervalText,
+  receive(bytes) {
+    const view = viewOf(bytes, 16);
+    return makeInterval(view.getInt32(12), view.getInt32(8), Number(view.getBigInt64(0)));
+  },
+  send: ([months, days, micros]) =>
+    written(16, (view) => {
+      view.setBigInt64(0, BigInt(micros));
+      view.setInt32(8, days);
+      view.setInt32(12, months);
+    }),
+  sortKey(value) {
+    const { days, micros } = dayTime(value[0] * 30 + value[1], value[2]);
+    return [days, micros];
+  },
+  applyModifier(value, typmod) {
+    const smallest = intervalFields(typmod).at(-1)!;
+    if (smallest !== 'second') return truncateInterval(value, smallest);
+    return [value[0], value[1], roundMicros(value[2], typmod & 0xffff)];
+  },
+});
+
+export function addIntervals(a: Interval, b: Interval): Interval {
+  return makeInterval(a[0] + b[0], a[1] + b[1], a[2] + b[2]);
+}
+
+/** Multiplies or divides each part. Fractions of months become days, and fractions of days become time. */
+export function scaleInterval(
+  [months, days, micros]: Interval,
+  scale: (part: number) => number,
+): Interval {
+  const toMicroPrecision = (value: number): number => roundHalfEven(value * 1e6) / 1e6;
+  const spilledDays = toMicroPrecision((scale(months) % 1) * 30);
+  const seconds = toMicroPrecision(((scale(days) % 1) + (spilledDays % 1)) * 86_400);
+  return makeInterval(
+    Math.trunc(scale(months)),
+    Math.trunc(scale(days)) + Math.trunc(spilledDays) + Math.trunc(seconds / 86_400),
+    roundHalfEven(scale(micros) + (seconds % 86_400) * microsPerSecond),
+  );
+}

@@ -1,0 +1,70 @@
+/** Converts values of any type to JSON, as `to_json` and `to_jsonb` do. */
+import { fromDouble, tryParseInteger, type Value } from '@themisdb/base';
+import type { SqlContext, SqlType } from '../contract.ts';
+import type { List } from './containers.ts';
+import {
+  decimalOverflow,
+  decimalText,
+  decimalToNumber,
+  isSpecial,
+  trimScale,
+  type Decimal,
+} from './decimal.ts';
+import { fromJsonb, objectOf, parseDocument } from './json.ts';
+import { types } from './registry.ts';
+
+const integers = new Set([types.int2, types.int4, types.int8]);
+const fractions = new Set([types.float4, types.float8, types.numeric]);
+
+/** The text of a value in a JSON string. Timestamps follow ISO 8601. */
+function stringOf(type: SqlType, value: Value, context: SqlContext): string {
+  const text = type.output(value, context);
+  if (type !== types.timestamp && type !== types.timestamptz) return text;
+  return text.replace(' ', 'T').replace(/[+-]\d\d$/, '$&:00');
+}
+
+export function decimalToDocument(value: Decimal): Value {
+  if (isSpecial(value)) return value;
+  const text = decimalText(trimScale(value));
+  const near = decimalToNumber(value);
+  if (!Number.isFinite(near)) throw decimalOverflow();
+  return (text.includes('.') ? undefined : tryParseInteger(text)) ?? fromDouble(near);
+}
+
+/** The JSON document of a value. NULL becomes null. */
+export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
+  if (value === null || type === types.bool || type === types.float8 || integers.has(type))
+    return value;
+  if (type === types.jsonb) return fromJsonb(value);
+  if (type === types.json) return parseDocument(value as string);
+  if (type === types.numeric) return decimalToDocument(value as Decimal);
+  if (type === types.float4)
+    return typeof value === 'string' ? value : fromDouble(Number(type.output(value, context)));
+  const { element, fields } = type;
+  if (element !== undefined)
+    return (value as List).map((item) => toDocument(element, item, context));
+  if (fields === undefined) return stringOf(type, value, context);
+  return objectOf(
+    fields.map((field, i) => [field.name, toDocument(field.type, (value as List)[i]!, context)]),
+  );
+}
+
+/** The JSON text of a value. Numbers keep all their digits, and fields keep their order. */
+export function toJsonText(type: SqlType, value: Value, context: SqlContext): string {
+  if (value === null || type === types.bool || integers.has(type)) return String(value as number);
+  if (
+    type === types.json ||
+    type === types.jsonb ||
+    (fractions.has(type) && !isSpecial(value as Decimal))
+  )
+    return type.output(value, context);
+  const { element, fields } = type;
+  if (element !== undefined)
+    return `[${(value as List).map((item) => toJsonText(element, item, context)).join(',')}]`;
+  if (fields === undefined) return JSON.stringify(stringOf(type, value, context));
+  const members = fields.map(
+    (field, i) =>
+      `${JSON.stringify(field.name)}:${toJsonText(field.type, (value as List)[i]!, context)}`,
+  );
+  return `{${members.join(',')}}`;
+}

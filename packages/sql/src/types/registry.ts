@@ -1,0 +1,178 @@
+/** All types, by name and by oid. */
+import { LRUCache } from 'lru-cache';
+import type { RecordField, SqlType } from '../contract.ts';
+import { sqlError } from '../errors.ts';
+import {
+  addArrayType,
+  catalogVectorType,
+  makeRecordType,
+  severalDimensions,
+  vector,
+} from './containers.ts';
+import { date, time, timestamp, timestamptz } from './datetime.ts';
+import { float4, float8 } from './floats.ts';
+import {
+  bool,
+  int2,
+  int4,
+  int8,
+  oid,
+  regclass,
+  regnamespace,
+  regproc,
+  regrole,
+  regtype,
+  xid,
+} from './integers.ts';
+import { interval } from './interval.ts';
+import { json, jsonb } from './json.ts';
+import { numeric } from './numeric.ts';
+import {
+  aclitem,
+  bpchar,
+  bytea,
+  char,
+  name,
+  pgNodeTree,
+  text,
+  tid,
+  unknown,
+  uuid,
+  varchar,
+  voidType,
+} from './strings.ts';
+
+type ElementName =
+  | 'bool'
+  | 'bytea'
+  | 'char'
+  | 'name'
+  | 'int8'
+  | 'int2'
+  | 'int2vector'
+  | 'int4'
+  | 'regproc'
+  | 'text'
+  | 'oid'
+  | 'tid'
+  | 'xid'
+  | 'oidvector'
+  | 'json'
+  | 'float4'
+  | 'float8'
+  | 'aclitem'
+  | 'bpchar'
+  | 'varchar'
+  | 'date'
+  | 'time'
+  | 'timestamp'
+  | 'timestamptz'
+  | 'interval'
+  | 'numeric'
+  | 'regclass'
+  | 'regtype'
+  | 'uuid'
+  | 'jsonb'
+  | 'regnamespace'
+  | 'regrole'
+  | 'vector'
+  | 'record';
+export type TypeName = ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree';
+
+const arrayOids: readonly (readonly [SqlType, number])[] = [
+  [bool, 1000],
+  [bytea, 1001],
+  [char, 1002],
+  [name, 1003],
+  [int2, 1005],
+  [catalogVectorType(int2, 22), 1006],
+  [int4, 1007],
+  [regproc, 1008],
+  [text, 1009],
+  [tid, 1010],
+  [xid, 1011],
+  [catalogVectorType(oid, 30), 1013],
+  [bpchar, 1014],
+  [varchar, 1015],
+  [int8, 1016],
+  [float4, 1021],
+  [float8, 1022],
+  [oid, 1028],
+  [aclitem, 1034],
+  [json, 199],
+  [timestamp, 1115],
+  [date, 1182],
+  [time, 1183],
+  [timestamptz, 1185],
+  [interval, 1187],
+  [numeric, 1231],
+  [regclass, 2210],
+  [regtype, 2211],
+  [uuid, 2951],
+  [jsonb, 3807],
+  [regnamespace, 4090],
+  [regrole, 4097],
+  [vector, 9001],
+];
+const record = makeRecordType(undefined);
+
+/** The rows of `pg_type`, ordered by oid. */
+export const allTypes: readonly SqlType[] = [
+  ...arrayOids.flatMap(([element, arrayOid]) => [element, addArrayType(element, arrayOid)]),
+  record,
+  record.array!,
+  unknown,
+  voidType,
+  pgNodeTree,
+].sort((a, b) => a.oid - b.oid);
+
+const byName = new Map(allTypes.map((type) => [type.name, type]));
+const byOid = new Map(allTypes.map((type) => [type.oid, type]));
+
+/** The types by `pg_type.typname`, such as `types.int4` and `types._text`. */
+export const types: Readonly<Record<TypeName, SqlType>> = Object.fromEntries(byName) as Record<
+  TypeName,
+  SqlType
+>;
+
+export function typeByOid(typeOid: number): SqlType | undefined {
+  return byOid.get(typeOid);
+}
+
+/** Finds a type by `typname`. The parser has already translated names such as `integer`. */
+export function typeByName(typeName: string): SqlType | undefined {
+  return byName.get(typeName);
+}
+
+/** The array type of `element`. @throws If no such type exists. */
+export function arrayTypeOf(element: SqlType): SqlType {
+  if (element.array !== undefined) return element.array;
+  if (element.element !== undefined) throw severalDimensions();
+  throw sqlError('42704', `could not find array type for data type ${element.displayName}`);
+}
+
+/** A type as plain data: an oid, the fields of a record, or an array of records. */
+export type TypeKey =
+  number | readonly (readonly [name: string, type: TypeKey])[] | { readonly of: TypeKey };
+
+export function typeKey(type: SqlType): TypeKey {
+  if (type.fields !== undefined)
+    return type.fields.map((field) => [field.name, typeKey(field.type)]);
+  return type.element?.fields === undefined ? type.oid : { of: typeKey(type.element) };
+}
+
+export function typeByKey(key: TypeKey): SqlType {
+  if (typeof key === 'number') return byOid.get(key)!;
+  if ('of' in key) return typeByKey(key.of).array!;
+  return recordType(key.map(([field, type]) => ({ name: field, type: typeByKey(type) })));
+}
+
+const records = new LRUCache<string, SqlType>({ max: 4_096 });
+
+/** The type of a row value. Equal fields give the same object while it is in use. */
+export function recordType(fields: readonly RecordField[]): SqlType {
+  const key = JSON.stringify(fields.map((field) => [field.name, typeKey(field.type)]));
+  let type = records.get(key);
+  if (type === undefined) records.set(key, (type = makeRecordType(fields)));
+  return type;
+}

@@ -1,0 +1,54 @@
+import { compareValues } from '@themisdb/base';
+import { expect, test } from 'vitest';
+import {
+  columnStorage,
+  routineById,
+  sqlTypeOfColumn,
+  typeModifier,
+  types,
+  type SqlType,
+} from '../index.ts';
+import { testContext } from '../testing/evaluate.ts';
+
+const context = testContext();
+
+test.each<[SqlType, number[], string, unknown]>([
+  [types.numeric, [10, 2], '1.50', 1.5],
+  [types.numeric, [15, 3], '-999999999999.999', -999999999999.999],
+  [types.numeric, [30, 2], '1.50', '1.50'],
+  [types.numeric, [], '1.500', '1.500'],
+  [types._numeric, [4, 1], '{1.0,NULL}', [1, null]],
+  [types.float4, [], '0.1', 0.1],
+  [types.interval, [], '-1 years +2 days -00:00:03.000001', 'P-1Y2DT-3.000001S'],
+  [types.interval, [], '00:00:00', 'PT0S'],
+  [types.vector, [2], '[0.1,2]', [0.1, 2]],
+])('a value survives its column (%#)', (type, args, text, stored) => {
+  const { storeId, loadId } = columnStorage(type, typeModifier(type, args));
+  const written = routineById(storeId!)([type.input(text, context)], context);
+  expect(written).toEqual(stored);
+  expect(type.output(routineById(loadId!)([written], context), context)).toBe(text);
+});
+
+test('any numeric compares correctly with the values of a narrow column', () => {
+  const { comparable } = sqlTypeOfColumn({ type: 'decimal', precision: 10, scale: 2 });
+  const texts = [
+    '-Infinity',
+    '1.1',
+    '1.19999999999999999999',
+    '1.2000',
+    '1.20000000000000000001',
+    '1e400',
+    'NaN',
+  ];
+  const orders = texts.map((text) =>
+    Math.sign(compareValues(comparable!(types.numeric.input(text, context)), 1.2)),
+  );
+  expect(orders).toEqual([-1, -1, -1, 0, 1, 1, 1]);
+});
+
+test('assignment refuses a string that is too long, except for its spaces', () => {
+  expect(types.varchar.applyModifier!('ab  ', 7, false)).toBe('ab ');
+  expect(() => types.varchar.applyModifier!('abcd', 7, false)).toThrow(
+    'too long for type character varying(3)',
+  );
+});

@@ -1,0 +1,172 @@
+/** How the columns of relational collections store SQL's types. */
+import { fromDouble, isArray, type Value } from '@themisdb/base';
+import { doubleDigits } from '@themisdb/protocol';
+import type { ColumnStorage, ColumnType, SqlType, StoredColumn } from '../contract.ts';
+import { sqlError, unsupported } from '../errors.ts';
+import {
+  comparableWithDoubles,
+  decimalFromExact,
+  decimalText,
+  decimalToNumber,
+  isSpecial,
+  parseDecimal,
+  type Decimal,
+} from './decimal.ts';
+import { shortestFloat4 } from './floats.ts';
+import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
+import { typeModifier } from './modifiers.ts';
+import { numericLimits } from './numeric.ts';
+import { types } from './registry.ts';
+
+type Conversion = (value: Value) => Value;
+type Conversions = Omit<ColumnStorage, `${string}Id`>;
+
+const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
+  bool: 'bool',
+  date: 'date',
+  timestamp: 'timestamp',
+  timestamptz: 'timestamp',
+  uuid: 'uuid',
+  bytea: 'bytes',
+  jsonb: 'json',
+  vector: 'array',
+  xid: 'int',
+};
+
+function notFinite(value: string): Error {
+  return unsupported(`storing ${value} in a column`, 'Store NULL instead, or use a text column.');
+}
+
+const storeFloat: Conversion = (value) => {
+  if (typeof value === 'string') throw notFinite(value);
+  return value;
+};
+
+/** Stores the shortest digits of a real, so that AQL and HTTP see 0.1 where SQL wrote 0.1. */
+const widenReal: Conversion = (value) =>
+  typeof value === 'string' ? value : fromDouble(shortestFloat4(Number(value)));
+const narrowReal: Conversion = (value) => fromDouble(Math.fround(Number(value)));
+
+function finiteDecimal(value: Value): Decimal {
+  if (isSpecial(value as Decimal)) throw notFinite(value as string);
+  return value as Decimal;
+}
+
+function numericConversions(typmod: number): Conversions {
+  const store: Conversion = (value) => decimalText(finiteDecimal(value));
+  const load: Conversion = (stored) => parseDecimal(String(stored as string));
+  const { precision, scale } = numericLimits(typmod);
+  // A decimal column without a precision drops trailing zeros, which SQL must keep.
+  if (typmod < 0 || scale < 0 || scale > precision)
+    return {
+      column: { type: 'string' },
+      isOrdered: false,
+      store: (value) => decimalText(value as Decimal),
+      load,
+    };
+  const column = { type: 'decimal', precision, scale } as const;
+  if (precision > doubleDigits) return { column, isOrdered: false, store, load };
+  return {
+    column,
+    isOrdered: true,
+    store: (value) => decimalToNumber(finiteDecimal(value)),
+    load: (stored) => decimalFromExact(stored as number, scale),
+    comparable: (value) => comparableWithDoubles(value as Decimal),
+  };
+}
+
+function each(convert: Conversion): Conversion {
+  return (items) =>
+    isArray(items) ? items.map((item) => (item === null ? null : convert(item))) : items;
+}
+
+function conversionsOf(type: SqlType, typmod: number): Conversions {
+  if (type.category === 'P' || type === types.unknown)
+    throw sqlError('42P16', `a column cannot have the pseudo-type ${type.displayName}`);
+  if (type.element !== undefined) {
+    const { store, load } = conversionsOf(type.element, typmod);
+    return {
+      column: { type: 'array' },
+      isOrdered: false,
+      ...(store && { store: each(store) }),
+      ...(load && { load: each(load) }),
+    };
+  }
+  switch (type) {
+    case types.numeric:
+      return numericConversions(typmod);
+    case types.float8:
+      return {
+        column: { type: 'float' },
+        isOrdered: true,
+        store: storeFloat,
+        comparable: type.sortKey!,
+      };
+    case types.float4:
+      return {
+        column: { type: 'float' },
+        isOrdered: true,
+        store: (value) => storeFloat(widenReal(value)),
+        load: narrowReal,
+        comparable: (value) => type.sortKey!(widenReal(value)),
+      };
+    case types.interval:
+      return {
+        column: { type: 'string' },
+        isOrdered: false,
+        store: (value) => isoIntervalText(value as Interval),
+        load: (stored) => parseInterval(stored as string),
+      };
+    case types.vector:
+      return {
+        column: { type: 'array' },
+        isOrdered: false,
+        store: each((item) => widenReal(narrowReal(item))),
+        load: each(narrowReal),
+      };
+    default:
+      return {
+        column: { type: plainColumns[type.name] ?? (type.category === 'N' ? 'int' : 'string') },
+        isOrdered: type.isComparable && type.sortKey === undefined,
+      };
+  }
+}
+
+/**
+ * The column that stores a type, and the conversions to and from it.
+ *
+ * @throws 42P16 for pseudo-types.
+ */
+export function columnStorage(type: SqlType, typmod: number): ColumnStorage {
+  const conversions = conversionsOf(type, typmod);
+  const id = (method: string): string => `${method} [${type.oid},${typmod}]`;
+  return {
+    ...conversions,
+    ...(conversions.store && { storeId: id('store') }),
+    ...(conversions.load && { loadId: id('load') }),
+    ...(conversions.comparable && { comparableId: id('comparable') }),
+  };
+}
+
+const columnTypes: Readonly<Record<StoredColumn['type'], SqlType>> = {
+  string: types.text,
+  int: types.int8,
+  float: types.float8,
+  decimal: types.numeric,
+  bool: types.bool,
+  timestamp: types.timestamptz,
+  date: types.date,
+  uuid: types.uuid,
+  bytes: types.bytea,
+  json: types.jsonb,
+  array: types.jsonb,
+  object: types.jsonb,
+};
+
+/** The SQL type of a column that was not declared in SQL. */
+export function sqlTypeOfColumn(column: StoredColumn): ColumnType {
+  const type = columnTypes[column.type];
+  const { precision, scale = 0 } = column;
+  const typmod = precision === undefined ? -1 : typeModifier(type, [precision, scale]);
+  return { ...columnStorage(type, typmod), column, type, typmod };
+}

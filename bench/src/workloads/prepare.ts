@@ -81,7 +81,7 @@ export function readFile(path: string): AsyncIterable<Uint8Array> {
   return createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Uint8Array>;
 }
 
-/** Waits until a collection's in-memory index is complete, and returns its size in bytes. */
+/** Waits until a collection's search index has no background work left, and returns its memory in bytes. */
 export async function untilIndexLoaded(
   { themis }: Pick<Context, 'themis'>,
   name: string,
@@ -89,8 +89,7 @@ export async function untilIndexLoaded(
   for (;;) {
     const { indexes } = await themis.client.collection(name).info();
     const inMemory = indexes.find((index) => index.inMemory !== undefined)?.inMemory;
-    if (inMemory === undefined || inMemory.state === 'over-memory')
-      throw new Error(`${name} has no index in memory`);
+    if (inMemory === undefined) throw new Error(`${name} has no text or vector index`);
     if (inMemory.state === 'ready' && inMemory.waiting === 0) return inMemory.bytes;
     await new Promise((resolve) => setTimeout(resolve, 200));
   }

@@ -3,7 +3,7 @@ import { definitions, searches, writeTexts } from '../definitions.ts';
 import { startTantivy, type Tantivy } from '../tantivy.ts';
 import type { Context, Result, Workload } from '../workload.ts';
 import { measure, runPair } from './queries.ts';
-import { readFile } from './prepare.ts';
+import { readFile, untilIndexLoaded } from './prepare.ts';
 
 export const w10: Workload = {
   name: 'W10',
@@ -70,9 +70,9 @@ async function prepare(context: Context, all: readonly string[]): Promise<Result
     return { workload: 'W10', system, what, value: perSecond, unit: 'rows/s' };
   };
   let begin = performance.now();
-  const { inMemory } = await texts.createIndex({ type: 'text', fields: ['text'] });
-  const memory = `${Math.round((inMemory?.bytes ?? 0) / 1e6)} MB`;
-  const results = [{ ...result('ThemisDB', begin, 'build the index'), note: memory }];
+  await texts.createIndex({ type: 'text', fields: ['text'] });
+  await untilIndexLoaded(context, 'texts');
+  const results = [result('ThemisDB', begin, 'build the index')];
   if (postgres === undefined) return results;
   const { pool } = postgres;
   await pool.query('CREATE TABLE loaded (doc jsonb)');

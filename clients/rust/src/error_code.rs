@@ -101,10 +101,10 @@ pub enum ErrorCode {
     /// A vector must be an array of finite numbers whose length is the dimension of the index.
     /// With the cosine metric, it must not be all zeros.
     InvalidVector,
-    /// An index is still being loaded into memory after startup, and the search gave up after ten
-    /// seconds. The details report the progress.
+    /// A text or vector index is being built on this replica, because the replica is new or the
+    /// index was damaged. A search waits for up to ten seconds. The details report the progress.
     IndexLoading,
-    /// An in-memory index does not fit into its memory budget and cannot serve searches.
+    /// The process has no memory left for the latest vectors of an index.
     IndexMemoryExceeded,
     /// The index does not exist.
     IndexNotFound,

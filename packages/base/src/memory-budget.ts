@@ -31,6 +31,13 @@ export class MemoryBudget {
     this.#holders.delete(holder);
   }
 
+  /** The part of the limit that no holder uses. It is negative while the limit is exceeded. */
+  get freeBytes(): number {
+    let free = this.bytesMax - (this.#deductedBytes?.() ?? 0);
+    for (const { bytes } of this.#holders) free -= bytes;
+    return free;
+  }
+
   /** The current allowance of `holder` in bytes. The holder must have joined the budget. */
   bytesFor(holder: MemoryHolder): number {
     const available = Math.max(0, this.bytesMax - (this.#deductedBytes?.() ?? 0));

@@ -643,7 +643,7 @@ export class Coordinator implements Store, ChangeFeed {
           onProgress?.(done, Math.max(done, this.#countOf(index.collectionId))),
         ),
       indexLoaded: async (index) => {
-        await Promise.all(this.#held.map((store) => store.context.inMemoryIndexes.loaded(index)));
+        await Promise.all(this.#held.map((store) => store.context.searchIndexes.loaded(index)));
       },
     });
   }

@@ -571,21 +571,19 @@ export interface IndexBody extends IndexSpecBody {
   readonly entries: number;
   /** The number of distinct keys divided by the number of entries. It is 1 if all keys are unique. */
   readonly selectivity: number;
-  /** The state of an in-memory index on the responding node. */
+  /** The state of a text index, a vector index or adjacency lists on the responding node. */
   readonly inMemory?: InMemoryIndexBody;
 }
 
 export interface InMemoryIndexBody {
-  /**
-   * Searches wait up to ten seconds while the index is `loading`, and fail with INDEX_MEMORY_EXCEEDED if
-   * it is `over-memory`.
-   */
-  readonly state: 'loading' | 'ready' | 'over-memory';
+  /** Searches wait up to ten seconds while the index is `loading`. */
+  readonly state: 'loading' | 'ready';
   readonly entities: number;
   /** The estimated number of entities once the index is fully loaded. */
   readonly expected: number;
-  /** Entities that are not indexed yet, which searches compare by brute force. */
+  /** Entities that are waiting to be indexed, written to disk or merged. Searches already find them. */
   readonly waiting: number;
+  /** The memory for the latest writes, without the cache that all indexes share. */
   readonly bytes: number;
 }
 

@@ -269,13 +269,13 @@ export const errorCatalog = {
     status: 503,
     retryable: true,
     meaning:
-      'An index is still being loaded into memory after startup, and the search gave up after ten seconds. The details report the progress.',
+      'A text or vector index is being built on this replica, because the replica is new or the index was damaged. A search waits for up to ten seconds. The details report the progress.',
   },
   INDEX_MEMORY_EXCEEDED: {
     kind: 'exhausted',
     status: 507,
     arango: 32,
-    meaning: 'An in-memory index does not fit into its memory budget and cannot serve searches.',
+    meaning: 'The process has no memory left for the latest vectors of an index.',
   },
   INDEX_NOT_FOUND: {
     kind: 'not-found',

@@ -25,7 +25,7 @@ export interface CollectionSize {
 export interface IndexSize {
   readonly name: string;
   readonly bytes: number;
-  /** Full-text and vector indexes are held in memory. */
+  /** The memory for the latest writes to a full-text or vector index. */
   readonly memory_bytes: number;
 }
 

@@ -1,7 +1,13 @@
 import type { Expression } from '@themisdb/aql';
 import { makeObject, type Value } from '@themisdb/base';
 import { indexKinds, type IndexScope, type PlannedIndexKind } from '@themisdb/models';
-import { valueAt } from '@themisdb/storage';
+import {
+  immediately,
+  valueAt,
+  type IndexInfo,
+  type Reads,
+  type SegmentIndex,
+} from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { TestDatabase } from './testing/test-database.ts';
 
@@ -34,20 +40,51 @@ const byLength: PlannedIndexKind = {
   },
 };
 
-/** An in-memory index for `SORT LENGTH(d.word) DESC LIMIT n`. */
+interface LengthSegment extends SegmentIndex {
+  /** The length of the word in each slot. */
+  lengths(): Reads<ArrayLike<number>>;
+}
+
+function segmentOf({ paths: [path] }: IndexInfo, lengths: LengthSegment['lengths']): LengthSegment {
+  return {
+    lengths,
+    search: (_, visible) => ({
+      *hits() {
+        yield Array.from(yield* lengths(), (score, slot) => ({ slot, score }))
+          .filter(({ slot }) => visible.has(slot))
+          .sort((a, b) => b.score - a.score || visible.compare(a.slot, b.slot));
+      },
+      score: (record) => lengthOf(record.read(path!)),
+    }),
+  };
+}
+
+/** A search index for `SORT LENGTH(d.word) DESC LIMIT n`. */
 const longest: PlannedIndexKind = {
   type: 'longest',
   define,
-  open({ paths: [path] }) {
-    const all: { slot: number; score: number }[] = [];
-    return {
-      bytes: 0,
-      put: (slot, record) => void all.push({ slot, score: lengthOf(record.read(path!)) }),
-      search: (_, visible) => ({
-        hits: () => [all.filter(({ slot }) => visible.has(slot)).sort((a, b) => b.score - a.score)],
-        score: (record) => lengthOf(record.read(path!)),
+  segments: {
+    version: 1,
+    create(index) {
+      const lengths: number[] = [];
+      return {
+        ...segmentOf(index, () => immediately(lengths)),
+        put: (_, record) => void lengths.push(lengthOf(record.read(index.paths[0]!))),
+        bytes: 0,
+      };
+    },
+    open: (index, blocks) =>
+      segmentOf(index, function* () {
+        return (yield* blocks.read(0, [0]))[0]!;
       }),
-    };
+    *write(_, sources, out) {
+      const lengths = new Uint8Array(out.count);
+      for (const { index, newSlots } of sources) {
+        const old = yield* (index as LengthSegment).lengths();
+        for (const [slot, to] of newSlots.entries()) if (to >= 0) lengths[to] = old[slot]!;
+      }
+      yield* out.put(0, 0, lengths);
+    },
   },
   planner: {
     forSort: ({ expression, descending }, scope) =>

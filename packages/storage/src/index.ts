@@ -4,7 +4,7 @@ export type * from './contract/id-source.ts';
 export type * from './contract/index-kind.ts';
 export type * from './contract/adjacency.ts';
 export { edgeUuid } from './index/memory/adjacency.ts';
-export type * from './contract/in-memory-index.ts';
+export * from './contract/search-index.ts';
 export type * from './contract/shard.ts';
 export type * from './contract/series.ts';
 export type * from './contract/store.ts';

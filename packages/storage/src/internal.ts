@@ -55,8 +55,8 @@ export {
 export { isFarAhead } from './format/timestamp.ts';
 export { ownerOfEntry } from './index/entries.ts';
 export { mergeEdges } from './index/memory/adjacency.ts';
-export { hitOrder } from './index/memory/hit-order.ts';
-export { type IndexReader, type EntityChange } from './index/memory/index-reader.ts';
+export { hitOrder } from './index/segments/hit-order.ts';
+export { type IndexReader, type EntityChange } from './index/segments/index-reader.ts';
 export { type KeyRange } from './index/range.ts';
 export { PartCollector } from './log/entries.ts';
 export { KeyFilters } from './mvcc/key-filter.ts';

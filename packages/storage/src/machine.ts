@@ -84,13 +84,13 @@ export class ShardMachine implements StateMachine {
   }
 
   async install(batches: AsyncIterable<readonly StateEntry[]>): Promise<void> {
-    const { engine, keys, views } = this.#context;
+    const { engine, keys, views, searchIndexes } = this.#context;
     assert(!this.#context.pipeline.isLeading, 'a leader does not take a snapshot');
     await this.#context.splits.suspend();
     views.freeze();
     const { gte, lt } = rangeOf(keys.prefix());
     await this.#checkpointer.suspendDuring(async () => {
-      await engine.write([{ type: 'deleteRange', gte, lt }]);
+      await engine.write([{ type: 'deleteRange', gte, lt }, ...searchIndexes.beforeInstall()]);
       for await (const batch of batches)
         await engine.write(
           batch.map(({ key, value }): KvOperation => ({ type: 'put', key, value })),
@@ -117,7 +117,7 @@ export class ShardMachine implements StateMachine {
       statistics,
       views,
       pipeline,
-      inMemoryIndexes,
+      searchIndexes,
       prepared,
     } = this.#context;
     const recovered = await recover(engine, keys);
@@ -138,7 +138,7 @@ export class ShardMachine implements StateMachine {
     const { index, timestamp } = applied;
     this.#context.catalogs.restart(applied.index, renumbered);
     views.replace(new ReadView(engine, { index, timestamp, catalog: renumbered }));
-    inMemoryIndexes.restart();
+    searchIndexes.restart();
     this.#context.splits.resume(recovered.hasDisowned);
     pipeline.restart(applied, recovered.membership);
     this.#changes.noteApplied(await lastChange(engine, keys));

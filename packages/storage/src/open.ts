@@ -19,9 +19,10 @@ import { defaultLimits, type StoreLimits } from './format/limits.ts';
 import { isWholeRing, wholeRing } from './format/owned-ranges.ts';
 import { HybridClock } from './format/timestamp.ts';
 import { EntryEncoder } from './index/entries.ts';
-import { InMemoryIndexes } from './index/memory/in-memory-indexes.ts';
-import { InMemoryReader } from './index/memory/in-memory-reader.ts';
-import type { IndexReader } from './index/memory/index-reader.ts';
+import { SearchIndexes } from './index/segments/search-indexes.ts';
+import { defaultSegmentLimits, type SegmentLimits } from './index/segments/limits.ts';
+import { ShardIndexReader } from './index/segments/shard-index-reader.ts';
+import type { IndexReader } from './index/segments/index-reader.ts';
 import { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { LocalLog } from './log/local-log.ts';
@@ -73,10 +74,10 @@ export interface OpenMachineOptions {
    */
   readonly pageCacheBytes?: number | MemoryBudget | undefined;
   /**
-   * The memory limit for in-memory indexes, or a budget shared with other stores. Indexes that do not
-   * fit are evicted, and searching them fails with INDEX_MEMORY_EXCEEDED. Default 4 GiB.
+   * The memory for search indexes and adjacency lists, or a budget shared with other stores. Default 4 GiB.
    */
   readonly indexMemoryBytes?: number | MemoryBudget | undefined;
+  readonly segmentLimits?: Partial<SegmentLimits> | undefined;
   /**
    * The memory for the keys against which open transactions are validated. A transaction that is older than the
    * retained keys fails with WRITE_CONFLICT. Default 400 MB.
@@ -126,6 +127,7 @@ export async function openMachine(
   const context = makeContext(options, { keys, recovered });
   const { prepared, pipeline } = context;
   await readPrepared(engine, keys, prepared);
+  await context.searchIndexes.open();
   const writer = new SchemaWriter(context);
   const count = (id: number): number => context.counters.get(id);
   const schema = new SchemaChanges({
@@ -136,7 +138,7 @@ export async function openMachine(
     commit: (step) => writer.commit(step),
     checkInsert: (collection, document) => checkInsert(context, collection, document),
     fillIndex: (index, onProgress) => buildIndex({ context, count }, index, onProgress),
-    indexLoaded: (index) => context.inMemoryIndexes.loaded(index),
+    indexLoaded: (index) => context.searchIndexes.loaded(index),
   });
   const every = {
     everyBytes: options.checkpointBytes ?? 64 * 1024 * 1024,
@@ -228,7 +230,7 @@ function makeContext(
       return whole.pipeline.submit(new TransactionProposal(whole, state));
     },
     indexKinds,
-    inMemoryIndexes: new InMemoryIndexes({
+    searchIndexes: new SearchIndexes({
       env,
       engine,
       keys,
@@ -236,6 +238,7 @@ function makeContext(
       counters,
       indexKinds,
       memory: budgetOf(options.indexMemoryBytes ?? 4 * 1024 ** 3),
+      limits: { ...defaultSegmentLimits, ...options.segmentLimits },
     }),
     encoderOf: (of) => {
       let encoder = encoders.get(of);
@@ -247,7 +250,7 @@ function makeContext(
   };
   const whole = context as StoreContext;
   context.shard = context.home = whole;
-  context.indexReader = new InMemoryReader(whole);
+  context.indexReader = new ShardIndexReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);
   context.splits = new ShardSplits(whole);

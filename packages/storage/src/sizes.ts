@@ -23,19 +23,17 @@ export async function sizeOfCollection(
   store: Store,
   collection: CollectionInfo,
 ): Promise<CollectionSize> {
-  const { engine, keys } = (store as ShardStore).context;
+  const { engine, keys, searchIndexes } = (store as ShardStore).context;
   const bytesOf = (of: Space, id: number): Promise<number> =>
     engine.approximateSize(rangeOf(keys.owned(of, id)));
   const { id, namespace, name, model } = collection;
   const indexes = [];
   for (const index of collection.indexes) {
     const { inMemory } = store.indexStatistics(index);
-    const memory_bytes =
-      inMemory === undefined || inMemory.state === 'over-memory' ? 0 : inMemory.bytes;
     indexes.push({
       name: index.name,
-      bytes: await bytesOf(space.index, index.id),
-      memory_bytes: Math.round(memory_bytes),
+      bytes: searchIndexes.diskBytes(index) ?? (await bytesOf(space.index, index.id)),
+      memory_bytes: Math.round(inMemory?.bytes ?? 0),
     });
   }
   const pointBytes = model === 'timeseries' ? await bytesOf(space.series, id) : 0;

@@ -196,11 +196,11 @@ export class ShardStore implements Store {
   }
 
   estimateSearch(index: IndexInfo, query: Value): number | undefined {
-    return this.context.inMemoryIndexes.estimate(index, query);
+    return this.context.searchIndexes.estimate(index, query);
   }
 
   indexStatistics(index: IndexInfo): IndexStatistics {
-    const inMemory = this.context.inMemoryIndexes.statistics(index);
+    const inMemory = this.context.searchIndexes.statistics(index);
     if (inMemory !== undefined) return { entries: inMemory.entities, selectivity: 1, inMemory };
     return this.context.statistics.of(index);
   }
@@ -237,7 +237,7 @@ export class ShardStore implements Store {
     await this.schema.idle();
     await this.#checkpointer.close();
     this.participant.close();
-    await this.context.inMemoryIndexes.close();
+    await this.context.searchIndexes.close();
     this.context.recentStates.clear();
     this.context.views.close();
     this.context.pages.close();

@@ -291,15 +291,15 @@ class InvalidVector(InvalidError):
 
 
 class IndexLoading(UnavailableError):
-    """An index is still being loaded into memory after startup, and the search gave up after ten
-    seconds. The details report the progress."""
+    """A text or vector index is being built on this replica, because the replica is new or the
+    index was damaged. A search waits for up to ten seconds. The details report the progress."""
 
     code = "INDEX_LOADING"
     retryable = True
 
 
 class IndexMemoryExceeded(ExhaustedError):
-    """An in-memory index does not fit into its memory budget and cannot serve searches."""
+    """The process has no memory left for the latest vectors of an index."""
 
     code = "INDEX_MEMORY_EXCEEDED"
 

@@ -37,7 +37,7 @@ export interface DistributedReaderDeps {
 }
 
 /**
- * Reads in-memory indexes, of which each shard has its own part. Hits are merged into one order and
+ * Reads search indexes, of which each shard has its own part. Hits are merged into one order and
  * statistics are summed, so scores do not depend on the number of shards.
  */
 export class DistributedReader implements IndexReader {
@@ -156,7 +156,7 @@ export class DistributedReader implements IndexReader {
   #emptyOf(index: IndexInfo): InMemoryIndex {
     let empty = this.#empty.get(index);
     if (empty === undefined)
-      this.#empty.set(index, (empty = this.#deps.indexKinds.of(index).open!(index)));
+      this.#empty.set(index, (empty = this.#deps.indexKinds.of(index).segments!.create(index)));
     return empty;
   }
 }

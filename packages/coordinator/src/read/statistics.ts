@@ -23,12 +23,10 @@ function inMemoryOver(
   parts: readonly InMemoryStatistics[],
   estimate: (here: number) => number,
 ): InMemoryStatistics {
-  const states = parts.map(({ state }) => state);
-  const state = (['over-memory', 'loading'] as const).find((each) => states.includes(each));
   const sumOf = (name: Exclude<keyof InMemoryStatistics, 'state'>): number =>
     estimate(parts.reduce((sum, part) => sum + part[name], 0));
   return {
-    state: state ?? 'ready',
+    state: parts.every(({ state }) => state === 'ready') ? 'ready' : 'loading',
     entities: sumOf('entities'),
     expected: sumOf('expected'),
     waiting: sumOf('waiting'),

@@ -10,6 +10,9 @@ const targetBytes = 16_384;
 const targetAt = 0;
 const rowsAt = targetBytes;
 const productsAt: number = rowsAt + rowsMax * 4;
+const loadedAt: number = blockBytes;
+/** Copying one row separately costs as much as copying this many bytes at once. */
+const separateRowBytes = 1024;
 
 type Compare = (
   target: number,
@@ -22,10 +25,14 @@ type Compare = (
 /**
  * The WebAssembly memory (at most 4 GiB) shared by all vector indexes of the process, and the kernel
  * that operates on it. The first block is scratch space for the current call. It holds the query vector,
- * the addresses of the stored vectors (rows) to compare it with, and the results.
+ * the addresses of the stored vectors (rows) to compare it with, and the results. The second block holds copies of
+ * the vectors of a segment on disk.
  */
 export class Arena {
-  readonly #memory = new WebAssembly.Memory({ initial: blockBytes / pageBytes, maximum: 65_536 });
+  readonly #memory = new WebAssembly.Memory({
+    initial: (2 * blockBytes) / pageBytes,
+    maximum: 65_536,
+  });
   readonly #compare: Compare;
   readonly #free: number[] = [];
   readonly #owners = new FinalizationRegistry<readonly number[]>((blocks) => {
@@ -69,6 +76,19 @@ export class Arena {
   setTarget(code: Int8Array): number {
     this.bytes.set(code, targetAt);
     return targetAt;
+  }
+
+  /** Copies some rows of a list (by default all) into the scratch space, and sets `rows` to their addresses. */
+  loadRows(codes: Int8Array, rowBytes: number, chosen: ArrayLike<number> | undefined): void {
+    const count = chosen?.length ?? codes.length / rowBytes;
+    const isSparse = chosen !== undefined && count * (rowBytes + separateRowBytes) < codes.length;
+    const { bytes, rows } = this;
+    if (!isSparse) bytes.set(codes, loadedAt);
+    for (let i = 0; i < count; i++) {
+      const at = (chosen === undefined ? i : chosen[i]!) * rowBytes;
+      rows[i] = loadedAt + at;
+      if (isSparse) bytes.set(codes.subarray(at, at + rowBytes), loadedAt + at);
+    }
   }
 
   /**

@@ -1,13 +1,9 @@
 import type { Prng } from '@themisdb/base';
 import { blockBytes, sharedArena, type Arena } from './arena.ts';
 import type { Metric } from './metric.ts';
+import { likelyScore, quantize, rowBytesOf, ScoreBounds, type Quantized } from './quantization.ts';
 
-/** A scalar-quantized vector: 8 bits per component, with a per-vector scale. */
-export interface Code {
-  readonly numbers: Int8Array;
-  readonly scale: number;
-  /** The squared norm of the quantized vector. */
-  readonly square: number;
+export interface Code extends Quantized {
   /** The original vector. `origin` is the offset that was subtracted from it before it was quantized. */
   readonly vector: readonly number[];
   readonly origin: readonly number[] | undefined;
@@ -20,14 +16,11 @@ export interface Target {
   readonly square: number;
 }
 
-const greatest = 127;
 /**
  * The origin (see `CodeTable.#origin`) is computed from this many initial vectors, and never changes
  * afterwards.
  */
 const originSamples = 127;
-/** The number of standard deviations of quantization error that the score bounds allow for. */
-const deviations = 5;
 
 /**
  * An append-only table of quantized vectors. Their scores are approximate and serve to find candidates;
@@ -39,13 +32,8 @@ export class CodeTable {
   isFull = false;
   readonly #dimension: number;
   readonly #metric: Metric;
-  /** The size of a row in bytes, which the kernel requires to be a multiple of 16. */
   readonly #rowBytes: number;
-  /**
-   * An upper bound on the squared length of a vector's quantization error, in units of the error
-   * variance of one component.
-   */
-  readonly #errorSquares: number;
+  readonly #bounds: ScoreBounds;
   #arena: Arena | undefined;
   readonly #blocks: number[] = [];
   #addresses = new Uint32Array(64);
@@ -63,8 +51,8 @@ export class CodeTable {
   constructor(dimension: number, metric: Metric) {
     this.#dimension = dimension;
     this.#metric = metric;
-    this.#rowBytes = Math.ceil(dimension / 16) * 16;
-    this.#errorSquares = (Math.sqrt(dimension) + deviations) ** 2;
+    this.#rowBytes = rowBytesOf(dimension);
+    this.#bounds = new ScoreBounds(dimension, metric);
   }
 
   get bytes(): number {
@@ -121,21 +109,20 @@ export class CodeTable {
   }
 
   encode(vector: readonly number[]): Code {
-    const numbers = new Int8Array(this.#rowBytes);
     const origin = this.#origin;
-    const moved = origin === undefined ? vector : vector.map((each, i) => each - origin[i]!);
-    let largest = 0;
-    for (const each of moved) largest = Math.max(largest, Math.abs(each));
-    if (largest === 0) return { numbers, scale: 0, square: 0, vector, origin };
-    let squares = 0;
-    for (let i = 0; i < moved.length; i++) {
-      const code = Math.round((moved[i]! / largest) * greatest);
-      numbers[i] = code;
-      squares += code * code;
-    }
-    // For cosine, vectors are normalized to length 1.
-    const scale = this.#metric.name === 'cosine' ? 1 / Math.sqrt(squares) : largest / greatest;
-    return { numbers, scale, square: squares * scale * scale, vector, origin };
+    const { numbers, scale, square } = quantize(vector, origin, this.#metric.name === 'cosine');
+    return { numbers, scale, square, vector, origin };
+  }
+
+  get origin(): readonly number[] | undefined {
+    return this.#origin;
+  }
+
+  /** Returns a stored vector as a view of the arena, which is valid until the arena grows. */
+  at(position: number): Quantized {
+    const address = this.#addresses[position]!;
+    const numbers = this.#arena!.bytes.subarray(address, address + this.#rowBytes);
+    return { numbers, scale: this.#scales[position]!, square: this.#squares[position]! };
   }
 
   /**
@@ -195,34 +182,16 @@ export class CodeTable {
     }
   }
 
-  /**
-   * Converts the approximate score of a stored vector to an upper bound on its exact score. Each
-   * component has a random error of up to half a quantization step, so the total error is roughly
-   * normally distributed. The bound depends only on these two vectors, so that one coarsely quantized
-   * vector does not loosen the bounds of the others.
-   */
-  upperBound({ scale, square }: Target, position: number, score: number): number {
-    const own = this.#scales[position]!;
-    if (this.#metric.isSimilarity) {
-      const variance = (scale * scale * this.#squares[position]! + own * own * square) / 12;
-      return score + deviations * Math.sqrt(variance);
-    }
-    // For a true difference d with quantization error e, the score is -(|d|² + 2 d·e + |e|²). Solve
-    // this for |d|.
-    const variance = (scale * scale + own * own) / 12;
-    const rest = -score - this.#errorSquares * variance;
-    // The two vectors may be identical. Return a bound above the best possible score of 0, so that the
-    // search reads all such candidates before it returns any of them.
-    if (rest <= 0) return Number.MIN_VALUE;
-    const margin = deviations * Math.sqrt(variance);
-    return -((Math.sqrt(margin * margin + rest) - margin) ** 2);
+  /** Converts the approximate score of a stored vector to an upper bound on its exact score. */
+  upperBound(target: Target, position: number, score: number): number {
+    return this.#bounds.upper(target, this.#scales[position]!, this.#squares[position]!, score);
   }
 
   /** Returns a likely lower bound of a vector's exact score: slightly less than its estimated score. */
   likelyScore(code: Code, position: number, bound: number): number {
     const scores = new Float64Array(1);
     this.compare(this.load(code), Int32Array.of(position), 1, scores);
-    return scores[0]! - (bound - scores[0]!) / 4;
+    return likelyScore(scores[0]!, bound);
   }
 
   #grow(): void {

@@ -6,6 +6,7 @@ import {
   type StoredRecord,
 } from '@themisdb/storage';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { hitsIn } from '../testing/segments.ts';
 import { MemoryVectors } from './memory-vectors.ts';
 import { metrics } from './metric.ts';
 
@@ -54,7 +55,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
     const query = objectFrom({ vector: target, options: objectFrom({ recall }) });
     const searching = index.search({ query, wanted }, visible as never);
     const found: number[] = [];
-    for (const hits of searching.hits()) {
+    for (const hits of hitsIn(searching)) {
       found.push(...hits.map(({ slot }) => slot));
       if (found.length >= wanted) break;
     }
@@ -103,7 +104,7 @@ describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity })
       const searching = index.search({ query: target, wanted: 10 }, among as never);
       const hits: SlotHit[] = [];
       // The scores are estimates, so keep reading until no later hit can be among the top ten.
-      for (const list of searching.hits()) {
+      for (const list of hitsIn(searching)) {
         hits.push(...list);
         if (hits.length >= 10 && hits.at(-1)!.score < hits[9]!.likely!) break;
       }

@@ -1,22 +1,29 @@
-import { isArray, isNumber, isObject, objectFrom } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type {
-  IndexInfo,
-  IndexSearch,
-  InMemoryIndex,
-  SearchRequest,
-  SlotHit,
-  SlotSet,
-  StoredRecord,
+import {
+  immediately,
+  type IndexInfo,
+  type IndexSearch,
+  type InMemoryIndex,
+  type Reads,
+  type SearchRequest,
+  type SlotHit,
+  type SlotSet,
+  type StoredRecord,
 } from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
 import { CodeTable, type Code } from './code-table.ts';
 import { Hnsw, type ScoredVector } from './hnsw.ts';
 import { metricOf, type Metric } from './metric.ts';
+import { rowBytesOf } from './quantization.ts';
 import { Ranking } from './ranking.ts';
 import { RecallTable } from './recall-table.ts';
-import { searchOptionsOf } from './search-options.ts';
-import { targetOf } from './vector-value.ts';
+import {
+  listLengthMax,
+  VectorList,
+  type VectorContents,
+  type VectorSource,
+} from './vector-list.ts';
+import { indexedVectorOf, vectorSearchOf, type VectorSearch } from './vector-search.ts';
 
 /** The cost model for choosing between an HNSW search and a brute-force scan. */
 export interface HnswCosts {
@@ -34,18 +41,16 @@ const visitsMax = 30_000;
 const visitsPerWidth = 32;
 /** The number of vector components that can be compared in about 2 ms. */
 const sliceNumbers = 8_000_000;
-/** The size of the first batch of hits if the query has no limit. */
-const wantedDefault = 100;
 /** Shared scratch space, which must be filled and read without yielding. */
 const batch = new Int32Array(rowsMax);
 const scores = new Float64Array(rowsMax);
 
 /**
- * A replica's in-memory vector index: quantized vectors and an HNSW graph over them. The graph is built
+ * A vector segment in memory: quantized vectors and an HNSW graph over them. The graph is built
  * in the background, and vectors that are not in it yet are scanned by brute force. If a query needs
  * more results than the graph search finds, all remaining vectors are scanned too.
  */
-export class MemoryVectors implements InMemoryIndex {
+export class MemoryVectors implements InMemoryIndex, VectorSource {
   /**
    * The number of vectors that may wait to be inserted into the HNSW graph. It is unlimited, because
    * searches can scan those vectors quickly enough, so writers never need to wait.
@@ -83,7 +88,7 @@ export class MemoryVectors implements InMemoryIndex {
   }
 
   put(slot: number, record: StoredRecord): void {
-    const vector = this.#vectorIn(record);
+    const vector = indexedVectorOf(record, this.#index);
     if (vector === undefined) return;
     const { count } = this.#codes;
     this.#codes.add(vector);
@@ -97,34 +102,31 @@ export class MemoryVectors implements InMemoryIndex {
     return this.waiting > 0 || (this.#graph.linked > 0 && this.#recalls.work());
   }
 
-  search({ query, wanted = wantedDefault }: SearchRequest, visible: SlotSet): IndexSearch {
-    const { vector, options } = isObject(query) ? query : objectFrom({ vector: query });
-    const { recall } = searchOptionsOf(options ?? objectFrom({}));
-    const target = targetOf(vector!, this.#index);
+  search(request: SearchRequest, visible: SlotSet): IndexSearch {
+    const search = vectorSearchOf(this.#index, request);
     if (this.#codes.isFull) throw this.#overMemory();
-    const code = this.#codes.encode(target);
-    const { measure, name } = this.#metric;
-    return {
-      isApproximate: true,
-      hits: () => this.#hits(code, { wanted, recall }, visible),
-      score: (record) => {
-        const stored = this.#vectorIn(record);
-        if (stored === undefined) return undefined;
-        const value = measure(stored, target);
-        return name === 'l2' ? -(value ** 2) : value;
-      },
-    };
+    const hits = (): Iterable<readonly SlotHit[]> =>
+      this.#hits(this.#codes.encode(search.target), search, visible);
+    return { isApproximate: true, hits, score: search.score };
   }
 
-  /**
-   * Extracts a record's vector. New records were validated by `check`, but older ones may hold anything
-   * until the index build rejects them.
-   */
-  #vectorIn(record: StoredRecord): readonly number[] | undefined {
-    const value = record.read(this.#index.paths[0]!);
-    if (!isArray(value) || value.length !== this.#index.params['dimension']) return undefined;
-    if (value.every((each) => typeof each === 'number')) return value;
-    return value.every(isNumber) ? value.map(Number) : undefined;
+  contents(): Reads<VectorContents> {
+    if (this.#codes.isFull) throw this.#overMemory();
+    const { count, origin } = this.#codes;
+    const rowBytes = rowBytesOf(Number(this.#index.params['dimension']));
+    const lists: VectorContents['lists'] = () => {
+      let position = 0;
+      return () => {
+        const list = VectorList.withLength(
+          Math.min(count - position, listLengthMax(rowBytes)),
+          rowBytes,
+        );
+        for (let row = 0; row < list.length; row++, position++)
+          list.set(row, this.#codes.at(position), this.#slots[position]!);
+        return immediately(list.length > 0 ? list : undefined);
+      };
+    };
+    return immediately({ count, origin, lists });
   }
 
   /**
@@ -133,7 +135,7 @@ export class MemoryVectors implements InMemoryIndex {
    */
   *#hits(
     code: Code,
-    { wanted, recall }: { readonly wanted: number; readonly recall: number },
+    { wanted, recall, firstHits: first }: VectorSearch,
     visible: SlotSet,
   ): Generator<readonly SlotHit[], void> {
     const isVisible = (position: number): boolean => visible.has(this.#slots[position]!);
@@ -141,11 +143,8 @@ export class MemoryVectors implements InMemoryIndex {
       found.map(({ position, score }, i) => ({
         slot: this.#slots[position]!,
         score,
-        ...(i === wanted - 1 && { likely: this.#codes.likelyScore(code, position, score) }),
+        likely: i < wanted ? this.#codes.likelyScore(code, position, score) : undefined,
       }));
-    // Fetch more results than wanted. Scores are approximate, so the caller must read a few more hits
-    // to be sure of the order of the best ones.
-    const first = wanted + 10 + (wanted >> 1);
     const given = new Set<number>();
     const isWanted = (position: number): boolean =>
       isVisible(position) && (given.size === 0 || !given.has(position));

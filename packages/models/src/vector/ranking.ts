@@ -1,56 +1,60 @@
 import type { ScoredVector } from './hnsw.ts';
+import { ScoreHeap } from './score-heap.ts';
 
 /** The factor by which each batch is longer than the previous one. */
 const growth = 4;
+
+export interface RankedVector extends ScoredVector {
+  /** See `SlotHit.likely`. */
+  readonly likely: number;
+}
 
 /**
  * Returns scored vectors best first, in growing batches, so that reading the top ten does not sort a
  * million.
  */
 export class Ranking {
-  #positions = new Int32Array(64);
-  #scores = new Float64Array(64);
-  #count = 0;
+  /** The number of vectors that have not been taken yet. */
+  left = 0;
+  /** Three cells for each vector: its position, its score and its likely score. */
+  #cells = new Float64Array(3 * 256);
 
-  add(position: number, score: number): void {
-    if (this.#count === this.#positions.length) this.#grow();
-    this.#positions[this.#count] = position;
-    this.#scores[this.#count++] = score;
+  add(position: number, score: number, likely: number = score): void {
+    const at = 3 * this.left++;
+    if (at === this.#cells.length) this.#grow();
+    this.#cells[at] = position;
+    this.#cells[at + 1] = score;
+    this.#cells[at + 2] = likely;
   }
 
-  *lists(first: number): Generator<readonly ScoredVector[], void> {
-    let given: number | undefined;
-    let left = this.#count;
-    for (let size = Math.max(1, first); left > 0; size *= growth) {
-      const best = this.#bestAfter(given, size);
-      left -= best.length;
-      given = best.at(-1);
-      yield best.map((at) => ({ position: this.#positions[at]!, score: this.#scores[at]! }));
-    }
+  *lists(first: number): Generator<readonly RankedVector[], void> {
+    for (let size = Math.max(1, first); this.left > 0; size *= growth) yield this.take(size);
   }
 
-  /** Returns the indexes of the next best entries after those already returned. */
-  #bestAfter(given: number | undefined, size: number): number[] {
-    const order = (a: number, b: number): number => this.#scores[b]! - this.#scores[a]! || a - b;
-    let best: number[] = [];
-    let worst = -Infinity;
-    for (let at = 0; at < this.#count; at++) {
-      if (this.#scores[at]! < worst) continue;
-      if (given !== undefined && order(given, at) >= 0) continue;
-      best.push(at);
-      if (best.length < 2 * size) continue;
-      best = best.sort(order).slice(0, size);
-      worst = this.#scores[best.at(-1)!]!;
+  /** Removes the best vectors, and returns them best first. */
+  take(size: number): RankedVector[] {
+    const cells = this.#cells;
+    const heap = new ScoreHeap();
+    for (let i = 0, worst = -Infinity; i < this.left; i++) {
+      if (cells[3 * i + 1]! <= worst && heap.size === size) continue;
+      heap.push(i, cells[3 * i + 1]!);
+      if (heap.size > size) heap.pop();
+      worst = heap.lowest;
     }
-    return best.sort(order).slice(0, size);
+    const taken = Int32Array.from({ length: heap.size }, () => heap.pop()).reverse();
+    const best = Array.from(taken, (i) => ({
+      position: cells[3 * i]!,
+      score: cells[3 * i + 1]!,
+      likely: cells[3 * i + 2]!,
+    }));
+    for (const i of taken.sort().reverse())
+      cells.copyWithin(3 * i, 3 * --this.left, 3 * this.left + 3);
+    return best;
   }
 
   #grow(): void {
-    const positions = new Int32Array(this.#positions.length * 4);
-    positions.set(this.#positions);
-    this.#positions = positions;
-    const scores = new Float64Array(this.#scores.length * 4);
-    scores.set(this.#scores);
-    this.#scores = scores;
+    const cells = new Float64Array(this.#cells.length * 4);
+    cells.set(this.#cells);
+    this.#cells = cells;
   }
 }

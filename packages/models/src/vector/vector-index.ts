@@ -2,11 +2,13 @@ import { objectFrom } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { parseAttributePath, valueAt, type IndexKind } from '@themisdb/storage';
 import { MemoryVectors } from './memory-vectors.ts';
-import { metrics } from './metric.ts';
+import { metricOf, metrics } from './metric.ts';
+import { StoredVectors } from './stored-vectors.ts';
 import { vectorIn } from './vector-value.ts';
+import { VectorWriter, type VectorInput } from './write-vectors.ts';
 
 const dimensionMax = 16_384;
-/** ArangoDB's settings for its IVF index, which do not apply to HNSW. */
+/** ArangoDB's settings for its IVF index, which this index chooses automatically. */
 const ivfSettings = ['nLists', 'defaultNProbe', 'trainingIterations', 'factory'];
 
 /**
@@ -38,7 +40,18 @@ export const vectorIndex: IndexKind = {
     return { fields, ...plain, params: objectFrom({ dimension: dimension!, metric }) };
   },
   check: (index) => (document) => void vectorIn(valueAt(document, index.paths[0]!.steps), index),
-  open: (index) => new MemoryVectors(index),
+  segments: {
+    version: 1,
+    create: (index) => new MemoryVectors(index),
+    open: (index, blocks) => new StoredVectors(index, blocks),
+    *write(index, sources, out) {
+      const inputs: VectorInput[] = [];
+      for (const { index: source, newSlots } of sources)
+        inputs.push({ ...(yield* (source as MemoryVectors | StoredVectors).contents()), newSlots });
+      const dimension = Number(index.params['dimension']);
+      yield* new VectorWriter(inputs, out, { dimension, metric: metricOf(index) }).write();
+    },
+  },
 };
 
 function refuse(why: string): never {

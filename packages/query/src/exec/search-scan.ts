@@ -31,7 +31,7 @@ export interface SearchScanDeps {
 const rejectedPerRowMax = 10;
 const hitsMin = 50;
 
-/** Streams records from an in-memory index, best first, until the filters and the following LIMIT are satisfied. */
+/** Streams records from a search index, best first, until the filters and the following LIMIT are satisfied. */
 export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   const { collection, query, wanted, where, rest, within } = deps;
   return {

@@ -164,7 +164,7 @@ export interface KindAccess extends IndexPlan {
   readonly index: IndexInfo;
 }
 
-/** The hits of an in-memory index, best first. The filters are still rechecked. */
+/** The hits of a search index, best first. The filters are still rechecked. */
 export interface SearchAccess {
   readonly type: 'search';
   readonly index: IndexInfo;

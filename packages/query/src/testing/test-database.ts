@@ -37,7 +37,9 @@ export class TestDatabase {
     const env = makeSimEnv(1);
     await env.run(async () => {
       const wal = await openWal(env, { directory: 'wal' });
-      const options = { env, engine: makeMemoryEngine(), wal, indexKinds };
+      // Text and vector indexes then have segments on disk as well as in memory.
+      const segmentLimits = { memoryEntities: 24 };
+      const options = { env, engine: makeMemoryEngine(), wal, indexKinds, segmentLimits };
       const several = shards === 1 ? undefined : await openLocalShards(options, shards);
       const store = several?.store ?? (await openStore(options));
       const engine = makeQueryEngine({

@@ -152,7 +152,7 @@ export function bestFirst(hits: readonly Hit[]): Hit[] {
   return hits.toSorted((a, b) => b.score - a.score);
 }
 
-/** Returns all hits from an in-memory index. */
+/** Returns all hits from a search index. */
 export async function hitsOf(
   { t, collection, index }: Searched,
   query: Value,

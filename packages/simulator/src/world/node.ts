@@ -7,7 +7,7 @@ import { type Shard } from '@themisdb/storage';
 import { openWal, type WalRecord } from '@themisdb/wal';
 import type { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
-import { indexKinds } from './index-kinds.ts';
+import { indexKinds, segmentLimits } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
 import { SlowEngine } from './slow-engine.ts';
@@ -218,6 +218,7 @@ export class SimNode {
           checkpointBytes: settings.checkpointKb * 1024,
           partBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
           indexKinds,
+          segmentLimits,
           initialRanges:
             members.length > 0 || shards.length === 1
               ? equalArcs(shards.length).rangesOf(shard)

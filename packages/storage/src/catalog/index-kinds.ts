@@ -33,8 +33,8 @@ export class IndexKinds {
     return this.#byType.get(type)?.check !== undefined;
   }
 
-  isInMemory({ type }: Pick<IndexInfo, 'type'>): boolean {
-    return this.#byType.get(type)?.open !== undefined;
+  isSearched({ type }: Pick<IndexInfo, 'type'>): boolean {
+    return this.#byType.get(type)?.segments !== undefined;
   }
 
   /** Returns the kind of an existing index. @throws NOT_IMPLEMENTED if a newer version created it. */

@@ -54,7 +54,7 @@ export interface SchemaChangesDeps {
   checkInsert(collection: CollectionInfo, document: ValueObject): void;
   /** Writes the entries of a new index for the existing records. */
   fillIndex(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void>;
-  /** Resolves when a new in-memory index can be searched. @throws INDEX_MEMORY_EXCEEDED */
+  /** Resolves when a new search index can be searched. @throws DISK_FULL */
   indexLoaded(index: IndexInfo): Promise<void>;
 }
 
@@ -258,7 +258,7 @@ export class SchemaChanges {
 
   async #fill(index: IndexInfo, onProgress: IndexProgress | undefined): Promise<void> {
     const { indexKinds } = this.#deps;
-    if (indexKinds.checks(index) || !indexKinds.isInMemory(index))
+    if (indexKinds.checks(index) || !indexKinds.isSearched(index))
       await this.#deps.fillIndex(index, onProgress);
     await this.#deps.indexLoaded(index);
   }

@@ -261,22 +261,19 @@ export interface IndexStatistics {
    */
   readonly entries: number;
   readonly selectivity: number;
-  /** The status of an in-memory index on this replica. */
+  /** The status of a search index or of adjacency lists on this replica. */
   readonly inMemory?: InMemoryStatistics | undefined;
 }
 
 export interface InMemoryStatistics {
-  /**
-   * Searches wait while the index is `loading`, and fail with INDEX_MEMORY_EXCEEDED if it is
-   * `over-memory`.
-   */
-  readonly state: 'loading' | 'ready' | 'over-memory';
+  /** Searches wait while the index is `loading`. */
+  readonly state: 'loading' | 'ready';
   readonly entities: number;
   /** The approximate number of entities once loading completes. */
   readonly expected: number;
-  /** Entities that are not indexed yet, and are searched by a slower method until they are. */
+  /** Entities that are waiting to be indexed, sealed or merged. Searches already find them. */
   readonly waiting: number;
-  /** The approximate memory use or, if `over-memory`, the memory that the index would need. */
+  /** The approximate memory use, without the node's cache of blocks. */
   readonly bytes: number;
 }
 

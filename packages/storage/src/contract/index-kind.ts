@@ -1,6 +1,6 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexInfo, IndexSpec } from './catalog.ts';
-import type { InMemoryIndex } from './in-memory-index.ts';
+import type { SegmentKind } from './search-index.ts';
 
 /**
  * One kind of index, selected by `type` in a declaration. The available kinds are passed to
@@ -13,8 +13,8 @@ import type { InMemoryIndex } from './in-memory-index.ts';
  * entity. The kind only maps a document to its tuples. Storage handles transactional maintenance,
  * uniqueness, stored values, online builds and `verify`. Only the kind knows what a range of tuples
  * means, so callers of `scanIndex` must check the index's `type` first; see `isPersistent`.
- * - An **in-memory index** (`open`) is a structure that each replica builds for itself, and is read by
- * `Transaction.search`; see `InMemoryIndex`.
+ * - A **search index** (`segments`) is a structure that each replica builds for itself, and is read by
+ * `Transaction.search`; see `SegmentKind`.
  *
  * An index of a kind that this build does not know is never read. Its collection rejects writes, which
  * would leave the index stale, until the index is dropped.
@@ -39,8 +39,7 @@ export interface IndexKind {
    * loop between the steps.
    */
   precompute?(index: IndexInfo): (document: Value) => Iterable<void> | undefined;
-  /** Creates an empty in-memory index. */
-  open?(index: IndexInfo): InMemoryIndex;
+  readonly segments?: SegmentKind;
   /**
    * Returns a pure function that is called before each write, and throws if the index cannot hold the
    * document. Defining it slows down bulk imports.

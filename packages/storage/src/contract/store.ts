@@ -137,7 +137,7 @@ export interface Store {
   indexStatistics(index: IndexInfo): IndexStatistics;
   /** The last saved progress of an index in state `building`. Absent if the store does not save it. */
   indexBuildProgress?(index: IndexInfo): Promise<IndexBuildProgress>;
-  /** Estimates the number of hits in an in-memory index. Returns undefined if there is no estimate. */
+  /** Estimates the number of hits in a search index. Returns undefined if there is no estimate. */
   estimateSearch(index: IndexInfo, query: Value): number | undefined;
 
   findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;

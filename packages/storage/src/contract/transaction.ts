@@ -3,7 +3,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
-import type { SearchHit, SearchRequest } from './in-memory-index.ts';
+import type { SearchHit, SearchRequest } from './search-index.ts';
 import type {
   PointRange,
   Points,
@@ -250,7 +250,7 @@ export interface Transaction {
    */
   edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;
   /**
-   * Searches an in-memory index, best hits first, including the transaction's own writes. Yields empty
+   * Searches a search index, best hits first, including the transaction's own writes. Yields empty
    * batches while the search or index load is in progress, so that the caller can check deadlines. Not
    * for `asOf` transactions.
    */
@@ -260,7 +260,7 @@ export interface Transaction {
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]>;
   /**
-   * Computes `InMemoryIndex.measure` over the snapshot and the transaction's own writes. Yields
+   * Computes `SegmentIndex.measure` over the snapshot and the transaction's own writes. Yields
    * periodically, like `search`.
    */
   measure(

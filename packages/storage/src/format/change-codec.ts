@@ -124,6 +124,20 @@ function changesStart(bytes: Uint8Array): number {
   return hasExtras ? headerBytes + getU32(bytes, headerBytes + 1) : headerBytes;
 }
 
+/**
+ * Calls `visit` for each change of one entity, with the offset of its uuid and its previous version, which is rounded
+ * to a number and is 0 for an insert. It is cheaper than `decodeChanges`.
+ */
+export function eachEntityChange(
+  bytes: Uint8Array,
+  visit: (collectionId: number, uuidAt: number, previous: number) => void,
+): void {
+  for (let at = changesStart(bytes); at < bytes.length; at += changeBytes) {
+    if (bytes[at]! > operations.indexOf('remove') + 1) continue;
+    visit(getU32(bytes, at + 1), at + 5, getU32(bytes, at + 21) * 2 ** 32 + getU32(bytes, at + 25));
+  }
+}
+
 export function changeCount(bytes: Uint8Array): number {
   const count = (bytes.length - changesStart(bytes)) / changeBytes;
   assert(Number.isInteger(count) && count >= 0, 'a change takes 29 bytes');

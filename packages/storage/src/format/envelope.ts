@@ -78,6 +78,11 @@ export function timestampOf(envelope: Uint8Array, at = 0): Timestamp {
   return getU64(envelope, at + 6);
 }
 
+/** Returns the envelope's version rounded to a number, which preserves the order of versions but may merge them. */
+export function roundedVersionOf(envelope: Uint8Array): number {
+  return getU32(envelope, 6) * 2 ** 32 + getU32(envelope, 10);
+}
+
 /** The stored checksum of the envelope that starts at `at`. */
 export function checksumOf(envelope: Uint8Array, at: number): number {
   return getU32(envelope, at + 2);

@@ -38,7 +38,8 @@ import type { Timestamp } from '../contract/transaction.ts';
  * If a collection has a shard key, its value determines the upper half of an entity's token. The same holds
  * for a claim whose values include the shard key.
  *
- * The spaces text, vector and digest are reserved.
+ * The spaces text, vector and digest are reserved. Shard numbers from 2^31 on hold data that is local to a replica
+ * (`index/segments/local-keys.ts`).
  */
 export const space = {
   meta: 1,

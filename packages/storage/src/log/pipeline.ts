@@ -1,4 +1,5 @@
 import { assert, hasCode, type Env, type Log } from '@themisdb/base';
+import type { KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
@@ -394,7 +395,7 @@ export class CommitPipeline implements Proposer {
 
   /** Applies entries up to the first change of ownership, and returns the remaining ones. */
   async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<readonly LogEntry[]> {
-    const { views, engine, inMemoryIndexes, collectionVersions, catalogs, splits } = this.#context;
+    const { views, engine, searchIndexes, collectionVersions, catalogs, splits } = this.#context;
     let count = 0;
     while (count < entries.length && step.ownership === undefined)
       step.add(entries[count++]!, this.#proposals, this.#parts);
@@ -403,16 +404,19 @@ export class CommitPipeline implements Proposer {
     const { ownership } = step;
     const owned = ownedIn(this.#context, views.current.catalog);
     if (ownership !== undefined) await splits.beforeOwnership(ownership);
-    views.freeze();
-    await this.#write(step);
-    splits.note(step.operations);
+    const throttle = searchIndexes.throttle();
+    if (throttle !== undefined) await throttle;
     const { index, timestamp } = step.applied;
-    inMemoryIndexes.note(step.operations, index);
+    const indexed = searchIndexes.journal(step.operations, index, step.catalog);
+    views.freeze();
+    await this.#write(indexed);
+    splits.note(step.operations);
+    searchIndexes.note(indexed, index);
     collectionVersions.note(step.operations, index);
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));
     if (ownership !== undefined) splits.afterOwnership(ownership, owned);
-    inMemoryIndexes.follow();
+    searchIndexes.follow();
     this.#recordStates(step);
     this.#applied = step.applied;
     if (step.membership !== undefined) this.membership = step.membership;
@@ -431,7 +435,7 @@ export class CommitPipeline implements Proposer {
    * store closes, and new commits are rejected in the meantime. Any other error is fatal. In both cases,
    * reopening the store replays the log.
    */
-  async #write({ operations }: ApplyStep): Promise<void> {
+  async #write({ operations }: { readonly operations: KvBatch }): Promise<void> {
     for (;;) {
       try {
         await this.#context.engine.write(operations);

@@ -155,6 +155,11 @@ export class ReadViews {
     return this.#older[0]?.index ?? this.#current.index;
   }
 
+  /** Whether an earlier view with a log index in [from, to) is still held. */
+  isHeldBetween(from: number, to: number): boolean {
+    return this.#older.some(({ isHeld, index }) => isHeld && from <= index && index < to);
+  }
+
   /**
    * Releases an unused engine snapshot. The shards of a node share the engine, so the snapshot of an idle
    * shard would keep the deleted data of all others from being compacted.

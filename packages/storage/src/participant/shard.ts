@@ -3,7 +3,7 @@ import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { SearchRequest } from '../contract/in-memory-index.ts';
+import type { SearchRequest } from '../contract/search-index.ts';
 import type { BackfillRequest, IndexedBatch, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';

@@ -69,7 +69,7 @@ const rememberedMax = 2_000_000;
 const idleMsMax = 300_000;
 const prepareWaitMsMax = 2000;
 /** With more entities in text and vector indexes, searches would time out while the new shard loads them. */
-const inMemoryEntitiesMax = 200_000;
+const searchedEntitiesMax = 200_000;
 
 /**
  * One replica's part in splitting a shard in place. `InPlaceSplit` in `@themisdb/coordinator` describes the
@@ -211,8 +211,8 @@ export class ShardSplits {
       return 'the target holds the copy of another split';
     const searched = views.current.catalog
       .all()
-      .filter(({ indexes }) => indexes.some((index) => indexKinds.isInMemory(index)));
-    if (searched.reduce((sum, { id }) => sum + counters.get(id), 0) > inMemoryEntitiesMax)
+      .filter(({ indexes }) => indexes.some((index) => indexKinds.isSearched(index)));
+    if (searched.reduce((sum, { id }) => sum + counters.get(id), 0) > searchedEntitiesMax)
       return 'the shard has large text or vector indexes';
     return undefined;
   }

@@ -4,7 +4,7 @@ import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { SearchRequest } from '../contract/in-memory-index.ts';
+import type { SearchRequest } from '../contract/search-index.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeCount, encodeCount } from '../format/counters.ts';
@@ -18,7 +18,7 @@ import {
   uuidOffsetInRecordKey,
 } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
-import type { EntityChange } from '../index/memory/index-reader.ts';
+import type { EntityChange } from '../index/segments/index-reader.ts';
 import { pagedScan, type PagedBatch } from '../mvcc/paged-scan.ts';
 import { mergeScan } from '../transaction/merge-scan.ts';
 import type { ParticipantContext } from './context.ts';

@@ -1,14 +1,14 @@
 import { assert, makeObject, type Value } from '@themisdb/base';
 import { expect } from 'vitest';
 import { valueAt } from '../format/codec/path-reader.ts';
-import type { CollectionInfo } from '../contract/catalog.ts';
+import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
-import type { InMemoryIndex } from '../contract/in-memory-index.ts';
+import { immediately, type Reads, type SegmentIndex } from '../contract/search-index.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf } from './test-store.ts';
 
 /**
- * A complete example of an in-memory index, which ranks entities by the distance of a number from the
+ * A complete example of a search index, which ranks entities by the distance of a number from the
  * query.
  */
 export const nearIndex: IndexKind = {
@@ -21,38 +21,34 @@ export const nearIndex: IndexKind = {
     storedValues: [],
     params: makeObject(),
   }),
-  open: ({ paths }): InMemoryIndex => {
-    const numbers: Value[] = [];
-    const score = (value: Value, query: Value): number | undefined =>
-      typeof value === 'number' ? -Math.abs(value - Number(query)) : undefined;
-    return {
-      put(slot, record) {
-        assert(slot === numbers.length, 'slots rise by one');
-        numbers.push(record.read(paths[0]!));
-      },
-      search: ({ query }, visible) => {
-        // Searches for odd numbers use approximate scores, rounded up to tens.
-        const unit = Number(query) % 2 === 1 ? 10 : 1;
-        return {
-          isApproximate: unit > 1,
-          *hits() {
-            const found = numbers.flatMap((value, slot) => {
-              const its = visible.has(slot) ? score(value, query) : undefined;
-              return its === undefined ? [] : [{ slot, score: Math.ceil(its / unit) * unit + 0 }];
-            });
-            found.sort((a, b) => b.score - a.score);
-            for (let at = 0; at < found.length; at += 3) yield found.slice(at, at + 3);
-          },
-          score: (record) => score(record.read(paths[0]!), query),
-        };
-      },
-      *measure(_, visible) {
-        yield;
-        return sumOf(numbers.filter((_, slot) => visible.has(slot)));
-      },
-      measureOf: (_, record) => sumOf([record.read(paths[0]!)]),
-      bytes: 0,
-    };
+  segments: {
+    version: 1,
+    create(index) {
+      const numbers: Value[] = [];
+      return {
+        ...nearSegment(index, () => immediately(numbers)),
+        put(slot, record) {
+          assert(slot === numbers.length, 'slots rise by one');
+          numbers.push(record.read(index.paths[0]!));
+        },
+        measureOf: (_, record) => sumOf([record.read(index.paths[0]!)]),
+        bytes: 0,
+      };
+    },
+    open: (index, blocks) =>
+      nearSegment(index, function* () {
+        const [numbers] = yield* blocks.cached(0, [0], ({ buffer }) => new Float64Array(buffer));
+        return Array.from(numbers!, (each) => (Number.isNaN(each) ? null : each));
+      }),
+    *write(_, sources, out) {
+      const numbers = new Float64Array(out.count);
+      for (const { index, newSlots } of sources)
+        for (const [slot, value] of (yield* (index as NearSegment).numbers()).entries())
+          if (newSlots[slot]! >= 0)
+            numbers[newSlots[slot]!] = typeof value === 'number' ? value : NaN;
+      yield;
+      yield* out.put(0, 0, new Uint8Array(numbers.buffer));
+    },
   },
   check:
     ({ paths }) =>
@@ -60,6 +56,38 @@ export const nearIndex: IndexKind = {
       if (valueAt(document, paths[0]!.steps) === 'bad') throw new Error('refused');
     },
 };
+
+interface NearSegment extends SegmentIndex {
+  numbers(): Reads<readonly Value[]>;
+}
+
+function nearSegment({ paths }: IndexInfo, numbers: NearSegment['numbers']): NearSegment {
+  const score = (value: Value, query: Value): number | undefined =>
+    typeof value === 'number' ? -Math.abs(value - Number(query)) : undefined;
+  return {
+    numbers,
+    search: ({ query }, visible) => {
+      // Searches for odd numbers use approximate scores, rounded up to tens.
+      const unit = Number(query) % 2 === 1 ? 10 : 1;
+      return {
+        isApproximate: unit > 1,
+        *hits() {
+          const found = (yield* numbers()).flatMap((value, slot) => {
+            const its = visible.has(slot) ? score(value, query) : undefined;
+            return its === undefined ? [] : [{ slot, score: Math.ceil(its / unit) * unit + 0 }];
+          });
+          found.sort((a, b) => b.score - a.score || visible.compare(a.slot, b.slot));
+          for (let at = 0; at < found.length; at += 3) yield found.slice(at, at + 3);
+        },
+        score: (record) => score(record.read(paths[0]!), query),
+      };
+    },
+    *measure(_, visible) {
+      yield;
+      return sumOf((yield* numbers()).filter((_, slot) => visible.has(slot)));
+    },
+  };
+}
 
 interface Hit {
   readonly uuid: string;
@@ -80,7 +108,7 @@ export async function mustAgree(
 ): Promise<void> {
   const index = t.catalog.byId(collection.id)!.indexes[0]!;
   const hits: Hit[] = [];
-  for await (const batch of t.search(collection, index, { query }))
+  for await (const batch of t.search(collection, index, { query, wanted: query % 5 }))
     for (const { record, score } of batch) hits.push({ uuid: record.uuid, score });
   const records = await allOf(t.scan(collection));
   const numbers = records.map((record) => record.read({ steps: ['n'] }));

@@ -13,8 +13,8 @@ import type { KeySpace } from '../format/keys.ts';
 import type { StoreLimits } from '../format/limits.ts';
 import type { HybridClock } from '../format/timestamp.ts';
 import type { EntryEncoder } from '../index/entries.ts';
-import type { InMemoryIndexes } from '../index/memory/in-memory-indexes.ts';
-import type { IndexReader } from '../index/memory/index-reader.ts';
+import type { SearchIndexes } from '../index/segments/search-indexes.ts';
+import type { IndexReader } from '../index/segments/index-reader.ts';
 import type { IndexStatisticsCache } from '../index/statistics.ts';
 import type { CollectionVersions } from '../mvcc/collection-versions.ts';
 import type { KeyFilters } from '../mvcc/key-filter.ts';
@@ -91,7 +91,7 @@ export interface ShardContext extends Omit<TransactionContext, keyof ShardState>
   /** The number of conflicts detected so far, for `stats()`. */
   conflicts: number;
   readonly indexKinds: IndexKinds;
-  readonly inMemoryIndexes: InMemoryIndexes;
+  readonly searchIndexes: SearchIndexes;
   /** The locks held by transactions that are prepared on this shard. */
   readonly prepared: {
     readonly isEmpty: boolean;

@@ -1,13 +1,13 @@
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { EntityChange } from '../index/memory/index-reader.ts';
-import type { SearchHit, SearchRequest } from '../contract/in-memory-index.ts';
+import type { EntityChange } from '../index/segments/index-reader.ts';
+import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 
 /**
- * Searches an in-memory index over the snapshot and the transaction's own writes. A serializable
+ * Searches an index over the snapshot and the transaction's own writes. A serializable
  * transaction adds the whole collection to its read set.
  */
 export async function* searchIndex(

@@ -5,7 +5,7 @@ import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
-import type { SearchHit, SearchRequest } from '../contract/in-memory-index.ts';
+import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import type {
   PointRange,
   Points,

@@ -7,16 +7,19 @@ export type HitOrder = (a: SlotHit, b: SlotHit) => number;
 export class BestHits {
   readonly #order: HitOrder;
   readonly #max: number;
+  readonly #floor: number;
   readonly #heap: SlotHit[] = [];
 
-  constructor(max: number, order: HitOrder) {
+  /** @param floor Hits with a lower score are not wanted. */
+  constructor(max: number, order: HitOrder, floor: number) {
+    this.#floor = floor;
     this.#max = max;
     this.#order = order;
   }
 
   /** The minimum score that a hit needs to enter the top k. */
   get scoreMin(): number {
-    return this.#heap.length < this.#max ? -Infinity : this.#heap[0]!.score;
+    return this.#heap.length < this.#max ? this.#floor : this.#heap[0]!.score;
   }
 
   add(hit: SlotHit): void {

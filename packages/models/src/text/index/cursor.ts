@@ -1,4 +1,4 @@
-import { noSlot } from './postings.ts';
+import { noSlot } from './posting-list.ts';
 
 /** Iterates over slots (the index's document numbers) in ascending order. */
 export interface Cursor {
@@ -6,38 +6,6 @@ export interface Cursor {
   readonly slot: number;
   /** Advances to the first slot at or after `target`. */
   seek(target: number): void;
-}
-
-/** A cursor over an explicit list of slots (document numbers). */
-export class ListCursor implements Cursor {
-  readonly #slots: Uint32Array;
-  readonly #counts: Uint32Array;
-  #at = 0;
-
-  constructor(slots: Uint32Array, counts: Uint32Array) {
-    this.#slots = slots;
-    this.#counts = counts;
-  }
-
-  get slot(): number {
-    return this.#slots[this.#at] ?? noSlot;
-  }
-
-  get count(): number {
-    return this.#counts[this.#at]!;
-  }
-
-  seek(target: number): void {
-    const slots = this.#slots;
-    if (this.slot >= target) return;
-    let [low, high] = [this.#at + 1, slots.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (slots[middle]! < target) low = middle + 1;
-      else high = middle;
-    }
-    this.#at = low;
-  }
 }
 
 /** A cursor over all slots (document numbers) below a bound. */

@@ -1,19 +1,37 @@
 import type { Value } from '@themisdb/base';
+import { immediately, type Cached, type Reads, type SegmentCache } from '@themisdb/storage';
+import { LRUCache } from 'lru-cache';
 import type { Meter, Steps } from '../../contract/meter.ts';
 import { eachWord } from '../analysed-value.ts';
 import type { Analyzer } from '../analyzer.ts';
+import type { TermTest } from '../term-test.ts';
 import { nextWord } from '../words.ts';
+import { invertWords } from './invert-words.ts';
+import {
+  estimatedMax,
+  type InvertedText,
+  type SelectedWords,
+  type WordSource,
+} from './inverted-text.ts';
+import { PostingList, PostingUnion } from './posting-list.ts';
 import { countMax, Postings } from './postings.ts';
 import { SlotWords } from './slot-words.ts';
 import { Vocabulary } from './vocabulary.ts';
 import { WordCache } from './word-cache.ts';
 
-/** The inverted index of one attribute. */
-export class IndexedText {
+const cacheBytesMax = 2 ** 20;
+
+/** The inverted index of one attribute in a segment in memory. */
+export class IndexedText implements InvertedText {
   readonly analyzer: Analyzer;
   readonly vocabulary: Vocabulary = new Vocabulary();
   readonly postings: Postings = new Postings();
-  readonly words: SlotWords = new SlotWords();
+  readonly forward: SlotWords = new SlotWords();
+  readonly #cache = new LRUCache<string, Cached>({
+    maxSize: cacheBytesMax,
+    sizeCalculation: ({ byteLength }, key) => byteLength + key.length,
+  });
+  readonly cache: SegmentCache = this.#cache;
   /** Caches the id of each written word; 0 for a word that the analyzer drops. */
   readonly #ids = new WordCache((written) => {
     const spelling = this.analyzer.tokens.spellingOf!(written);
@@ -29,7 +47,7 @@ export class IndexedText {
    * several time slices.
    */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
-    this.words.begin(slot);
+    this.forward.begin(slot);
     if (typeof value === 'string' && this.analyzer.tokens.spellingOf !== undefined)
       return yield* this.#addWords(slot, value, meter);
     for (const each of eachWord(value, this.analyzer)) {
@@ -40,9 +58,65 @@ export class IndexedText {
       const { spelling, position } = each;
       const id = this.vocabulary.add(spelling);
       this.postings.add(this.vocabulary.termOf(id), slot);
-      this.words.add(id, position);
+      this.forward.add(id, position);
       if (meter.work(50)) yield;
     }
+  }
+
+  get slots(): number {
+    return this.forward.slots;
+  }
+
+  /**
+   * Posting lists are stored per stem, so they are usually enough. If only some words with a given stem are selected
+   * ("running" but not "runs"), the words of each document must be checked too.
+   */
+  *select(test: TermTest, end: number, meter: Meter): Reads<SelectedWords> {
+    const { vocabulary, forward } = this;
+    const { terms, partialTerms, words } = yield* vocabulary.select(test, meter);
+    const union = new PostingUnion(meter);
+    for (const term of [...terms, ...partialTerms]) {
+      const list = new PostingList(this.postings.lengthOf(term));
+      const isWhole = terms.has(term);
+      for (const reader = this.postings.open(term); reader.slot < end; reader.next()) {
+        const { slot } = reader;
+        const length = forward.lengths[slot]!;
+        let count = isWhole ? this.#occurrences(term, slot, reader.count) : 0;
+        if (!isWhole)
+          forward.read(slot, (word) => {
+            if (vocabulary.termOf(word) === term && words.has(word)) count++;
+          });
+        if (count > 0) list.add(slot, count, length);
+        if (meter.work(isWhole ? 1 : 20 + length)) yield;
+      }
+      yield* union.add(list);
+    }
+    const positionsIn = (slot: number): number[] => {
+      const positions: number[] = [];
+      forward.read(slot, (word, position) => {
+        if (terms.has(vocabulary.termOf(word)) || words.has(word)) positions.push(position);
+      });
+      return positions;
+    };
+    return { postings: yield* union.finish(), positions: () => immediately(positionsIn) };
+  }
+
+  lengths(): Reads<Uint32Array> {
+    return immediately(this.forward.lengths);
+  }
+
+  estimate(terms: readonly string[], prefix: string | undefined): number {
+    const dictionary = this.vocabulary.terms;
+    const ids = new Set(terms.map((term) => dictionary.find(term) ?? 0));
+    for (const id of prefix === undefined ? [] : dictionary.startingWith(prefix)) {
+      if (ids.add(id).size >= estimatedMax) break;
+    }
+    return [...ids].reduce((count, id) => count + this.postings.lengthOf(id), 0);
+  }
+
+  *words(newSlots: Int32Array, meter: Meter): Reads<WordSource> {
+    const lists = [yield* invertWords(this.vocabulary, this.forward, newSlots, meter)];
+    return { newSlots: undefined, next: () => immediately(lists.pop() ?? []) };
   }
 
   /** The fast path for analyzers that map words to terms one by one. */
@@ -53,7 +127,7 @@ export class IndexedText {
       const id = this.#ids.numberOf(text, word.start, word.end);
       if (id === 0) continue;
       this.postings.add(this.vocabulary.termOf(id), slot);
-      this.words.add(id, position++);
+      this.forward.add(id, position++);
     }
   }
 
@@ -61,16 +135,22 @@ export class IndexedText {
    * Returns how often a term occurs in a document. `count` is the frequency stored in the posting list,
    * which is capped at `countMax`, so higher frequencies are recounted.
    */
-  occurrences(term: number, slot: number, count: number): number {
+  #occurrences(term: number, slot: number, count: number): number {
     if (count < countMax) return count;
     let exact = 0;
-    this.words.read(slot, (each) => {
+    this.forward.read(slot, (each) => {
       if (this.vocabulary.termOf(each) === term) exact++;
     });
     return exact;
   }
 
   get bytes(): number {
-    return this.vocabulary.bytes + this.postings.bytes + this.words.bytes + this.#ids.bytes;
+    return (
+      this.vocabulary.bytes +
+      this.postings.bytes +
+      this.forward.bytes +
+      this.#ids.bytes +
+      this.#cache.calculatedSize
+    );
   }
 }

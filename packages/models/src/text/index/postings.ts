@@ -1,4 +1,5 @@
 import { assert } from '@themisdb/base';
+import { noSlot } from './posting-list.ts';
 
 const pageCells = 0x10000;
 /**
@@ -27,8 +28,6 @@ const field = {
   next: 3,
   length: 4,
   lastSlot: 5,
-  /** The term's highest frequency in any one document, capped at `countMax`. */
-  most: 6,
 } as const;
 const termCells = 8;
 
@@ -57,9 +56,7 @@ export class Postings {
       assert(terms[own + field.lastSlot] === slot, 'slots rise');
       const last = terms[own + field.next]! - 1;
       const { counts } = this.#pages[last >>> 16]!;
-      const count = Math.min(counts[last & 0xffff]! + 1, countMax);
-      counts[last & 0xffff] = count;
-      if (count > terms[own + field.most]!) terms[own + field.most] = count;
+      counts[last & 0xffff] = Math.min(counts[last & 0xffff]! + 1, countMax);
       return;
     }
     if (terms[own + field.next] === terms[own + field.link]) this.#addChunk(own);
@@ -72,10 +69,6 @@ export class Postings {
   /** Returns the number of documents that contain a term. */
   lengthOf(term: number): number {
     return this.#terms[term * termCells + field.length] ?? 0;
-  }
-
-  mostOf(term: number): number {
-    return this.#terms[term * termCells + field.most] ?? 0;
   }
 
   open(term: number): PostingsReader {
@@ -96,10 +89,8 @@ export class Postings {
     const level = isFirst ? 0 : Math.min(terms[own + field.level]! + 1, chunkSizes.length - 1);
     const chunk = this.#allocate(chunkSizes[level]!);
     const link = terms[own + field.link]!;
-    if (isFirst) {
-      terms[own + field.first] = chunk;
-      terms[own + field.most] = 1;
-    } else this.#pages[link >>> 16]!.slots[link & 0xffff] = chunk;
+    if (isFirst) terms[own + field.first] = chunk;
+    else this.#pages[link >>> 16]!.slots[link & 0xffff] = chunk;
     terms[own + field.level] = level;
     terms[own + field.next] = chunk;
     terms[own + field.link] = chunk + chunkSizes[level]!;
@@ -129,12 +120,6 @@ export class Postings {
 function newPage(): Page {
   return { slots: new Uint32Array(pageCells), counts: new Uint8Array(pageCells).fill(1) };
 }
-
-/**
- * A value above every real slot (document number). A reader has this slot once it has reached the end of
- * its list.
- */
-export const noSlot = 0x7fff_ffff;
 
 /** Reads the postings of a term. Those appended after it was opened are left out. */
 export class PostingsReader {
@@ -172,32 +157,6 @@ export class PostingsReader {
   next(): void {
     if (++this.#at < this.#chunkEnd) this.slot = this.#slots[this.#at]!;
     else this.#openNext();
-  }
-
-  /** Advances to the first slot at or after `target`. */
-  seek(target: number): void {
-    if (this.slot >= target) return;
-    // Skip whole chunks by comparing their last slot.
-    while (this.#slots[this.#chunkEnd - 1]! < target) {
-      this.#openNext();
-      if (this.slot >= target) return;
-    }
-    let [low, high] = [this.#at + 1, this.#chunkEnd - 1];
-    // Use galloping search, because the target is usually close.
-    for (let step = 1; low + step < high; step *= 2) {
-      if (this.#slots[low + step]! >= target) {
-        high = low + step;
-        break;
-      }
-      low += step;
-    }
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.#slots[middle]! < target) low = middle + 1;
-      else high = middle;
-    }
-    this.#at = low;
-    this.slot = this.#slots[low]!;
   }
 
   #openNext(): void {

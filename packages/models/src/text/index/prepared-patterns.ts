@@ -1,69 +1,83 @@
 import { stringifyJson } from '@themisdb/protocol';
-import type { SlotSet } from '@themisdb/storage';
-import { LRUCache } from 'lru-cache';
+import type { Reads, SlotSet } from '@themisdb/storage';
 import type { Meter, Steps } from '../../contract/meter.ts';
+import type { Analyzer } from '../analyzer.ts';
 import { isWanted, type LeafMatcher, type Pattern } from '../leaf.ts';
 import { patternOf } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
-import type { IndexedText } from './indexed-text.ts';
-import { leafSource, type LeafSource } from './leaf-source.ts';
+import type { InvertedText, TextTotals } from './inverted-text.ts';
+import { leafPostings } from './leaf-source.ts';
+import type { PostingList } from './posting-list.ts';
 import { patternsIn, type AttributePattern, type TextCondition } from './text-query.ts';
 
-/** A search pattern whose words and phrases have been looked up in the index. */
+/** A search pattern whose words and phrases have been looked up in a segment. */
 export interface PreparedPattern {
-  readonly text: IndexedText;
+  readonly text: InvertedText;
+  /** Equal for equal patterns. */
+  readonly key: string;
   readonly pattern: Pattern;
-  readonly sources: readonly LeafSource[];
+  readonly sources: readonly PostingList[];
 }
 
-/**
- * The number of prepared patterns to cache per attribute. Scoring needs each twice: first for statistics, then for
- * hits.
- */
-const cacheSize = 4;
+interface CompiledPattern extends Pick<PreparedPattern, 'key' | 'pattern'> {
+  readonly analyzer: Analyzer;
+  /** The cache key of each leaf. A plain word has the same key in every pattern. */
+  readonly leafKeys: readonly string[];
+}
 
-/** Resolves patterns against the index, and computes their statistics. */
+/** A search compiles its patterns once for all segments. */
+const compiled = new WeakMap<AttributePattern, CompiledPattern>();
+
+function compile(given: AttributePattern, analyzer: Analyzer): CompiledPattern {
+  const known = compiled.get(given);
+  if (known?.analyzer === analyzer) return known;
+  const key = stringifyJson(given.pattern);
+  const pattern = patternOf(given.pattern, analyzer);
+  const leafKeys = pattern.leaves.map((leaf, i) =>
+    leaf.type === 'terms' && leaf.test.terms !== undefined && leaf.test.forms === undefined
+      ? JSON.stringify(leaf.test.terms)
+      : `${i} ${key}`,
+  );
+  compiled.set(given, { analyzer, key, pattern, leafKeys });
+  return compiled.get(given)!;
+}
+
+/** Resolves patterns against one segment, and computes their statistics. */
 export class PreparedPatterns {
-  readonly #textOf: (path: readonly string[]) => IndexedText;
-  /**
-   * The cache key consists of the attribute, the pattern and the number of documents that the search can
-   * see.
-   */
-  readonly #cache: LRUCache<string, PreparedPattern>;
+  readonly #textOf: (path: readonly string[]) => InvertedText;
+  readonly #analyzer: Analyzer;
   /** The most recent document and word counts of each attribute. */
-  readonly #totals = new WeakMap<IndexedText, Totals>();
+  readonly #totals = new WeakMap<InvertedText, Totals>();
 
-  constructor(textOf: (path: readonly string[]) => IndexedText, attributes: number) {
-    this.#cache = new LRUCache({ max: cacheSize * attributes });
+  constructor(textOf: (path: readonly string[]) => InvertedText, analyzer: Analyzer) {
     this.#textOf = textOf;
+    this.#analyzer = analyzer;
   }
 
-  *prepare(
-    { path, pattern: value }: AttributePattern,
-    end: number,
-    meter: Meter,
-  ): Steps<PreparedPattern> {
-    const key = stringifyJson([path, value, end]);
-    const cached = this.#cache.get(key);
-    if (cached !== undefined) return cached;
-    const text = this.#textOf(path);
-    const pattern = patternOf(value, text.analyzer);
-    const sources: LeafSource[] = [];
-    for (const leaf of pattern.leaves) sources.push(yield* leafSource(leaf, text, end, meter));
-    const prepared = { text, pattern, sources };
-    this.#cache.set(key, prepared);
-    return prepared;
+  /** The postings are cached, because scoring needs them twice: first for statistics, then for hits. */
+  *prepare(given: AttributePattern, end: number, meter: Meter): Reads<PreparedPattern> {
+    const text = this.#textOf(given.path);
+    const { key, pattern, leafKeys } = compile(given, this.#analyzer);
+    const sources: PostingList[] = [];
+    for (const [i, leaf] of pattern.leaves.entries()) {
+      const leafKey = `${end} ${leafKeys[i]}`;
+      const known = text.cache.get(leafKey) as PostingList | undefined;
+      sources.push(known ?? (yield* leafPostings(leaf, text, end, meter)));
+      if (known === undefined) text.cache.set(leafKey, sources[i]!);
+    }
+    return { text, key, pattern, sources };
   }
 
   /**
    * Returns the statistics that relevance scores need, counted over the documents in `visible`.
    * `scorersOf` describes the format.
    */
-  *countsIn(given: AttributePattern, visible: SlotSet, meter: Meter): Steps<readonly number[]> {
+  *countsIn(given: AttributePattern, visible: SlotSet, meter: Meter): Reads<readonly number[]> {
     const { text, sources } = yield* this.prepare(given, visible.end, meter);
     const { documents, words } = yield* this.#totalsOf(text, visible, meter);
     const counts = [documents, words];
-    for (const source of sources) counts.push(yield* matchesIn(source, text, visible, meter));
+    for (const source of sources)
+      counts.push(visible.isWhole ? source.length : yield* matchesIn(source, visible, meter));
     return counts;
   }
 
@@ -76,7 +90,7 @@ export class PreparedPatterns {
     const attributes = patternsIn(condition);
     const texts = attributes.map(({ path }) => this.#textOf(path));
     const text = texts[0]!;
-    const { leaves, needed } = patternOf(attributes[0]!.pattern, text.analyzer);
+    const { leaves, needed } = compile(attributes[0]!, this.#analyzer).pattern;
     const counts = leaves
       .filter(isWanted)
       .map((leaf) => texts.reduce((sum, each) => sum + estimateLeaf(leaf, each), 0))
@@ -84,15 +98,16 @@ export class PreparedPatterns {
     // If a document must contain several words, the rarer words limit the number of matches. If any one
     // word is enough, the estimate is the sum of the counts of all words.
     if (needed > 1) return counts[counts.length - needed] ?? 0;
-    return needed <= 0 ? text.words.slots : counts.reduce((sum, count) => sum + count, 0);
+    return needed <= 0 ? text.slots : counts.reduce((sum, count) => sum + count, 0);
   }
 
-  *#totalsOf(text: IndexedText, visible: SlotSet, meter: Meter): Steps<Totals> {
+  *#totalsOf(text: InvertedText, visible: SlotSet, meter: Meter): Reads<TextTotals> {
     const { at, end, isWhole } = visible;
+    if (isWhole && text.totals !== undefined) return yield* text.totals();
     const known = this.#totals.get(text);
     const isKnown = known !== undefined && known.end === end && known.at === at;
     if (isKnown && at !== undefined) return known;
-    const { lengths } = text.words;
+    const lengths = yield* text.lengths();
     let [documents, words] = [0, 0];
     for (let slot = 0; slot < end; slot++) {
       if ((slot & 0xfff) === 0 && meter.work(1000)) yield;
@@ -107,49 +122,27 @@ export class PreparedPatterns {
   }
 }
 
-interface Totals extends Pick<SlotSet, 'at' | 'end'> {
-  readonly documents: number;
-  readonly words: number;
-}
+type Totals = TextTotals & Pick<SlotSet, 'at' | 'end'>;
 
-function* matchesIn(
-  source: LeafSource,
-  text: IndexedText,
-  visible: SlotSet,
-  meter: Meter,
-): Steps<number> {
-  const isExact = source.term === undefined || text.words.slots === visible.end;
-  if (visible.isWhole && isExact) return source.length;
+function* matchesIn(source: PostingList, visible: SlotSet, meter: Meter): Steps<number> {
   let count = 0;
   const found = source.open();
-  for (; found.slot < visible.end; found.seek(found.slot + 1)) {
+  for (; found.slot < visible.end; found.next()) {
     if (visible.has(found.slot)) count++;
     if (meter.work(1)) yield;
   }
   return count;
 }
 
-/** The maximum number of terms examined for an estimate. */
-const estimatedMax = 100;
-
-function estimateLeaf(leaf: LeafMatcher, text: IndexedText): number {
+function estimateLeaf(leaf: LeafMatcher, text: InvertedText): number {
   const ofTest = (test: TermTest): number => estimateTest(test, text);
   if (leaf.type === 'terms') return ofTest(leaf.test);
   if (leaf.type === 'phrase') return Math.min(...leaf.parts.map(({ test }) => ofTest(test)));
   // Without statistics, assume a selectivity of 1%.
-  return text.words.slots / 100;
+  return text.slots / 100;
 }
 
-function estimateTest(
-  { terms, prefix, forms }: TermTest,
-  { vocabulary, postings, words }: IndexedText,
-): number {
-  const dictionary = vocabulary.terms;
+function estimateTest({ terms, prefix, forms }: TermTest, text: InvertedText): number {
   const start = forms?.prefix ?? (terms === undefined ? prefix : undefined);
-  if (start === '') return words.slots / 100;
-  const ids = new Set(terms?.map((term) => dictionary.find(term) ?? 0));
-  for (const id of start === undefined ? [] : dictionary.startingWith(start)) {
-    if (ids.add(id).size >= estimatedMax) break;
-  }
-  return [...ids].reduce((count, id) => count + postings.lengthOf(id), 0);
+  return start === '' ? text.slots / 100 : text.estimate(terms ?? [], start);
 }

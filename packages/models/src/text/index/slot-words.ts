@@ -1,6 +1,6 @@
 import { assert } from '@themisdb/base';
 
-const pageBytes = 0x10_0000;
+const pageBytes = 0x1_0000;
 /**
  * A marker in the list of word ids. It is used where a word does not directly follow the previous one,
  * for example after a dropped stop word. No real word has this id.

@@ -1,6 +1,7 @@
 import { isObject, objectFrom, Prng, type Value } from '@themisdb/base';
-import type { IndexInfo, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
+import type { IndexInfo, SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
 import { expect, test } from 'vitest';
+import { hitsIn, writeSegment } from '../../testing/segments.ts';
 import { countsOf, scoreTexts } from '../score-text.ts';
 import { scoringOf, type TextCondition } from './text-query.ts';
 import { textIndex } from './text-index.ts';
@@ -62,25 +63,45 @@ function finished<T>(steps: Iterator<unknown, T, void>): T {
   }
 }
 
-test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed) => {
+const cases = [1, 2, 3].flatMap((seed) => [
+  ['in memory', seed] as const,
+  ['on disk', seed] as const,
+]);
+
+test.each(cases)('a segment %s finds and scores as a scan does, seed %i', (where, seed) => {
   const prng = new Prng(seed);
   const fields = ['title', 'body'];
   const paths = fields.map((field) => ({ steps: [field] }));
-  const index = textIndex.open!({
-    fields,
-    paths,
-    params: objectFrom({ analyzer }),
-  } as unknown as IndexInfo);
-  const documents: Value[] = [];
+  const info = { fields, paths, params: objectFrom({ analyzer }) } as unknown as IndexInfo;
+  const kind = textIndex.segments!;
+  let memory = kind.create(info);
+  let index: SegmentIndex = memory;
+  let documents: Value[] = [];
   const hidden = new Set<number>();
-  for (let round = 0; round < 40; round++) {
+  for (let round = 0; round < (where === 'on disk' ? 25 : 40); round++) {
+    const isMerged = where === 'on disk' && round > 0;
+    const first = isMerged ? documents.length : 0;
+    if (isMerged) memory = kind.create(info);
     for (let i = prng.below(30); i >= 0; i--) {
       const document = objectFrom({ title: randomText(prng), body: randomText(prng) });
-      index.put(documents.length, record(document));
+      memory.put(documents.length - first, record(document));
       documents.push(document);
-      if (seed > 1 && prng.chance(0.2)) hidden.add(prng.below(documents.length));
     }
-    const end = documents.length - prng.below(3);
+    if (isMerged) {
+      // The new documents are merged in between the old ones, and the hidden ones are left out.
+      const order = [...documents.keys()].slice(0, first).filter((slot) => !hidden.has(slot));
+      for (let slot = first; slot < documents.length; slot++)
+        order.splice(prng.below(order.length + 1), 0, slot);
+      const newSlots = Int32Array.from(documents.keys(), (slot) => order.indexOf(slot));
+      index = writeSegment(kind, info, [
+        { index, newSlots: newSlots.subarray(0, first) },
+        { index: memory, newSlots: newSlots.subarray(first) },
+      ]);
+      documents = order.map((slot) => documents[slot]!);
+      hidden.clear();
+    }
+    for (let i = seed > 1 ? prng.below(7) : 0; i > 0; i--) hidden.add(prng.below(documents.length));
+    const end = documents.length - (where === 'on disk' ? 0 : prng.below(3));
     const visible: SlotSet = {
       end,
       isWhole: hidden.size === 0,
@@ -103,14 +124,14 @@ test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed
       expect(counts).toEqual(counts.map((_, i) => each.reduce((sum, own) => sum + own[i]!, 0)));
       return { path, pattern, counts, boost: prng.pick([1, 2.5]) };
     });
-    const [first, ...others] = terms.map(({ path, pattern }): TextCondition =>
+    const [one, ...others] = terms.map(({ path, pattern }): TextCondition =>
       isObject(pattern) && 'FULLTEXT' in pattern && prng.chance(0.5)
         ? { across: fields.map((field) => ({ path: [field], pattern })) }
         : { path, pattern },
     );
     const condition = others.reduce<TextCondition>(
       (all, part) => prng.pick([{ all: [all, part] }, { any: [part, all] }, { any: [all, part] }]),
-      first!,
+      one!,
     );
     const by = prng.pick<readonly [string, ...Value[]]>([
       ['bm25', 1.2, 0.75],
@@ -120,7 +141,7 @@ test.each([1, 2, 3])('the index finds and scores as a scan does, seed %i', (seed
     const score = prng.chance(0.8) ? { score: { by, terms } } : {};
     const request = { query: { condition, ...score } as unknown as Value, wanted: prng.below(20) };
     const search = index.search(request, visible);
-    const hits = [...search.hits()].flat();
+    const hits = [...hitsIn(search, prng.chance(0.5) ? 3 * prng.float() : undefined)].flat();
     const wanted = slots.flatMap((slot): SlotHit[] => {
       const found = search.score(record(documents[slot]!));
       return found === undefined ? [] : [{ slot, score: found }];

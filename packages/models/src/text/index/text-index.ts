@@ -6,7 +6,9 @@ import {
   type IndexKind,
   type IndexSearch,
   type InMemoryIndex,
+  type Reads,
   type SearchRequest,
+  type SegmentIndex,
   type SlotSet,
   type StoredRecord,
 } from '@themisdb/storage';
@@ -14,6 +16,7 @@ import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
 import { countsOf, scoreTexts, type SearchedText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';
+import type { InvertedText } from './inverted-text.ts';
 import {
   patternsIn,
   scoringOf,
@@ -22,9 +25,11 @@ import {
   type TextQuery,
 } from './text-query.ts';
 import { PreparedPatterns } from './prepared-patterns.ts';
+import { StoredText } from './stored-text.ts';
 import { TextSearch } from './text-search.ts';
+import { writeText } from './write-text.ts';
 
-/** The full-text index: an in-memory inverted index over one or more attributes, with one analyzer. */
+/** The full-text index: an inverted index over one or more attributes, with one analyzer. */
 export const textIndex: IndexKind = {
   type: 'text',
   define({ fields, unique, sparse, storedValues = [], deduplicate, params = {} }) {
@@ -41,7 +46,26 @@ export const textIndex: IndexKind = {
     const plain = { unique: false, sparse: false, deduplicate: true, storedValues: [] };
     return { fields, ...plain, params: objectFrom({ analyzer }) };
   },
-  open: (index) => new TextIndex(index),
+  segments: {
+    version: 1,
+    create: (index) => new MemoryTextSegment(index),
+    open: (index, blocks) =>
+      new TextSegment(
+        index,
+        index.paths.map((_, i) => new StoredText(blocks, i)),
+      ),
+    *write(index, sources, out) {
+      const segments = sources.map((source) => source.index as TextSegment);
+      for (const segment of segments) yield* segment.indexQueued(Infinity);
+      for (const attribute of index.paths.keys()) {
+        const texts = sources.map(({ newSlots }, i) => ({
+          text: segments[i]!.texts[attribute]!,
+          newSlots,
+        }));
+        yield* writeText(texts, attribute, out, new Slices());
+      }
+    },
+  },
 };
 
 function refuse(why: string): never {
@@ -67,118 +91,67 @@ class Slices implements Meter {
   }
 }
 
-class TextIndex implements InMemoryIndex {
-  readonly #index: IndexInfo;
-  readonly #texts: readonly IndexedText[];
+/** One segment of a text index. */
+class TextSegment implements SegmentIndex {
+  readonly texts: readonly InvertedText[];
+  protected readonly index: IndexInfo;
   readonly #patterns: PreparedPatterns;
-  readonly #meter = new Slices();
-  /** The attribute values of the documents that are waiting to be indexed. */
-  #put: (readonly Value[])[] = [];
-  /** The total length of the queued texts, in UTF-16 units. */
-  #queuedUnits = 0;
-  /** `#slots` counts the documents received so far, and `#done` counts those that are already indexed. */
-  #slots = 0;
-  #done = 0;
-  #adding: Steps<void> | undefined;
 
-  constructor(index: IndexInfo) {
-    this.#index = index;
+  constructor(index: IndexInfo, texts: readonly InvertedText[]) {
+    this.index = index;
+    this.texts = texts;
     const analyzer = analyzerOf(index.params['analyzer']!);
-    this.#texts = index.paths.map(() => new IndexedText(analyzer));
-    this.#patterns = new PreparedPatterns((path) => this.#textOf(path), index.paths.length);
-  }
-
-  put(slot: number, record: StoredRecord): void {
-    assert(slot === this.#slots, 'slots rise by one');
-    this.#slots++;
-    const values = this.#index.paths.map((path) => record.read(path));
-    this.#put.push(values);
-    for (const value of values) this.#queuedUnits += unitsOf(value);
-  }
-
-  get waiting(): number {
-    return this.#slots - this.#done;
-  }
-
-  work(): boolean {
-    if (this.waiting === 0) return false;
-    this.#adding ??= this.#addAll();
-    if (this.#adding.next().done === true) this.#adding = undefined;
-    return this.waiting > 0;
+    this.#patterns = new PreparedPatterns((path) => this.#textOf(path), analyzer);
   }
 
   search(request: SearchRequest, visible: SlotSet): IndexSearch {
     const query = request.query as unknown as TextQuery;
     const search = new TextSearch(this.#patterns, query, visible, new Slices());
-    const indexQueued = (): Generator<[], void> => this.#indexQueued(visible.end);
+    const indexQueued = (): Iterable<void> => this.indexQueued(visible.end);
     return {
-      *hits() {
+      isUnordered: query.score === undefined,
+      *hits(scoreMin) {
         yield* indexQueued();
-        yield* search.hits(request.wanted);
+        yield* search.hits(request.wanted, scoreMin);
       },
-      score: (record) => runToCompletion(this.#scoreOf(record, query)),
+      score: (record) => runToCompletion(this.scoreOf(record, query)),
     };
   }
 
   /** Returns the number of matches of a `TextQuery`, or the scoring statistics of an `AttributePattern`. */
-  *measure(query: Value, visible: SlotSet): Steps<readonly number[]> {
-    for (const _ of this.#indexQueued(visible.end)) yield;
+  *measure(query: Value, visible: SlotSet): Reads<readonly number[]> {
+    yield* this.indexQueued(visible.end);
     const asked = query as unknown as AttributePattern | TextQuery;
     if ('condition' in asked)
       return [yield* new TextSearch(this.#patterns, asked, visible, new Slices()).count()];
     return yield* this.#patterns.countsIn(asked, visible, new Slices());
   }
 
-  measureOf(query: Value, record: StoredRecord): readonly number[] {
-    const asked = query as unknown as AttributePattern | TextQuery;
-    if ('condition' in asked)
-      return [runToCompletion(this.#scoreOf(record, asked)) === undefined ? 0 : 1];
-    const { path, pattern } = asked;
-    const analyzer = this.#index.params['analyzer']!;
-    return runToCompletion(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
-  }
-
   estimate(query: Value): number {
     return this.#patterns.estimate((query as unknown as TextQuery).condition);
   }
 
-  get bytes(): number {
-    return this.#texts.reduce((sum, text) => sum + text.bytes, this.#queuedUnits);
+  /** Indexes the waiting documents whose number is below `end`. Call this before reading them. */
+  indexQueued(_end: number): Iterable<void> {
+    return [];
   }
 
-  /** Indexes the waiting documents whose number is below `end`. Call this before searching them. */
-  *#indexQueued(end: number): Generator<[], void> {
-    while (this.#done < end) {
-      this.work();
-      yield [];
-    }
-  }
-
-  *#addAll(): Steps<void> {
-    const waiting = this.#put;
-    this.#put = [];
-    for (const values of waiting) {
-      for (const [i, text] of this.#texts.entries()) {
-        yield* text.add(this.#done, values[i]!, this.#meter);
-        this.#queuedUnits -= unitsOf(values[i]!);
-      }
-      this.#done++;
-    }
-  }
-
-  #textOf(path: readonly string[]): IndexedText {
-    const at = this.#index.paths.findIndex(
+  #textOf(path: readonly string[]): InvertedText {
+    const at = this.index.paths.findIndex(
       ({ steps }) => steps.length === path.length && steps.every((step, i) => step === path[i]),
     );
-    const text = this.#texts[at];
+    const text = this.texts[at];
     if (text !== undefined) return text;
     throw themisError('INTERNAL', {
-      message: `index ${this.#index.name} has no ${path.join('.')}`,
+      message: `index ${this.index.name} has no ${path.join('.')}`,
     });
   }
 
-  *#scoreOf(record: StoredRecord, { condition, score }: TextQuery): Steps<number | undefined> {
-    const analyzer = this.#index.params['analyzer']!;
+  protected *scoreOf(
+    record: StoredRecord,
+    { condition, score }: TextQuery,
+  ): Steps<number | undefined> {
+    const analyzer = this.index.params['analyzer']!;
     const meter = new Slices();
     const textOf = ({
       path,
@@ -204,6 +177,75 @@ class TextIndex implements InMemoryIndex {
     if (score === undefined) return 0;
     const searched = score.terms.map((each) => ({ ...each, ...textOf(each) }));
     return (yield* scoreTexts(searched, scoringOf(score.by), meter)).score;
+  }
+}
+
+class MemoryTextSegment extends TextSegment implements InMemoryIndex {
+  declare readonly texts: readonly IndexedText[];
+  readonly #meter = new Slices();
+  /** The attribute values of the documents that are waiting to be indexed. */
+  #put: (readonly Value[])[] = [];
+  /** The total length of the queued texts, in UTF-16 units. */
+  #queuedUnits = 0;
+  /** `#slots` counts the documents received so far, and `#done` counts those that are already indexed. */
+  #slots = 0;
+  #done = 0;
+  #adding: Steps<void> | undefined;
+
+  constructor(index: IndexInfo) {
+    const analyzer = analyzerOf(index.params['analyzer']!);
+    super(
+      index,
+      index.paths.map(() => new IndexedText(analyzer)),
+    );
+  }
+
+  put(slot: number, record: StoredRecord): void {
+    assert(slot === this.#slots, 'slots rise by one');
+    this.#slots++;
+    const values = this.index.paths.map((path) => record.read(path));
+    this.#put.push(values);
+    for (const value of values) this.#queuedUnits += unitsOf(value);
+  }
+
+  get waiting(): number {
+    return this.#slots - this.#done;
+  }
+
+  work(): boolean {
+    if (this.waiting === 0) return false;
+    this.#adding ??= this.#addAll();
+    if (this.#adding.next().done === true) this.#adding = undefined;
+    return this.waiting > 0;
+  }
+
+  measureOf(query: Value, record: StoredRecord): readonly number[] {
+    const asked = query as unknown as AttributePattern | TextQuery;
+    if ('condition' in asked)
+      return [runToCompletion(this.scoreOf(record, asked)) === undefined ? 0 : 1];
+    const { path, pattern } = asked;
+    const analyzer = this.index.params['analyzer']!;
+    return runToCompletion(countsOf(record.read({ steps: path }), pattern, analyzer, new Slices()));
+  }
+
+  get bytes(): number {
+    return this.texts.reduce((sum, text) => sum + text.bytes, this.#queuedUnits);
+  }
+
+  override *indexQueued(end: number): Steps<void> {
+    while (this.#done < Math.min(end, this.#slots)) if (this.work()) yield;
+  }
+
+  *#addAll(): Steps<void> {
+    const waiting = this.#put;
+    this.#put = [];
+    for (const values of waiting) {
+      for (const [i, text] of this.texts.entries()) {
+        yield* text.add(this.#done, values[i]!, this.#meter);
+        this.#queuedUnits -= unitsOf(values[i]!);
+      }
+      this.#done++;
+    }
   }
 }
 

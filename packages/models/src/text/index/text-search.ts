@@ -1,4 +1,4 @@
-import type { SlotHit, SlotSet } from '@themisdb/storage';
+import type { Pause, Reads, SlotHit, SlotSet } from '@themisdb/storage';
 import type { Meter } from '../../contract/meter.ts';
 import { isWanted, type PatternLeaf } from '../leaf.ts';
 import type { Scorer } from '../score.ts';
@@ -11,8 +11,7 @@ import {
   ExclusionCursor,
   type Cursor,
 } from './cursor.ts';
-import type { IndexedText } from './indexed-text.ts';
-import type { LeafCursor, LeafSource } from './leaf-source.ts';
+import type { PostingCursor, PostingList } from './posting-list.ts';
 import type { PreparedPattern, PreparedPatterns } from './prepared-patterns.ts';
 import {
   patternsIn,
@@ -29,17 +28,15 @@ import { searchWindows, type SearchedWord, type WindowQuery } from './window-sea
  * that matches the query's condition.
  */
 interface ScoredLeaves {
-  readonly text: IndexedText;
   readonly boost: number;
-  readonly leaves: readonly { readonly cursor: LeafCursor; readonly scorer: Scorer }[];
+  readonly leaves: readonly { readonly cursor: PostingCursor; readonly scorer: Scorer }[];
 }
 
 /** The number of hits per batch if the query has no limit. */
 const hitsDefault = 1000;
 
 /**
- * Finds the documents that match a query. Its generators yield an empty list at the end of each time
- * slice, so that the caller can pause.
+ * Finds the documents of one segment that match a query.
  */
 export class TextSearch {
   readonly #patterns: PreparedPatterns;
@@ -55,29 +52,37 @@ export class TextSearch {
     this.#meter = meter;
   }
 
-  *hits(wanted: number | undefined): Generator<readonly SlotHit[], void> {
-    const { condition, score } = this.#query;
-    for (const each of [...patternsIn(condition), ...(score?.terms ?? [])]) {
-      const steps = this.#patterns.prepare(each, this.#visible.end, this.#meter);
-      let next = steps.next();
-      for (; next.done !== true; next = steps.next()) yield [];
-      this.#prepared.set(each, next.value);
-    }
-    if (score === undefined) yield* this.#unsorted();
-    else yield* this.#bestFirst(Math.max(wanted ?? hitsDefault, 1));
+  /** See `IndexSearch.hits`. */
+  hits(
+    wanted: number | undefined,
+    scoreMin: number = -Infinity,
+  ): Iterable<readonly SlotHit[] | Pause> {
+    return this.#query.score === undefined
+      ? this.#unsorted()
+      : this.#bestFirst(Math.max(wanted ?? hitsDefault, 1), scoreMin);
   }
 
-  *count(): Generator<void, number> {
+  *count(): Reads<number> {
+    yield* this.#prepare();
     let count = 0;
-    for (const { length } of this.hits(undefined)) {
-      count += length;
-      if (length < hitsDefault || this.#meter.work(length)) yield;
+    const found = this.#open(this.#query.condition);
+    for (; found.slot < this.#visible.end; found.seek(found.slot + 1)) {
+      if (this.#visible.has(found.slot)) count++;
+      if (this.#meter.work(2)) yield;
     }
     return count;
   }
 
-  *#unsorted(): Generator<readonly SlotHit[], void> {
+  *#prepare(): Reads<void> {
+    const { condition, score } = this.#query;
+    for (const each of [...patternsIn(condition), ...(score?.terms ?? [])])
+      this.#prepared.set(each, yield* this.#patterns.prepare(each, this.#visible.end, this.#meter));
+  }
+
+  *#unsorted(): Generator<readonly SlotHit[] | Pause, void> {
+    yield* this.#prepare();
     const found = this.#open(this.#query.condition);
+    this.#prepared.clear();
     let hits: SlotHit[] = [];
     for (; found.slot < this.#visible.end; found.seek(found.slot + 1)) {
       if (this.#visible.has(found.slot)) hits.push({ slot: found.slot, score: 0 });
@@ -89,26 +94,33 @@ export class TextSearch {
   }
 
   /** Yields hits best first, one top-k pass at a time, because most readers stop after the first batch. */
-  *#bestFirst(wanted: number): Generator<readonly SlotHit[], void> {
+  *#bestFirst(wanted: number, scoreMin: number): Generator<readonly SlotHit[] | Pause, void> {
+    let last: SlotHit | undefined;
+    for (let max = wanted, floor = scoreMin; ; max *= 4, floor = -Infinity) {
+      const hits = yield* this.#bestAfter(last, max, floor);
+      const isEnd = hits.length < max && floor === -Infinity;
+      if (hits.length < max && !isEnd) hits.push({ slot: -1, score: floor });
+      last = hits.at(-1);
+      yield hits;
+      if (isEnd) return;
+    }
+  }
+
+  /** Runs one top-k pass. It does not retain the postings, because the searches of all segments stay open together. */
+  *#bestAfter(last: SlotHit | undefined, max: number, floor: number): Reads<SlotHit[]> {
     const visible = this.#visible;
     const order: HitOrder = (a, b) => b.score - a.score || visible.compare(a.slot, b.slot);
-    let last: SlotHit | undefined;
     const accepts = (slot: number, score: number): boolean =>
       (visible.isWhole || visible.has(slot)) &&
-      (last === undefined || order(last, { slot, score }) < 0);
-    for (let max = wanted; ; max *= 4) {
-      const best = new BestHits(max, order);
-      const words = this.#wordsOnly();
-      const steps =
-        words === undefined
-          ? this.#searchAll(best, accepts)
-          : searchWindows(words, best, accepts, this.#meter);
-      for (const _ of steps) yield [];
-      const hits = best.sorted();
-      yield hits;
-      if (hits.length < max) return;
-      last = hits.at(-1);
-    }
+      (last === undefined ||
+        (last.slot < 0 ? score < last.score : order(last, { slot, score }) < 0));
+    const best = new BestHits(max, order, floor);
+    yield* this.#prepare();
+    const words = this.#wordsOnly();
+    if (words === undefined) yield* this.#searchAll(best, accepts);
+    else yield* searchWindows(words, best, accepts, this.#meter);
+    this.#prepared.clear();
+    return best.sorted();
   }
 
   /**
@@ -122,18 +134,18 @@ export class TextSearch {
     if (patterns?.length !== score!.terms.length) return undefined;
     const terms: SearchedWord[] = [];
     for (const [i, scored] of score!.terms.entries()) {
-      const { text, pattern, sources } = this.#prepared.get(patterns[i]!)!;
+      const { text, key, pattern, sources } = this.#prepared.get(patterns[i]!)!;
       const { needed, leaves } = pattern;
-      // Equal patterns share one prepared pattern, so they can be compared by identity.
-      if (this.#prepared.get(scored)!.sources !== sources || !(scored.boost > 0)) return undefined;
+      const its = this.#prepared.get(scored)!;
+      if (its.text !== text || its.key !== key || !(scored.boost > 0)) return undefined;
       if (leaves.some(({ isOptional }) => isOptional === true)) return undefined;
       if (patterns.length > 1 && (needed !== 1 || leaves.some(isSpecial))) return undefined;
       const scorers = scorersOf(leaves, scored.counts, scoringOf(score!.by));
-      for (const [j, { term, length }] of sources.entries()) {
+      for (const [j, postings] of sources.entries()) {
         const scorer = scorers[j];
-        if (leaves[j]!.type === 'scalar' || (term === undefined && length > 0)) return undefined;
-        if (scorer === undefined || term === undefined) continue;
-        terms.push({ text, term, scorer, group: i, boost: scored.boost });
+        if (leaves[j]!.type === 'scalar') return undefined;
+        if (scorer === undefined || postings.length === 0) continue;
+        terms.push({ postings, scorer, group: i, boost: scored.boost });
       }
     }
     const { pattern, sources } = this.#prepared.get(patterns[0]!)!;
@@ -191,13 +203,13 @@ export class TextSearch {
   }
 
   #scoredLeaves(term: ScoredPattern): ScoredLeaves {
-    const { text, pattern, sources } = this.#prepared.get(term)!;
+    const { pattern, sources } = this.#prepared.get(term)!;
     const scorers = scorersOf(pattern.leaves, term.counts, scoringOf(this.#query.score!.by));
     const leaves = sources.flatMap((source, i) => {
       const scorer = scorers[i];
       return scorer === undefined ? [] : [{ cursor: source.open(), scorer }];
     });
-    return { text, boost: term.boost, leaves };
+    return { boost: term.boost, leaves };
   }
 }
 
@@ -209,7 +221,7 @@ function alternatives(condition: TextCondition): readonly AttributePattern[] | u
   return parts.every((part) => part !== undefined) ? parts.flat() : undefined;
 }
 
-function totalLength(sources: readonly LeafSource[]): number {
+function totalLength(sources: readonly PostingList[]): number {
   return sources.reduce((sum, { length }) => sum + length, 0);
 }
 
@@ -231,11 +243,11 @@ function atLeast(needed: number, cursors: readonly Cursor[]): Cursor {
  */
 function scoreOf(scored: readonly ScoredLeaves[], slot: number): number {
   let total = 0;
-  for (const { text, boost, leaves } of scored) {
+  for (const { boost, leaves } of scored) {
     let score = 0;
     for (const { cursor, scorer } of leaves) {
       if (cursor.slot < slot) cursor.seek(slot);
-      if (cursor.slot === slot) score += scorer.scoreOf(cursor.count, text.words.lengths[slot]!);
+      if (cursor.slot === slot) score += scorer.scoreOf(cursor.count, cursor.textLength);
     }
     total += score * boost;
   }

@@ -56,11 +56,15 @@ export class Vocabulary {
     return this.#termOf[word]!;
   }
 
-  /** Returns the stem of a word and, if it differs, the stem of the same word without accents. */
-  namesOf(word: number): readonly string[] {
+  /** An exclusive upper bound of the word ids. */
+  get wordIdEnd(): number {
+    return this.#termOf.length;
+  }
+
+  spellingOf(word: number): Spelling {
     const term = this.terms.terms[this.termOf(word)]!;
-    const alias = this.#aliasOf.get(word);
-    return alias === undefined ? [term] : [term, alias];
+    const form = this.#words.terms[word]!.slice(0, this.#formLengths[word]);
+    return { term, form, alias: this.#aliasOf.get(word) };
   }
 
   /** Finds the words for which `acceptsWord` holds. */

@@ -3,8 +3,7 @@ import type { Meter } from '../../contract/meter.ts';
 import type { Scorer } from '../score.ts';
 import type { BestHits } from './best-hits.ts';
 import type { Cursor } from './cursor.ts';
-import type { IndexedText } from './indexed-text.ts';
-import { countMax, type PostingsReader } from './postings.ts';
+import type { PostingCursor, PostingList } from './posting-list.ts';
 
 /**
  * Documents are scored in windows of consecutive document numbers. This is the base-2 logarithm of the
@@ -20,10 +19,9 @@ const windowSlots = 1 << windowBits;
 const sums = new Float64Array(windowSlots);
 const touched = new Int32Array(windowSlots / 32);
 
-/** A word that is searched for in one attribute. */
+/** A word or phrase that is searched for in one attribute. */
 export interface SearchedWord {
-  readonly text: IndexedText;
-  readonly term: number;
+  readonly postings: PostingList;
   readonly scorer: Scorer;
   /** The scores of a group's terms are summed, then multiplied by the group's boost. */
   readonly group: number;
@@ -31,12 +29,12 @@ export interface SearchedWord {
 }
 
 interface WindowWord extends SearchedWord {
-  readonly reader: PostingsReader;
+  readonly reader: PostingCursor;
   /**
    * A second reader of the same posting list. While `reader` runs ahead to the end of a window, this one
    * looks up individual candidate documents.
    */
-  readonly probe: PostingsReader;
+  readonly probe: PostingCursor;
   /** An upper bound on this term's score. */
   readonly max: number;
 }
@@ -67,17 +65,15 @@ export function* searchWindows(
   meter: Meter,
 ): Generator<void, void, void> {
   const terms = given.map((word): WindowWord => {
-    const { text, term, scorer, group, boost } = word;
-    const most = text.postings.mostOf(term);
-    const max = scorer.scoreOf(most < countMax ? most : Number.MAX_SAFE_INTEGER, 0);
+    const { postings, scorer, group, boost } = word;
+    const max = scorer.scoreOf(postings.countMax, postings.textLengthMin);
     return {
-      text,
-      term,
+      postings,
       scorer,
       group,
       boost,
-      reader: text.postings.open(term),
-      probe: text.postings.open(term),
+      reader: postings.open(),
+      probe: postings.open(),
       // The upper bound assumes the shortest text and the highest frequency.
       max: max * boost * (1 + rounding),
     };
@@ -96,7 +92,10 @@ export function* searchWindows(
     const first = Math.min(...strong.map(({ reader }) => reader.slot));
     if (first >= visible.end) return;
     // Start with small windows, because every match is a candidate until the heap is full.
-    const end = Math.min(first + Math.min(windowSlots, first + 256), visible.end);
+    const end = Math.min(
+      first + (scoreMin > -Infinity ? windowSlots : Math.min(windowSlots, first + 256)),
+      visible.end,
+    );
     let visited = 0;
     for (const word of strong) visited += addScores(word, first, end);
     for (const slot of takeCandidates(first, byMax.slice(0, firstNeeded), reached, scoreMin)) {
@@ -180,11 +179,8 @@ function exactScore(
 /** A bound on the relative error from summing in a different order. */
 const rounding = 1e-9;
 
-function scoreAt({ text, term, scorer }: WindowWord, { slot, count }: PostingsReader): number {
-  return scorer.scoreOf(
-    count < countMax ? count : text.occurrences(term, slot, count),
-    text.words.lengths[slot]!,
-  );
+function scoreAt({ scorer }: WindowWord, { count, textLength }: PostingCursor): number {
+  return scorer.scoreOf(count, textLength);
 }
 
 function isAt(cursor: Cursor, slot: number): boolean {

@@ -1,6 +1,6 @@
 /** Longer words are not cached. */
 const unitsMax = 12;
-const entriesMax = 2 ** 18;
+const entriesMax = 2 ** 16;
 
 /**
  * A direct-mapped cache from words to their ids, which needs no string allocation for a lookup. An entry

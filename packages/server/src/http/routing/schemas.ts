@@ -144,14 +144,17 @@ export const indexResponse: z.ZodObject = z
     selectivity: z.number(),
     inMemory: z
       .object({
-        state: z.enum(['loading', 'ready', 'over-memory']),
+        state: z.enum(['loading', 'ready']),
         entities: z.int(),
         expected: z.int(),
         waiting: z.int(),
         bytes: z.int(),
       })
       .optional()
-      .meta({ description: 'The state of an in-memory index on the responding node.' }),
+      .meta({
+        description:
+          'The state of a text index, a vector index or adjacency lists on the responding node.',
+      }),
   })
   .meta({ id: 'Index' });
 

@@ -21,7 +21,7 @@ const idBytesMax = 256 * 1024 * 1024;
 const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
 
 /**
- * In-memory adjacency lists for one edge collection, in both directions. Like an in-memory index, they are
+ * In-memory adjacency lists for one edge collection, in both directions. Like a segment in memory, they are
  * append-only: each version of an edge gets a number (its slot), and readers skip the versions that their
  * snapshot cannot see.
  */

@@ -1,11 +1,11 @@
 import { assert } from '@themisdb/base';
 import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { getU32 } from '../../format/codec/integers.ts';
-import type { SlotSet } from '../../contract/in-memory-index.ts';
+import type { SlotSet } from '../../contract/search-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 
 /**
- * An in-memory index refers to each version of an entity by a number, its slot. This table maps each slot to
+ * A structure in memory refers to each version of an entity by a number, its slot. This table maps each slot to
  * its entity, and to the range of log indexes in which that version is visible. An entity is identified by
  * its "owner bytes": its ring token and uuid. The table takes 52 to 68 bytes per slot.
  */
@@ -84,10 +84,17 @@ export class SlotTable {
 
   /** Marks the current version of every entity in the key range as deleted at log index `died`. */
   killRange(gte: Uint8Array, lt: Uint8Array | undefined, died: number): void {
+    for (const slot of this.livingIn(gte, lt)) this.kill(slot, died);
+  }
+
+  /** Returns the slots of the current versions in a key range. */
+  livingIn(gte: Uint8Array, lt: Uint8Array | undefined): number[] {
+    const slots: number[] = [];
     for (let slot = 0; slot < this.count; slot++) {
       if (this.#died[slot] !== Infinity || this.#compare(slot, gte) < 0) continue;
-      if (lt === undefined || this.#compare(slot, lt) < 0) this.kill(slot, died);
+      if (lt === undefined || this.#compare(slot, lt) < 0) slots.push(slot);
     }
+    return slots;
   }
 
   ownerOf(slot: number): Uint8Array {

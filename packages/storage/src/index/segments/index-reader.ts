@@ -2,12 +2,12 @@ import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
 import type { IndexInfo } from '../../contract/catalog.ts';
-import type { SearchHit, SearchRequest } from '../../contract/in-memory-index.ts';
+import type { SearchHit, SearchRequest } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';
 
 /**
- * Reads in-memory indexes as of a transaction's snapshot, on one shard or across several. The `changes`
+ * Reads search indexes and adjacency lists as of a transaction's snapshot, on one shard or across several. The `changes`
  * argument lists entities whose newer versions replace those in the snapshot. See `Transaction.search` and
  * `Transaction.measure`.
  */

@@ -1,8 +1,8 @@
 import { isArray, isNumber, type Value } from '@themisdb/base';
 import type { AttributePath } from '../../contract/catalog.ts';
-import type { Comparison } from '../../contract/in-memory-index.ts';
+import type { Comparison } from '../../contract/search-index.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
-import { grown } from './slot-table.ts';
+import { grown } from '../memory/slot-table.ts';
 
 /**
  * Holds one attribute of every indexed entity version (slot) as a numeric code, so that a search can apply a

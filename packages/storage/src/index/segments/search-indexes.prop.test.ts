@@ -2,17 +2,21 @@ import { expect, test } from 'vitest';
 import type { Prng } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import type { CollectionInfo, IndexInfo } from '../../contract/catalog.ts';
+import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { LogEntry } from '../../contract/command-log.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import type { ShardStore } from '../../store.ts';
+import type { SegmentLimits } from './limits.ts';
 import { openMachine } from '../../open.ts';
 import { openHeld } from '../../testing/held-log.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';
 import { runTransaction } from '../../transaction/run.ts';
-import { doc, idOf, openTestStore, write } from '../../testing/test-store.ts';
+import { doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';
 
 const indexKinds = [nearIndex];
+/** Even seeds use segments that are so small that most commits seal or merge one. */
+const limitsOf = (seed: number): Partial<SegmentLimits> =>
+  seed % 2 === 0 ? { memoryEntities: 8, diskEntities: 200 } : {};
 const spec = { type: 'near', fields: ['n'] };
 
 async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<void> {
@@ -44,13 +48,14 @@ async function workOn(store: ShardStore, c: CollectionInfo, prng: Prng): Promise
   }
 }
 
-test.each([1, 2, 3, 4, 5])(
+test.each([1, 2, 3, 4, 6])(
   'a search sees what a scan sees: in old snapshots, with own writes, after a restart, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
     const prng = env.prng.fork();
     await env.run(async () => {
-      const { engine, store, wal } = await openTestStore(env, undefined, { indexKinds });
+      const options = { indexKinds, segmentLimits: limitsOf(seed) };
+      const { engine, store, wal } = await openTestStore(env, undefined, options);
       const c = await store.createCollection('default', { name: 'c' });
       await write(store, async (t) => {
         for (let i = 0; i < 300; i++) await t.put(c, doc({ _key: String(i), n: i }));
@@ -63,7 +68,7 @@ test.each([1, 2, 3, 4, 5])(
       await store.close();
       await wal.close();
 
-      const again = await openTestStore(env, engine, { indexKinds });
+      const again = await openTestStore(env, engine, options);
       const early = again.store.begin({ readOnly: true });
       const searched = mustAgree(early, c, 7);
       await writeMuch(again.store, c, prng);
@@ -80,10 +85,11 @@ async function writeMuch(store: ShardStore, c: CollectionInfo, prng: Prng): Prom
   for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
 }
 
-test('an index that is mostly dead is rebuilt, while older transactions read the old one', async () => {
+test('superseded versions are dropped, while older transactions still read them', async () => {
   const env = makeSimEnv(9);
   await env.run(async () => {
-    const { store, wal } = await openTestStore(env, undefined, { indexKinds });
+    const options = { indexKinds, segmentLimits: { memoryEntities: 150 } };
+    const { store, wal } = await openTestStore(env, undefined, options);
     const c = await store.createCollection('default', { name: 'c' });
     const index = await store.createIndex(c, spec);
     const rewrite = (to: number): Promise<void> =>
@@ -102,21 +108,22 @@ test('an index that is mostly dead is rebuilt, while older transactions read the
     early.rollback();
     for (let to = 1; to < 4; to++) await rewrite(to);
     expect(store.indexStatistics(index).inMemory).toMatchObject({ state: 'ready', entities: 100 });
-    // Without rebuilds, the 42 versions of each entity would take far more memory.
-    expect(store.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 17);
+    // Without sealing, the 42 versions of each entity would take far more memory.
+    expect(store.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 5);
     await store.close();
     await wal.close();
   });
 });
 
-test.each([1, 2, 3])(
+test.each([1, 2, 4])(
   'a replica has the index of the commands it applies, and of a snapshot, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
     const prng = env.prng.fork();
     await env.run(async () => {
-      const leader = await openHeld({ env, engine: makeMemoryEngine(), indexKinds });
-      const replica = await openMachine({ env, engine: makeMemoryEngine(), indexKinds });
+      const options = { env, indexKinds, segmentLimits: limitsOf(seed) };
+      const leader = await openHeld({ ...options, engine: makeMemoryEngine() });
+      const replica = await openMachine({ ...options, engine: makeMemoryEngine() });
       const sent: LogEntry[] = [];
       const propose = leader.log.propose.bind(leader.log);
       leader.log.propose = (datas) => {
@@ -149,71 +156,27 @@ test.each([1, 2, 3])(
   },
 );
 
-test('an index that takes too much memory is evicted, and reloaded when there is room', async () => {
-  const env = makeSimEnv(4);
-  await env.run(async () => {
-    const options = { indexKinds, indexMemoryBytes: 120_000 };
-    const { store, wal } = await openTestStore(env, undefined, options);
-    const [small, large] = [
-      await store.createCollection('default', { name: 'small' }),
-      await store.createCollection('default', { name: 'large' }),
-    ];
-    const fill = (c: CollectionInfo, from: number, count: number): Promise<void> =>
-      write(store, async (t) => {
-        for (let i = from; i < from + count; i++) await t.insert(c, doc({ n: i }));
-      });
-    const [ofSmall, ofLarge] = [
-      await store.createIndex(small, spec),
-      await store.createIndex(large, spec),
-    ];
-    await fill(small, 0, 300);
-    await fill(large, 0, 1500);
-    const stateOf = (index: IndexInfo): unknown => store.indexStatistics(index).inMemory?.state;
-    expect([stateOf(ofSmall), stateOf(ofLarge)]).toEqual(['ready', 'over-memory']);
-    const t = store.begin({ readOnly: true });
-    const search = async (): Promise<void> => mustAgree(t, large, 5);
-    await expect(search()).rejects.toMatchObject({ code: 'INDEX_MEMORY_EXCEEDED' });
-    await mustAgree(t, small, 5);
-    t.rollback();
-    await expect(store.createIndex(large, { ...spec, fields: ['m'] })).rejects.toMatchObject({
-      code: 'INDEX_MEMORY_EXCEEDED',
-    });
-
-    await store.dropIndex(small, ofSmall);
-    const again = store.begin({ readOnly: true });
-    await mustAgree(again, large, 5);
-    again.rollback();
-    await store.close();
-    await wal.close();
-  });
-});
-
-test('adjacency lists give way to an index that needs their memory', async () => {
-  const env = makeSimEnv(5);
-  await env.run(async () => {
-    const { store, wal } = await openTestStore(env, undefined, {
-      indexKinds,
-      indexMemoryBytes: 120_000,
-    });
-    const links = await store.createCollection('default', { name: 'links', type: 'edge' });
-    const c = await store.createCollection('default', { name: 'c' });
-    await write(store, async (t) => {
-      for (let i = 0; i < 400; i++) await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
-      for (let i = 0; i < 1500; i++) await t.insert(c, doc({ n: i }));
-    });
-    const t = store.begin({ readOnly: true });
-    const degree = async (): Promise<unknown> =>
-      (await t.edges(links, { end: '_from', vertices: ['c/a'] }))[0]?.targets.length;
-    expect(await degree()).toBeUndefined();
-    await env.timers.sleep(100);
-    expect(await degree()).toBe(400);
-    const index = await store.createIndex(c, spec);
-    expect(store.indexStatistics(index).inMemory?.state).toBe('ready');
-    expect(await degree()).toBeUndefined();
-    t.rollback();
-    await store.close();
-    await wal.close();
-  });
+test('adjacency lists are evicted when they outgrow the memory', async () => {
+  await withStore(
+    5,
+    async ({ env, store }) => {
+      const links = await store.createCollection('default', { name: 'links', type: 'edge' });
+      const degreeAfter = async (added: number): Promise<unknown> => {
+        await write(store, async (t) => {
+          for (let i = 0; i < added; i++) await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
+        });
+        await env.timers.sleep(100);
+        const t = store.begin({ readOnly: true });
+        const [edges] = await t.edges(links, { end: '_from', vertices: ['c/a'] });
+        t.rollback();
+        return edges?.targets.length;
+      };
+      expect(await degreeAfter(400)).toBeUndefined();
+      expect(await degreeAfter(1)).toBe(401);
+      expect(await degreeAfter(2000)).toBeUndefined();
+    },
+    { indexMemoryBytes: 120_000 },
+  );
 });
 
 test('a search of a slowly loading index reports its progress without blocking others', async () => {

@@ -1,0 +1,48 @@
+import {
+  immediately,
+  type Cached,
+  type IndexInfo,
+  type IndexSearch,
+  type SegmentIndex,
+  type SegmentKind,
+  type SegmentSource,
+  type SlotHit,
+} from '@themisdb/storage';
+import { runToCompletion } from '../contract/meter.ts';
+
+/** Writes a segment to blocks in memory, and opens it. */
+export function writeSegment(
+  kind: SegmentKind,
+  index: IndexInfo,
+  sources: readonly SegmentSource[],
+): SegmentIndex {
+  const count = sources.flatMap(({ newSlots }) => [...newSlots]).filter((slot) => slot >= 0).length;
+  const blocks = new Map<string, Uint8Array>();
+  const blockAt = (section: number, number: number): Uint8Array =>
+    blocks.get(`${section} ${number}`)!.slice();
+  runToCompletion(
+    kind.write(index, sources, {
+      count,
+      memoryBytes: 0,
+      put: (section, number, bytes) =>
+        immediately(void blocks.set(`${section} ${number}`, bytes.slice())),
+    }),
+  );
+  return kind.open(index, {
+    count,
+    cache: new Map<string, Cached>(),
+    read: (section, numbers) => immediately(numbers.map((each) => blockAt(section, each))),
+    cached: (section, numbers, decode) =>
+      immediately(numbers.map((each) => decode(blockAt(section, each)))),
+    sequence(section) {
+      let number = 0;
+      return () => immediately(blockAt(section, number++));
+    },
+  });
+}
+
+/** Yields the batches of a search that never waits, without the markers for `scoreMin`. */
+export function* hitsIn(search: IndexSearch, scoreMin?: number): Generator<SlotHit[], void> {
+  for (const step of search.hits(scoreMin))
+    if (Array.isArray(step)) yield (step as SlotHit[]).filter(({ slot }) => slot >= 0);
+}

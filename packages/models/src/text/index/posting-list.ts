@@ -1,0 +1,133 @@
+import type { Meter, Steps } from '../../contract/meter.ts';
+
+/**
+ * The documents of one segment that match a word or phrase, in ascending order. Each posting has the number of
+ * matches and the length of the text, which is all that a score needs.
+ */
+export class PostingList {
+  length = 0;
+  /** The highest count and the shortest text, which bound the score. */
+  countMax = 0;
+  textLengthMin: number = Infinity;
+  /** Three cells for each posting: slot, count and text length. */
+  cells: Uint32Array;
+
+  constructor(capacity = 4) {
+    this.cells = new Uint32Array(3 * capacity);
+  }
+
+  get byteLength(): number {
+    return this.cells.byteLength + 150;
+  }
+
+  add(slot: number, count: number, textLength: number): void {
+    const at = 3 * this.length++;
+    if (at === this.cells.length) {
+      const cells = new Uint32Array(2 * at + 3);
+      cells.set(this.cells);
+      this.cells = cells;
+    }
+    this.cells[at] = slot;
+    this.cells[at + 1] = count;
+    this.cells[at + 2] = textLength;
+    if (count > this.countMax) this.countMax = count;
+    if (textLength < this.textLengthMin) this.textLengthMin = textLength;
+  }
+
+  open(): PostingCursor {
+    return new PostingCursor(this);
+  }
+}
+
+/** A value above every real slot (document number). A cursor has this slot once it has reached its end. */
+export const noSlot = 0x7fff_ffff;
+
+/** Iterates over a `PostingList`. */
+export class PostingCursor {
+  slot: number;
+  readonly #cells: Uint32Array;
+  readonly #length: number;
+  #at = 0;
+
+  constructor({ cells, length }: PostingList) {
+    this.#cells = cells;
+    this.#length = length;
+    this.slot = length > 0 ? cells[0]! : noSlot;
+  }
+
+  get count(): number {
+    return this.#cells[3 * this.#at + 1]!;
+  }
+
+  get textLength(): number {
+    return this.#cells[3 * this.#at + 2]!;
+  }
+
+  next(): void {
+    this.slot = ++this.#at < this.#length ? this.#cells[3 * this.#at]! : noSlot;
+  }
+
+  /** Advances to the first slot at or after `target`, by galloping search, because the target is usually close. */
+  seek(target: number): void {
+    if (this.slot >= target) return;
+    const cells = this.#cells;
+    let low = this.#at + 1;
+    let high = this.#length;
+    for (let step = 1; low + step < high; step *= 2) {
+      if (cells[3 * (low + step)]! >= target) {
+        high = low + step;
+        break;
+      }
+      low += step;
+    }
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (cells[3 * middle]! < target) low = middle + 1;
+      else high = middle;
+    }
+    this.#at = low;
+    this.slot = low < this.#length ? cells[3 * low]! : noSlot;
+  }
+}
+
+/** Combines any number of lists, and sums the counts of each document. */
+export class PostingUnion {
+  /** Each list is less than half as long as the one before, so a posting is copied only a few times. */
+  readonly #stack: PostingList[] = [];
+  readonly #meter: Meter;
+
+  constructor(meter: Meter) {
+    this.#meter = meter;
+  }
+
+  *add(list: PostingList): Steps<void> {
+    const stack = this.#stack;
+    if (list.length > 0) stack.push(list);
+    while (stack.length > 1 && 2 * stack.at(-1)!.length >= stack.at(-2)!.length)
+      yield* this.#mergeLast();
+  }
+
+  *finish(): Steps<PostingList> {
+    while (this.#stack.length > 1) yield* this.#mergeLast();
+    return this.#stack[0] ?? new PostingList(0);
+  }
+
+  *#mergeLast(): Steps<void> {
+    const merged = unionOf(this.#stack.pop()!, this.#stack.pop()!);
+    this.#stack.push(merged);
+    if (this.#meter.work(10 + merged.length)) yield;
+  }
+}
+
+function unionOf(first: PostingList, second: PostingList): PostingList {
+  const union = new PostingList(first.length + second.length);
+  const [a, b] = [first.open(), second.open()];
+  while (a.slot !== noSlot || b.slot !== noSlot) {
+    const least = a.slot <= b.slot ? a : b;
+    const isBoth = a.slot === b.slot;
+    union.add(least.slot, isBoth ? a.count + b.count : least.count, least.textLength);
+    least.next();
+    if (isBoth) b.next();
+  }
+  return union;
+}

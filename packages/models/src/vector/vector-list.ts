@@ -1,0 +1,117 @@
+import type { Reads } from '@themisdb/storage';
+import { blockBytes, rowsMax, sharedArena } from './arena.ts';
+import type { Quantized } from './quantization.ts';
+
+const headerBytes = 3 * 8 + 4;
+
+/** The number of vectors that the kernel can compare in one call. */
+export function listLengthMax(rowBytes: number): number {
+  return Math.min(rowsMax, Math.floor(blockBytes / rowBytes));
+}
+
+/** Up to `listLengthMax` quantized vectors in one buffer, which is also their format on disk. */
+export class VectorList {
+  readonly length: number;
+  readonly rowBytes: number;
+  readonly bytes: Uint8Array;
+  readonly scales: Float64Array;
+  readonly squares: Float64Array;
+  /** The size of the quantization error. It exceeds the scale if a vector was quantized more than once. */
+  readonly steps: Float64Array;
+  readonly slots: Int32Array;
+  readonly codes: Int8Array;
+
+  /** @param bytes Must begin at the start of its buffer. */
+  constructor(bytes: Uint8Array, rowBytes: number) {
+    const { buffer } = bytes;
+    const length = bytes.length / (headerBytes + rowBytes);
+    this.length = length;
+    this.rowBytes = rowBytes;
+    this.bytes = bytes;
+    this.scales = new Float64Array(buffer, 0, length);
+    this.squares = new Float64Array(buffer, 8 * length, length);
+    this.steps = new Float64Array(buffer, 16 * length, length);
+    this.slots = new Int32Array(buffer, 24 * length, length);
+    this.codes = new Int8Array(buffer, headerBytes * length, rowBytes * length);
+  }
+
+  static withLength(length: number, rowBytes: number): VectorList {
+    return new VectorList(new Uint8Array(length * (headerBytes + rowBytes)), rowBytes);
+  }
+
+  get byteLength(): number {
+    return this.bytes.length + 700;
+  }
+
+  /** Returns a vector as a view of the buffer. */
+  at(row: number): Quantized {
+    const numbers = this.codes.subarray(row * this.rowBytes, (row + 1) * this.rowBytes);
+    return { numbers, scale: this.scales[row]!, square: this.squares[row]! };
+  }
+
+  set(row: number, { numbers, scale, square }: Quantized, slot: number, step?: number): void {
+    this.codes.set(numbers, row * this.rowBytes);
+    this.scales[row] = scale;
+    this.squares[row] = square;
+    this.steps[row] = step ?? scale;
+    this.slots[row] = slot;
+  }
+
+  /** Copies the vectors into the kernel's scratch space, for `compare`. Do not yield between the two. */
+  load(rows?: ArrayLike<number>): void {
+    sharedArena().loadRows(this.codes, this.rowBytes, rows);
+  }
+
+  /**
+   * Scores the loaded vectors against `target`. A higher score is nearer. It is the negated squared distance if
+   * `isDistance`, and otherwise the inner product.
+   */
+  compare(
+    target: Quantized,
+    isDistance: boolean,
+    scores: Float64Array,
+    rows?: ArrayLike<number>,
+  ): void {
+    const arena = sharedArena();
+    const count = rows?.length ?? this.length;
+    arena.compare(arena.setTarget(target.numbers), this.rowBytes, count);
+    const { products } = arena;
+    const { scales, squares } = this;
+    const { scale, square } = target;
+    for (let i = 0; i < count; i++) {
+      const row = rows === undefined ? i : rows[i]!;
+      const product = products[i]! * scales[row]! * scale;
+      scores[i] = isDistance ? 2 * product - squares[row]! - square : product;
+    }
+  }
+}
+
+/** Divides vectors into lists. Their slots are their positions in `vectors`, unless `slots` is given. */
+export function listsOf(
+  vectors: readonly Quantized[],
+  rowBytes: number,
+  slots?: readonly number[],
+): VectorList[] {
+  const lengthMax = listLengthMax(rowBytes);
+  return Array.from({ length: Math.ceil(vectors.length / lengthMax) }, (_, n) => {
+    const from = n * lengthMax;
+    const list = VectorList.withLength(Math.min(lengthMax, vectors.length - from), rowBytes);
+    for (let row = 0; row < list.length; row++)
+      list.set(row, vectors[from + row]!, slots?.[from + row] ?? from + row);
+    return list;
+  });
+}
+
+/** The vectors of a segment, as the input for a new segment. */
+export interface VectorSource {
+  contents(): Reads<VectorContents>;
+}
+
+export interface VectorContents {
+  /** The number of vectors, including deleted ones. */
+  readonly count: number;
+  /** The vector that was subtracted from all others; see `CodeTable`. */
+  readonly origin: readonly number[] | undefined;
+  /** Returns a function that reads copies of all vectors, and returns undefined at the end. */
+  lists(): () => Reads<VectorList | undefined>;
+}

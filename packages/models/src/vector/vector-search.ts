@@ -1,0 +1,59 @@
+import { isArray, isNumber, isObject, objectFrom } from '@themisdb/base';
+import type { IndexInfo, SearchRequest, StoredRecord } from '@themisdb/storage';
+import { metricOf } from './metric.ts';
+import { searchOptionsOf } from './search-options.ts';
+import { targetOf } from './vector-value.ts';
+
+/** The size of the first batch of hits if the query has no limit. */
+const wantedDefault = 100;
+
+/** A validated request to a vector index. */
+export interface VectorSearch {
+  readonly index: IndexInfo;
+  readonly target: readonly number[];
+  readonly recall: number;
+  readonly wanted: number;
+  /**
+   * The size of the first batch of hits. Scores are approximate, so the caller must read a few more hits than it wants
+   * to be sure of the order of the best ones.
+   */
+  readonly firstHits: number;
+  /** See `IndexSearch.score`. */
+  readonly score: (record: StoredRecord) => number | undefined;
+}
+
+/** A request is validated once for all segments. */
+const known = new WeakMap<SearchRequest, VectorSearch>();
+
+/** @throws INVALID_VECTOR, AQL_INVALID_OPTION */
+export function vectorSearchOf(index: IndexInfo, request: SearchRequest): VectorSearch {
+  if (known.get(request)?.index === index) return known.get(request)!;
+  const { query, wanted = wantedDefault } = request;
+  const { vector, options } = isObject(query) ? query : objectFrom({ vector: query });
+  const { recall } = searchOptionsOf(options ?? objectFrom({}));
+  const target = targetOf(vector!, index);
+  const { measure, name } = metricOf(index);
+  const score = (record: StoredRecord): number | undefined => {
+    const stored = indexedVectorOf(record, index);
+    if (stored === undefined) return undefined;
+    const value = measure(stored, target);
+    return name === 'l2' ? -(value ** 2) : value;
+  };
+  const search = { index, target, recall, wanted, firstHits: wanted + 10 + (wanted >> 1), score };
+  known.set(request, search);
+  return search;
+}
+
+/**
+ * Extracts a record's vector. New records were validated by `check`, but older ones may hold anything
+ * until the index build rejects them.
+ */
+export function indexedVectorOf(
+  record: StoredRecord,
+  index: IndexInfo,
+): readonly number[] | undefined {
+  const value = record.read(index.paths[0]!);
+  if (!isArray(value) || value.length !== index.params['dimension']) return undefined;
+  if (value.every((each) => typeof each === 'number')) return value;
+  return value.every(isNumber) ? value.map(Number) : undefined;
+}

@@ -1,0 +1,218 @@
+import type { Value } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import { type TokenRange } from '@themisdb/sharding';
+import type { IndexInfo } from './catalog.ts';
+import type { StoredRecord } from './transaction.ts';
+
+/**
+ * A search index, such as a full-text or vector index, is built by each replica from its own records, and nothing of
+ * it is written to the log. It consists of **segments**: immutable ones on disk, and small ones in memory for the
+ * latest writes. An index kind implements a single segment, and storage combines them.
+ *
+ * Within a segment, each version of an entity has a number, its **slot**. An update creates a new slot and marks the
+ * old one as deleted, although older transactions still see it. A search therefore receives the set of visible slots
+ * (`SlotSet`) and skips all others.
+ */
+export interface SegmentKind {
+  /** The version of the format on disk. An index that was written with another version is rebuilt. */
+  readonly version: number;
+  /** Creates an empty segment in memory. */
+  create(index: IndexInfo): InMemoryIndex;
+  /** Opens a segment that `write` has written. It must not read or retain blocks, except through `blocks`. */
+  open(index: IndexInfo, blocks: SegmentBlocks): SegmentIndex;
+  /** Writes one segment with the contents of others, which `create` or `open` have returned. */
+  write(index: IndexInfo, sources: readonly SegmentSource[], out: SegmentOutput): Reads<void>;
+}
+
+/** A promise that the caller must await before it continues, or else a point at which the caller may pause. */
+export type Pause = Promise<unknown> | void;
+
+/** A computation that reads from disk, and yields at least every few milliseconds. */
+export type Reads<T> = Generator<Pause, T, void>;
+
+/** Returns a computation that has its result without reading. */
+export function* immediately<T>(value: T): Reads<T> {
+  yield* [];
+  return value;
+}
+
+/** The searchable contents of one segment. */
+export interface SegmentIndex {
+  /** Prepares a search over the visible slots. Throws a ThemisError if the request is invalid. */
+  search(request: SearchRequest, visible: SlotSet): IndexSearch;
+  /**
+   * Computes statistics over the visible slots, such as the document frequency of a word. They must be
+   * additive, because storage sums them across segments and shards, and adds `measureOf` for the transaction's own
+   * writes.
+   */
+  measure?(query: Value, visible: SlotSet): Reads<readonly number[]>;
+  /** Quickly estimates the number of matches, for the query planner. */
+  estimate?(query: Value): number;
+}
+
+/** A segment in memory. All methods are synchronous and must return within a few milliseconds. */
+export interface InMemoryIndex extends SegmentIndex {
+  /**
+   * Indexes one version of an entity under the number `slot`. Slots are consecutive from 0, and some may
+   * never become visible.
+   *
+   * - Copy any data that is needed later. A reference to the record would keep its whole log command in
+   *   memory.
+   * - Defer expensive work to `work`, because the commit waits for this call. The slot must nevertheless be
+   *   searchable immediately.
+   * - Do not throw. `IndexKind.check` has already rejected unsuitable documents.
+   */
+  put(slot: number, record: StoredRecord): void;
+  /**
+   * Performs about 2 ms of deferred work, and returns true if more remains. Storage yields to the event
+   * loop between calls.
+   */
+  work?(): boolean;
+  /** The number of entity versions (slots) for which `work` still has something to do. */
+  readonly waiting?: number;
+  /** Loading from the records pauses while `waiting` exceeds this number. Default 1000. */
+  readonly waitingMax?: number;
+  measureOf?(query: Value, record: StoredRecord): readonly number[];
+  /** The approximate memory use. */
+  readonly bytes: number;
+}
+
+/**
+ * The checksummed blocks of a segment on disk. The kind numbers its sections from 0 to 250, and the blocks of each
+ * section from 0. If a block is damaged, the read fails and storage rebuilds the index.
+ */
+export interface SegmentBlocks {
+  /** The number of slots. */
+  readonly count: number;
+  /** Reads blocks without caching them. Each has a buffer of its own. */
+  read(section: number, numbers: readonly number[]): Reads<Uint8Array[]>;
+  /** Reads blocks through the node's cache, which holds the decoded form. */
+  cached<T extends Cached>(
+    section: number,
+    numbers: readonly number[],
+    decode: (bytes: Uint8Array) => T,
+  ): Reads<T[]>;
+  /** Returns a function that reads the blocks of a section in order, and reads ahead. */
+  sequence(section: number): () => Reads<Uint8Array>;
+  /** The node's cache, for values that are computed from blocks. Keys must not begin with a digit. */
+  readonly cache: SegmentCache;
+}
+
+export interface SegmentCache {
+  get(key: string): Cached | undefined;
+  set(key: string, value: Cached): void;
+}
+
+export interface Cached {
+  /** The approximate memory use. */
+  readonly byteLength: number;
+}
+
+export interface SegmentSource {
+  readonly index: SegmentIndex;
+  /** For each slot, its slot in the new segment, or -1. The order is preserved if the source is on disk. */
+  readonly newSlots: Int32Array;
+}
+
+export interface SegmentOutput {
+  /** The number of slots. */
+  readonly count: number;
+  /** The memory that the kind may use for buffers while it writes. */
+  readonly memoryBytes: number;
+  /** Writes a copy of the bytes as a block. */
+  put(section: number, number: number, bytes: Uint8Array): Reads<void>;
+}
+
+/** One search of one segment. */
+export interface IndexSearch {
+  /**
+   * Whether the scores from `hits` are only upper bounds. Storage then rescores each hit with `score`,
+   * and emits it once no later hit can be better.
+   */
+  readonly isApproximate?: boolean;
+  /** Whether all hits have the same score, and may come in any order. */
+  readonly isUnordered?: boolean;
+  /**
+   * Yields all matching slots, best first, in batches of any size. Slots added between batches are not visible to
+   * this search.
+   *
+   * @param scoreMin Other segments have enough hits with at least this score. The search may postpone lower scores, by
+   * ending a batch with the marker `{ slot: -1, score: scoreMin }`.
+   */
+  hits(scoreMin?: number): Iterable<readonly SlotHit[] | Pause>;
+  /**
+   * Returns the exact score of a record, or undefined if it does not match. It is also called for the
+   * transaction's uncommitted writes, which are not in the index.
+   */
+  score(record: StoredRecord): number | undefined;
+}
+
+export interface SearchRequest {
+  /**
+   * The query, in a form specific to the index kind. It is a plain value, so that it can be sent to
+   * other shards.
+   */
+  readonly query: Value;
+  /** The number of hits that the caller expects to read. Default: all. */
+  readonly wanted?: number | undefined;
+  /** Restricts the search to these entities. */
+  readonly among?: ReadonlySet<Uuid> | undefined;
+  /** See `ScanRequest.ringRanges`. */
+  readonly ringRanges?: readonly TokenRange[] | undefined;
+  /** Filters that the index may apply. The caller must still apply them to the hits. */
+  readonly where?: readonly Comparison[] | undefined;
+}
+
+/**
+ * A comparison of an attribute with a value, under AQL semantics. The attribute is given as a list of
+ * path steps.
+ */
+export type Comparison = readonly [
+  steps: readonly string[],
+  operator: '==' | '<' | '<=' | '>' | '>=' | 'IN',
+  value: Value,
+  /**
+   * Whether the comparison also matches if the path leads to or through an array, and any element
+   * satisfies it.
+   */
+  ofElements: boolean,
+];
+
+export interface SlotHit {
+  readonly slot: number;
+  /** Higher is better. */
+  readonly score: number;
+  /**
+   * In an approximate search, a likely lower bound of the exact score. It is used only to choose how
+   * many records to read first.
+   */
+  readonly likely?: number | undefined;
+}
+
+/** One result of `Transaction.search`. */
+export interface SearchHit {
+  readonly record: StoredRecord;
+  /** Higher is better. */
+  readonly score: number;
+}
+
+/** The entity versions (slots) of a segment that one snapshot can see: at most one per entity. */
+export interface SlotSet {
+  has(slot: number): boolean;
+  /** An exclusive upper bound of the visible slots. */
+  readonly end: number;
+  /** The visible slots in ascending order, if they are available as a list. */
+  readonly few?: Int32Array;
+  /** Whether every slot below `end` is visible. */
+  readonly isWhole: boolean;
+  /**
+   * Together with `end`, a cache key: two sets with equal `at` and `end` contain the same slots. Undefined if
+   * the set cannot be cached.
+   */
+  readonly at: number | undefined;
+  /**
+   * Compares two slots in collection scan order, which breaks ties between scores identically on every
+   * replica.
+   */
+  compare(a: number, b: number): number;
+}

@@ -1,0 +1,120 @@
+import { compareBytes, type Env } from '@themisdb/base';
+import type { KvEngine } from '@themisdb/kv';
+import type { CollectionInfo } from '../../contract/catalog.ts';
+import { closingError } from '../../contract/errors.ts';
+import {
+  keyText,
+  ownedPrefixBytes,
+  rangeOf,
+  space,
+  type KeySpace,
+  type KeyText,
+} from '../../format/keys.ts';
+import { CommittedRecord } from '../../format/record.ts';
+import type { ReadViews } from '../../mvcc/read-views.ts';
+import { Adjacency } from './adjacency.ts';
+import type { OwnerRange, RecordWrite } from './record-writes.ts';
+import { SlotTable } from './slot-table.ts';
+
+export interface AdjacencyBuildDeps {
+  readonly env: Env;
+  readonly engine: KvEngine;
+  readonly keys: KeySpace;
+  readonly views: ReadViews;
+}
+
+/**
+ * One build of a collection's adjacency lists: loaded from the records at log index `from`, and updated by every
+ * command applied since. Once loaded, it serves all snapshots from that index on.
+ */
+export class AdjacencyBuild {
+  readonly from: number;
+  /** Resolves when all records are loaded, or rejects if loading fails. */
+  readonly loaded: Promise<void>;
+  isLoaded = false;
+  isStopped = false;
+  readonly table: SlotTable = new SlotTable();
+  readonly lists: Adjacency = new Adjacency(this.table);
+  readonly #collection: CollectionInfo;
+  /** The keys written during the load, each with the log index of its first write. */
+  readonly #written = new Map<KeyText, number>();
+  readonly #cleared: (OwnerRange & { readonly at: number })[] = [];
+
+  /** @param onGrown Called after each loaded batch, so that the owner can enforce the memory budget. */
+  constructor(deps: AdjacencyBuildDeps, collection: CollectionInfo, onGrown: () => void) {
+    this.#collection = collection;
+    this.from = deps.views.current.index;
+    this.loaded = this.#load(deps, onGrown);
+  }
+
+  get bytes(): number {
+    return this.table.bytes + this.lists.bytes;
+  }
+
+  /** Applies a write of the batch that ends at log index `at`. */
+  note(write: RecordWrite, at: number): void {
+    if (!('key' in write)) {
+      this.table.killRange(write.gte, write.lt, at);
+      if (!this.isLoaded) this.#cleared.push({ ...write, at });
+      return;
+    }
+    const { key, value } = write;
+    const slot = this.table.find(key, ownedPrefixBytes);
+    if (slot !== undefined) this.table.kill(slot, at);
+    if (!this.isLoaded && !this.#written.has(keyText(key))) this.#written.set(keyText(key), at);
+    if (value !== undefined) this.#put(this.table.add(key, ownedPrefixBytes, at), key, value);
+  }
+
+  /** Aborts loading. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  async #load(
+    { engine, env, keys, views }: AdjacencyBuildDeps,
+    onGrown: () => void,
+  ): Promise<void> {
+    const view = views.current;
+    const range = rangeOf(keys.owned(space.record, this.#collection.id));
+    view.hold();
+    try {
+      for await (const batch of engine.scan(range, { snapshot: view.snapshot() })) {
+        if (this.isStopped) throw closingError();
+        for (const { key, value } of batch) this.#add(key, value);
+        onGrown();
+        await env.timers.yield();
+      }
+    } finally {
+      view.release();
+    }
+    this.isLoaded = true;
+    this.#written.clear();
+    this.#cleared.length = 0;
+  }
+
+  /**
+   * Adds a record from the snapshot that is being loaded. If the record has been overwritten since, it is
+   * added as an old version that only earlier snapshots can see.
+   */
+  #add(key: Uint8Array, value: Uint8Array): void {
+    const died = this.#supersededAt(key);
+    const slot =
+      died === Infinity
+        ? this.table.add(key, ownedPrefixBytes, this.from)
+        : this.table.addDead(key, ownedPrefixBytes, this.from, died);
+    this.#put(slot, key, value);
+  }
+
+  #supersededAt(key: Uint8Array): number {
+    const written = this.#written.size === 0 ? undefined : this.#written.get(keyText(key));
+    const cleared = this.#cleared.find(({ gte, lt }) => {
+      const owner = key.subarray(ownedPrefixBytes);
+      return compareBytes(gte, owner) <= 0 && (lt === undefined || compareBytes(owner, lt) < 0);
+    });
+    return Math.min(written ?? Infinity, cleared?.at ?? Infinity);
+  }
+
+  #put(slot: number, key: Uint8Array, value: Uint8Array): void {
+    this.lists.put(slot, new CommittedRecord(this.#collection, key, value));
+  }
+}

@@ -1,0 +1,229 @@
+import { compareBytes, hasCode } from '@themisdb/base';
+import type { KvEngine } from '@themisdb/kv';
+import type {
+  Cached,
+  Reads,
+  SegmentBlocks,
+  SegmentCache,
+  SegmentIndex,
+  SlotSet,
+} from '../../contract/search-index.ts';
+import { ownerBytes } from '../../format/keys.ts';
+import type { OwnerRange } from '../memory/record-writes.ts';
+import type { Column } from './column.ts';
+import { blockKey } from './local-keys.ts';
+import type { OwnerPage, Segment } from './segment.ts';
+import { SortedSlots, type Deletions } from './slot-sets.ts';
+import { checked, type SegmentInfo } from './stored-state.ts';
+
+/** The sections that storage adds to those of the index kind. */
+export const section = {
+  /** The owner of each slot, in pages. */
+  owners: 255,
+  /** One block with the first owner of each page, followed by the last owner of the segment. */
+  fences: 254,
+  /** One block with the bits of `Deletions`. It is the only block that is ever overwritten. */
+  deletions: 253,
+} as const;
+export const ownersPerPage = 256;
+const readAheadBytes = 256 * 1024;
+const readAheadBlocksMax = 64;
+const pagesAtOnce = 64;
+
+export interface DiskSegmentDeps {
+  readonly engine: KvEngine;
+  /** The prefix of the keys of the blocks. */
+  readonly prefix: Uint8Array;
+  readonly cache: SegmentCache;
+  open(blocks: SegmentBlocks): SegmentIndex;
+  /** Throws if the index was dropped or replaced, after which the keys may belong to another segment. */
+  mustBeCurrent(): void;
+  /** Reports a missing or damaged block, and returns the error for the reader. */
+  damaged(what: string): Error;
+}
+
+/** An immutable segment in the key-value engine. Its slots are in scan order. */
+export class DiskSegment implements Segment, SegmentBlocks {
+  readonly info: SegmentInfo;
+  readonly count: number;
+  readonly versionMin: number;
+  readonly versionMax: number;
+  readonly prefix: Uint8Array;
+  readonly cache: SegmentCache;
+  readonly index: SegmentIndex;
+  readonly columns: Map<string, Column> = new Map();
+  readonly #deps: DiskSegmentDeps;
+  readonly #visible = new WeakMap<Deletions, SlotSet>();
+
+  constructor(info: SegmentInfo, deps: DiskSegmentDeps) {
+    this.info = info;
+    this.count = info.count;
+    this.versionMin = info.versionMin;
+    this.versionMax = info.versionMax;
+    this.prefix = deps.prefix;
+    this.cache = deps.cache;
+    this.#deps = deps;
+    this.index = deps.open(this);
+  }
+
+  *read(of: number, numbers: readonly number[]): Reads<Uint8Array[]> {
+    const values = yield* this.#fetch(of, numbers);
+    return values.map((value, i) => this.#check(of, numbers[i]!, value));
+  }
+
+  *cached<T extends Cached>(
+    of: number,
+    numbers: readonly number[],
+    decode: (bytes: Uint8Array) => T,
+  ): Reads<T[]> {
+    const found = numbers.map((number) => this.cache.get(`${of} ${number}`) as T | undefined);
+    if (!found.includes(undefined)) return found as T[];
+    const missing = [...new Set(numbers.filter((_, i) => found[i] === undefined))];
+    const blocks = yield* this.read(of, missing);
+    const decoded = new Map(missing.map((number, i) => [number, decode(blocks[i]!)]));
+    for (const [number, value] of decoded) this.cache.set(`${of} ${number}`, value);
+    return found.map((value, i) => value ?? decoded.get(numbers[i]!)!);
+  }
+
+  sequence(of: number): () => Reads<Uint8Array> {
+    let [next, count] = [0, 4];
+    let ahead: (Uint8Array | undefined)[] = [];
+    return function* (this: DiskSegment): Reads<Uint8Array> {
+      if (ahead.length === 0) {
+        ahead = yield* this.#fetch(
+          of,
+          Array.from({ length: count }, (_, i) => next + i),
+        );
+        const bytes = ahead.reduce((sum, value) => sum + (value?.length ?? 0), 1);
+        count = Math.min(readAheadBlocksMax, Math.ceil((count * readAheadBytes) / bytes));
+      }
+      return this.#check(of, next++, ahead.shift());
+    }.bind(this);
+  }
+
+  visibleAt(_at: number, deletions: Deletions): SlotSet {
+    let visible = this.#visible.get(deletions);
+    if (visible === undefined)
+      this.#visible.set(deletions, (visible = new SortedSlots(this.count, deletions)));
+    return visible;
+  }
+
+  *ownersOf(slots: readonly number[]): Reads<Uint8Array[]> {
+    const owners: Uint8Array[] = [];
+    for (let from = 0; from < slots.length; from += 4 * pagesAtOnce) {
+      const some = slots.slice(from, from + 4 * pagesAtOnce);
+      const pages = yield* this.#pages(some.map((slot) => Math.floor(slot / ownersPerPage)));
+      for (const [i, slot] of some.entries()) owners.push(ownerAt(pages[i]!, slot % ownersPerPage));
+    }
+    return owners;
+  }
+
+  *slotsOf(owners: readonly Uint8Array[]): Reads<number[]> {
+    const fences = yield* this.#fences();
+    const byPage = new Map<number, number[]>();
+    for (const [i, owner] of owners.entries()) {
+      const number = pageOf(fences, owner);
+      if (number >= 0 && byPage.get(number)?.push(i) === undefined) byPage.set(number, [i]);
+      if (i % 4096 === 4095) yield;
+    }
+    const slots = owners.map(() => -1);
+    for (const numbers = [...byPage.keys()]; numbers.length > 0;) {
+      const some = numbers.splice(-pagesAtOnce);
+      for (const [n, page] of (yield* this.#pages(some)).entries())
+        for (const i of byPage.get(some[n]!)!) {
+          const at = countBelow(page, owners[i]!);
+          if (compareBytes(ownerAt(page, at), owners[i]!) === 0)
+            slots[i] = some[n]! * ownersPerPage + at;
+        }
+    }
+    return slots;
+  }
+
+  *runsIn({ gte, lt }: OwnerRange): Reads<number[]> {
+    const start = yield* this.#slotsBelow(gte);
+    const end = lt === undefined ? this.count : yield* this.#slotsBelow(lt);
+    return start < end ? [start, end] : [];
+  }
+
+  ownerPages(): () => Reads<OwnerPage | undefined> {
+    const { count } = this;
+    const nextPage = this.sequence(section.owners);
+    let slot = 0;
+    return function* () {
+      if (slot === count) return undefined;
+      const owners = yield* nextPage();
+      return { owners, slots: Array.from({ length: owners.length / ownerBytes }, () => slot++) };
+    };
+  }
+
+  *#slotsBelow(bound: Uint8Array): Reads<number> {
+    const fences = yield* this.#fences();
+    const below = countBelow(fences, bound);
+    if (below === 0) return 0;
+    if (below === fences.length / ownerBytes) return this.count;
+    const [page] = yield* this.#pages([below - 1]);
+    return (below - 1) * ownersPerPage + countBelow(page!, bound);
+  }
+
+  *#fences(): Reads<Uint8Array> {
+    return (yield* this.cached(section.fences, [0], asIs))[0]!;
+  }
+
+  #pages(numbers: readonly number[]): Reads<Uint8Array[]> {
+    return this.cached(section.owners, numbers, asIs);
+  }
+
+  *#fetch(of: number, numbers: readonly number[]): Reads<(Uint8Array | undefined)[]> {
+    let values: (Uint8Array | undefined)[] = [];
+    const keys = numbers.map((number) => blockKey(this.prefix, of, number));
+    yield this.#deps.engine.multiGet(keys).then(
+      (found) => (values = found),
+      (error: unknown) => {
+        if (!hasCode(error, 'DATA_CORRUPT')) throw error;
+      },
+    );
+    this.#deps.mustBeCurrent();
+    return keys.map((_, i) => values[i]);
+  }
+
+  #check(of: number, number: number, value: Uint8Array | undefined): Uint8Array {
+    const bytes = checked(blockKey(this.prefix, of, number), value);
+    if (bytes !== undefined) return bytes;
+    throw this.#deps.damaged(`block ${of}/${number} of segment ${this.info.id}`);
+  }
+}
+
+function asIs(bytes: Uint8Array): Uint8Array {
+  return bytes;
+}
+
+function ownerAt(owners: Uint8Array, at: number): Uint8Array {
+  return owners.subarray(at * ownerBytes, (at + 1) * ownerBytes);
+}
+
+/** Compares one of the owners with `bound`, which may have any length. */
+function compareAt(owners: Uint8Array, at: number, bound: Uint8Array): number {
+  for (let i = 0; i < ownerBytes && i < bound.length; i++) {
+    const difference = owners[at * ownerBytes + i]! - bound[i]!;
+    if (difference !== 0) return difference;
+  }
+  return ownerBytes - bound.length;
+}
+
+function countBelow(owners: Uint8Array, bound: Uint8Array): number {
+  let [low, high] = [0, owners.length / ownerBytes];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (compareAt(owners, middle, bound) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Returns the page that can hold an owner, or -1. */
+function pageOf(fences: Uint8Array, owner: Uint8Array): number {
+  const pages = fences.length / ownerBytes - 1;
+  const below = countBelow(fences, owner);
+  if (below > pages) return -1;
+  return below < pages && compareAt(fences, below, owner) === 0 ? below : below - 1;
+}

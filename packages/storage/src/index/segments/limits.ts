@@ -1,0 +1,23 @@
+const MiB = 2 ** 20;
+
+/** The sizes of the segments of a search index. Tests make them small. */
+export interface SegmentLimits {
+  /**
+   * The segments in memory are sealed when they reach one of these three sizes. The sizes bound the work of a restart,
+   * which indexes their entities again.
+   */
+  readonly memoryEntities: number;
+  readonly memoryBytes: number;
+  readonly recordBytes: number;
+  /** Merges do not produce larger segments, which bounds the memory for searching or writing one segment. */
+  readonly diskEntities: number;
+  readonly diskBytes: number;
+}
+
+export const defaultSegmentLimits: SegmentLimits = {
+  memoryEntities: 16_384,
+  memoryBytes: 16 * MiB,
+  recordBytes: 48 * MiB,
+  diskEntities: 1_250_000,
+  diskBytes: 256 * MiB,
+};

@@ -1,0 +1,306 @@
+import { expect, test } from 'vitest';
+import { hasCode, MemoryBudget, Prng, type Env } from '@themisdb/base';
+import { makeMemoryEngine, type KvBatch, type KvEngine, type KvEntry } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import { makeSimEnv } from '@themisdb/testing';
+import type { CollectionInfo } from '../../contract/catalog.ts';
+import { rangeOf, space, spaceOf } from '../../format/keys.ts';
+import { openMachine } from '../../open.ts';
+import type { ShardStore } from '../../store.ts';
+import { mustAgree, nearIndex } from '../../testing/near-index.ts';
+import {
+  allOf,
+  doc,
+  idOf,
+  openTestStore,
+  write,
+  type TestStore,
+} from '../../testing/test-store.ts';
+import { runTransaction } from '../../transaction/run.ts';
+import { LocalKeys, segmentIdOf } from './local-keys.ts';
+import { NodeResources } from './node-resources.ts';
+
+const options = {
+  indexKinds: [nearIndex],
+  segmentLimits: { memoryEntities: 10, diskEntities: 400 },
+};
+const spec = { type: 'near', fields: ['n'] };
+const local = new LocalKeys(1);
+const allLocal = rangeOf(local.all());
+
+interface Scene extends TestStore {
+  readonly c: CollectionInfo;
+  readonly logged: () => string[];
+}
+
+/** Runs a test with an indexed collection. `body` may replace the store, and returns the one to close. */
+function withIndex(
+  body: (scene: Scene) => Promise<TestStore | void>,
+  {
+    engine = makeMemoryEngine(),
+    ...more
+  }: { engine?: KvEngine; indexMemoryBytes?: MemoryBudget } = {},
+): Promise<void> {
+  const env = makeSimEnv(1);
+  const logged = (): string[] => env.log.lines.map(({ message }) => message);
+  return env.run(async () => {
+    const test = await openTestStore(env, engine, { ...options, ...more });
+    const c = await test.store.createCollection('default', { name: 'c' });
+    await test.store.createIndex(c, spec);
+    await close((await body({ ...test, c, logged })) ?? test);
+  });
+}
+
+async function close({ store, wal }: TestStore): Promise<void> {
+  await store.close();
+  await wal.close();
+}
+
+async function insert(store: ShardStore, c: CollectionInfo, count: number): Promise<void> {
+  for (let n = 0; n < count; n += 5)
+    await write(store, async (t) => {
+      for (let i = 0; i < 5; i++) await t.insert(c, doc({ n: n + i }));
+    });
+}
+
+async function check(store: ShardStore): Promise<void> {
+  const t = store.begin({ readOnly: true });
+  try {
+    await mustAgree(t, t.catalog.find('default', 'c')!, 42);
+  } finally {
+    t.rollback();
+  }
+}
+
+/** Lets the background work end, in simulated time. */
+function settle(env: Env): Promise<void> {
+  return env.timers.sleep(20_000);
+}
+
+function isBlock({ key }: { readonly key: Uint8Array }): boolean {
+  return key[0] === 0x80 && spaceOf(key) === space.index && key[9] === 3;
+}
+
+async function blocksIn(engine: KvEngine): Promise<KvEntry[]> {
+  return (await allOf(engine.scan(allLocal))).filter(isBlock);
+}
+
+function layoutOf(store: ShardStore): number[] {
+  const [index] = store.catalog().find('default', 'c')!.indexes;
+  const { disk } = store.context.searchIndexes.find(index!).layout;
+  return disk.map(({ segment }) => segment.info.id).sort((a, b) => a - b);
+}
+
+async function mustHaveNoOrphans(engine: KvEngine, store: ShardStore): Promise<void> {
+  const ids = new Set((await blocksIn(engine)).map(({ key }) => segmentIdOf(key)));
+  expect([...ids]).toEqual(layoutOf(store));
+}
+
+/** Counts the records that are read from an engine. */
+function countReads(engine: KvEngine): { count: number } {
+  const reads = { count: 0 };
+  const [scan, multiGet] = [engine.scan.bind(engine), engine.multiGet.bind(engine)];
+  engine.multiGet = (keys, given) => {
+    reads.count += keys.length;
+    return multiGet(keys, given);
+  };
+  engine.scan = async function* (range, given) {
+    for await (const batch of scan(range, given)) {
+      reads.count += batch.length;
+      yield batch;
+    }
+  };
+  return reads;
+}
+
+test('the index is complete after a crash at any write of a build, a sealing or a merge', async () => {
+  const batches: KvBatch[] = [];
+  const engine = makeMemoryEngine();
+  const writeBatch = engine.write.bind(engine);
+  engine.write = (batch) => (batches.push(batch), writeBatch(batch));
+  let first = 0;
+  await withIndex(
+    async ({ env, store, c }) => {
+      const prng = new Prng(1);
+      const change = (): Promise<unknown> =>
+        runTransaction(store, {}, async (t) => {
+          for (const key of Array.from({ length: 4 }, () => String(prng.below(150)))) {
+            if (prng.chance(0.8)) await t.put(c, doc({ _key: key, n: prng.below(100) }));
+            else await t.remove(c, idOf(c, key)).catch(() => undefined);
+          }
+        });
+      await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
+      await insert(store, c, 100);
+      const creation = store.createIndex(c, spec);
+      for (let i = 0; i < 5; i++) await change();
+      await creation;
+      first = batches.findLastIndex((batch) =>
+        batch.some((each) => each.type === 'deleteRange' && each.gte.length === 9),
+      );
+      for (let i = 0; i < 25; i++) await change();
+      await store.truncateCollection(c);
+      for (let i = 0; i < 3; i++) await change();
+      await settle(env);
+    },
+    { engine },
+  );
+  let checked = 0;
+  for (let end = first + 1; end <= batches.length; end++) {
+    const env = makeSimEnv(end);
+    await env.run(async () => {
+      const recovered = makeMemoryEngine();
+      await recovered.write(batches.slice(0, end).flat());
+      const store = (await openMachine({ env, engine: recovered, ...options })).store as ShardStore;
+      const [index] = store.catalog().find('default', 'c')!.indexes;
+      if (index !== undefined) {
+        await store.context.searchIndexes.loaded(index);
+        const t = store.begin({ readOnly: true });
+        const measuring = store.context.indexReader.measure(
+          store.context.views.current,
+          index,
+          0,
+          [],
+        );
+        let step = await measuring.next();
+        while (step.done !== true) step = await measuring.next();
+        expect(step.value[0]).toBe(
+          (await allOf(t.scan(t.catalog.byId(index.collectionId)!))).length,
+        );
+        t.rollback();
+        if (index.state === 'ready') await check(store);
+        await settle(env);
+        await mustHaveNoOrphans(recovered, store);
+        checked++;
+      }
+      await store.close();
+    });
+  }
+  expect(checked).toBeGreaterThan(60);
+});
+
+test('a restart reads little, and memory stays within the budget, whatever the size', async () => {
+  const indexMemoryBytes = new MemoryBudget(40_000);
+  await withIndex(
+    async (scene) => {
+      const { env, engine, store, c } = scene;
+      await insert(store, c, 805);
+      await check(store);
+      await settle(env);
+      const { cachedBytes } = NodeResources.of(indexMemoryBytes);
+      expect(cachedBytes).toBeGreaterThan(0);
+      expect(cachedBytes).toBeLessThan(indexMemoryBytes.freeBytes);
+      expect(layoutOf(store).length).toBeLessThan(16);
+      await close(scene);
+      const reads = countReads(engine);
+      const again = await openTestStore(env, engine, options);
+      await again.store.context.searchIndexes.loaded(store.catalog().byId(c.id)!.indexes[0]!);
+      expect(reads.count).toBeLessThan(50);
+      await check(again.store);
+      return again;
+    },
+    { indexMemoryBytes },
+  );
+});
+
+test.each(['block', 'missing block', 'manifest', 'journal'])(
+  'an index with a damaged %s is rebuilt from the records',
+  async (what) => {
+    await withIndex(async (scene) => {
+      const { env, engine, store, c, logged } = scene;
+      await insert(store, c, 100);
+      await settle(env);
+      await insert(store, c, 5);
+      await close(scene);
+      const tag = what === 'manifest' ? 1 : what === 'journal' ? 2 : 3;
+      const { key, value } = (await allOf(engine.scan(allLocal))).find(
+        (each) => each.key[9] === tag,
+      )!;
+      const damaged = value.map((byte, i) => (i === 3 ? byte ^ 1 : byte));
+      await engine.write([
+        what === 'missing block' ? { type: 'delete', key } : { type: 'put', key, value: damaged },
+      ]);
+      const again = await openTestStore(env, engine, options);
+      // A search that meets the damage fails with a retryable error.
+      await check(again.store).catch((error: unknown) =>
+        expect(hasCode(error, 'INDEX_LOADING')).toBe(true),
+      );
+      await check(again.store);
+      expect(logged()).toContain('an index is damaged, and is rebuilt from the records');
+      await settle(env);
+      await mustHaveNoOrphans(engine, again.store);
+      return again;
+    });
+  },
+);
+
+test('stored segments are discarded after a build without them has written', async () => {
+  await withIndex(async (scene) => {
+    const { env, engine, store, c } = scene;
+    await insert(store, c, 50);
+    await settle(env);
+    const stale = await allOf(engine.scan(allLocal));
+    await insert(store, c, 50);
+    await close(scene);
+    await engine.write([
+      { type: 'deleteRange', ...allLocal },
+      ...stale.map((entry) => ({ type: 'put' as const, ...entry })),
+    ]);
+    const again = await openTestStore(env, engine, options);
+    await check(again.store);
+    return again;
+  });
+});
+
+/** Makes the writes of blocks fail with DISK_FULL, if they are part of a segment with at least `count` entities. */
+function fillDisk(engine: KvEngine, count: number): () => void {
+  const writeBatch = engine.write.bind(engine);
+  engine.write = (batch) =>
+    batch.some((each) => each.type === 'put' && isBlock(each) && each.value.length >= 24 * count)
+      ? Promise.reject(themisError('DISK_FULL', { message: 'the disk is full' }))
+      : writeBatch(batch);
+  return () => (engine.write = writeBatch);
+}
+
+test.each([
+  ['a sealing', 1, 'an index could not be written to disk'],
+  ['a merge', 30, 'the segments of an index could not be merged'],
+])('%s that fills the disk loses nothing, and is repeated', async (_, count, message) => {
+  await withIndex(async ({ env, engine, store, c, logged }) => {
+    const freeSpace = fillDisk(engine, count);
+    await insert(store, c, 100);
+    await settle(env);
+    expect(logged()).toContain(message);
+    await check(store);
+    await mustHaveNoOrphans(engine, store);
+    freeSpace();
+    await env.timers.sleep(120_000);
+    await check(store);
+    expect(layoutOf(store).length).toBeGreaterThan(0);
+    expect(layoutOf(store).length).toBeLessThan(4);
+  });
+});
+
+test('a build that fills the disk fails with DISK_FULL, and leaves nothing behind', async () => {
+  await withIndex(async ({ engine, store, c }) => {
+    await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
+    await insert(store, c, 200);
+    fillDisk(engine, 1);
+    await expect(store.createIndex(c, spec)).rejects.toMatchObject({ code: 'DISK_FULL' });
+    expect(store.catalog().byId(c.id)!.indexes).toEqual([]);
+    expect(await allOf(engine.scan(allLocal))).toEqual([]);
+  });
+});
+
+test('truncating and dropping a collection free its segments', async () => {
+  await withIndex(async ({ env, engine, store, c }) => {
+    await insert(store, c, 100);
+    await settle(env);
+    await store.truncateCollection(c);
+    await settle(env);
+    expect(await blocksIn(engine)).toEqual([]);
+    await insert(store, c, 100);
+    await store.dropCollection(c);
+    await settle(env);
+    expect(await allOf(engine.scan(allLocal))).toEqual([]);
+  });
+});

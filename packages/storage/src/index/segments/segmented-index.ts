@@ -1,0 +1,549 @@
+// One search index of one replica: a log-structured merge of segments, as in Lucene.
+//
+// Write. The batch that writes the records also writes a journal entry, which lists their keys. The records then
+// enter the last segment in memory.
+//
+// Seal. When the segments in memory are large enough:
+// 1. A new segment in memory takes over the writes.
+// 2. The earlier ones are written to disk as one segment.
+// 3. One atomic batch writes the manifest and the deletions of the older segments, and trims the journal. This is the
+//    commit point.
+//
+// Merge. Several segments on disk are written as one (`merge-policy.ts`), beside the sealing. The commit point is
+// again the batch with the manifest. The old segments are deleted when their last search has ended.
+//
+// Build. A new or damaged index reads the records in key order, one segment at a time, each from the current snapshot.
+// Such a segment supersedes its key range in all earlier ones, so concurrent writes need no special treatment. The
+// manifest has the position, from which a restart continues.
+//
+// Restart. The engine recovers a prefix of its batches, so the manifest is never ahead of the records or the blocks.
+// After a crash before a commit point, the new blocks are orphans, and after a crash behind it, the old ones are.
+// Orphans are deleted, and the records that the journal lists are indexed again.
+//
+// Invariants:
+// 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
+// 2. The segments of the manifest, the journal and the records from `position` on together cover all entities.
+// 3. Manifests are committed one at a time, each based on the one before.
+import { concatBytes, emptyBytes, hasCode, Serial, type TimerHandle } from '@themisdb/base';
+import type { KvSnapshot } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
+import type { CollectionInfo } from '../../contract/catalog.ts';
+import { keyText, ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
+import type { ReadView, ReadViews } from '../../mvcc/read-views.ts';
+import type { RecordWrite } from '../memory/record-writes.ts';
+import type { DiskSegment } from './disk-segment.ts';
+import { segmentsAt, type Layout } from './layout.ts';
+import type { SegmentLimits } from './limits.ts';
+import { MemorySegment } from './memory-segment.ts';
+import { chooseMerge, livingIn } from './merge-policy.ts';
+import type { Layer, Segment } from './segment.ts';
+import {
+  replacedError,
+  SegmentStore,
+  type Progress,
+  type SegmentStoreDeps,
+} from './segment-store.ts';
+import { Deletions } from './slot-sets.ts';
+
+export interface SegmentedIndexDeps extends SegmentStoreDeps {
+  readonly keys: KeySpace;
+  readonly views: ReadViews;
+  readonly collection: CollectionInfo;
+  readonly limits: SegmentLimits;
+  /** Whether the engine may hold a manifest and a journal for the index. */
+  readonly isStored: boolean;
+  /** The memory that the segments in memory may take before they are sealed. */
+  memoryBytes(): number;
+  /** Called when the memory in use has changed. */
+  onResized(): void;
+}
+
+/** A layout that stays readable until `release` is called, or until the snapshot for which it was pinned ends. */
+export interface PinnedLayout {
+  readonly layout: Layout;
+  release(): void;
+}
+
+const waitingMaxDefault = 1000;
+/** A build does not depend on the journal, so its segments can be larger than those that writes fill. */
+const buildFactor = 4;
+/** A smaller segment is not sealed for its memory use, because even an empty segment takes some memory. */
+const sealedWritesMin = 256;
+const readBatchEntries = 256;
+const tidyMs = 5000;
+const retryMsMin = 500;
+const retryMsMax = 60_000;
+const progressEveryMs = 5000;
+/** A merge of at least this size starts only if twice its size is free, so that it does not fill the disk. */
+const checkedMergeBytesMin = 16 * 2 ** 20;
+
+/** A search index of one replica. The top of this file describes the protocol. */
+export class SegmentedIndex {
+  readonly store: SegmentStore;
+  /** Whether the index holds all entities. Searches wait until then. */
+  isLoaded = false;
+  readonly #deps: SegmentedIndexDeps;
+  readonly #prefix: Uint8Array;
+  #layout: Layout;
+  /** The layouts that transactions from before a sealing need, each with the log index at which it was replaced. */
+  #older: readonly { readonly layout: Layout; readonly until: number }[] = [];
+  readonly #pins = new Set<{ readonly layout: Layout; readonly at: number }>();
+  /** The first owner that the build has not read yet. */
+  #position: Uint8Array | undefined = emptyBytes;
+  #committed: Progress = { upTo: 0, position: emptyBytes };
+  /** The log index of the last write to the collection, or an upper bound. */
+  #writtenAt: number;
+  #needsRecovery: boolean;
+  /** Whether a deleted range occupies disk space that only a sealing frees. */
+  #hasCleared = false;
+  #isSealDue = false;
+  readonly #commits = new Serial();
+  readonly #stopping = new AbortController();
+  #sealing: Promise<void> | undefined;
+  #merging: Promise<void> | undefined;
+  /** Unlike `merging`, this does not include the wait for the merges of other indexes. */
+  #mergeInFlight: Promise<void> | undefined;
+  #working: Promise<void> | undefined;
+  #background: Promise<unknown> = Promise.resolve();
+  #mergedEntities = 0;
+  /** The error that the last attempt to load or to seal has met. */
+  #failure: unknown;
+  #waiters: (() => void)[] = [];
+  #timer: TimerHandle | undefined;
+  #reportedMs: number;
+
+  /** The current view must match the engine, or be frozen. */
+  constructor(deps: SegmentedIndexDeps) {
+    this.#deps = deps;
+    this.store = new SegmentStore(deps);
+    this.#prefix = deps.keys.owned(space.record, deps.collection.id);
+    this.#writtenAt = deps.views.current.index;
+    this.#layout = { from: this.#writtenAt, disk: [], memory: [this.#newSegment()] };
+    this.#needsRecovery = deps.isStored;
+    this.#reportedMs = deps.env.clock.monotonicMs();
+    this.#sealing = this.#sealLoop();
+  }
+
+  get layout(): Layout {
+    return this.#layout;
+  }
+
+  /** The number of indexed entities, without regard to the latest updates and removals. */
+  get entities(): number {
+    const { disk, memory } = this.#layout;
+    return sumOf(disk, livingIn) + sumOf(memory, ({ count }) => count);
+  }
+
+  /** The number of entities for which background work remains. */
+  get waiting(): number {
+    const { memory } = this.#layout;
+    const isSealing = this.#sealing !== undefined;
+    const inMemory = sumOf(memory, ({ count, index }) =>
+      isSealing ? count : (index.waiting ?? 0),
+    );
+    return inMemory + this.#mergedEntities;
+  }
+
+  /** The memory in use, without the node's cache. */
+  get bytes(): number {
+    const { disk, memory } = this.#layout;
+    const older = this.#older.flatMap(({ layout }) => layout.memory);
+    return (
+      sumOf([...memory, ...older], ({ bytes }) => bytes) +
+      sumOf(disk, ({ deletions }) => deletions.bits.length) +
+      sumOf(this.#segments, ({ columns }) => sumOf([...columns.values()], ({ bytes }) => bytes))
+    );
+  }
+
+  get diskBytes(): number {
+    return sumOf(this.#layout.disk, ({ segment }) => segment.info.bytes);
+  }
+
+  recordKey(owner: Uint8Array): Uint8Array {
+    return concatBytes(this.#prefix, owner);
+  }
+
+  /** Applies the writes of the batch that ends at log index `at`. */
+  note(writes: readonly RecordWrite[], at: number): void {
+    const active = this.#active;
+    this.#writtenAt = at;
+    for (const write of writes) {
+      if ('key' in write) active.write(write, at);
+      else active.clear(write, at);
+      this.#hasCleared ||= !('key' in write);
+    }
+  }
+
+  /** Starts the background work that is due. Call this after the view of a noted batch is published. */
+  follow(): void {
+    if (this.store.isStopped) return;
+    if (this.#sealing === undefined && this.#mustSeal) this.#sealing = this.#sealLoop();
+    if (this.#sealing === undefined) this.#working ??= this.#workLoop();
+    this.#release();
+  }
+
+  /** Whether writes arrive faster than they are sealed. They must then wait for `changed`. */
+  get isBehind(): boolean {
+    if (this.#sealing === undefined || this.#failure !== undefined) return false;
+    return !this.store.isStopped && this.#fillOf([this.#active]) >= 1;
+  }
+
+  /** Resolves when `isLoaded` or `isBehind` may have changed. */
+  changed(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve));
+  }
+
+  /** @throws The error that keeps the index from loading, if there is one. */
+  mustProgress(): void {
+    this.store.mustBeCurrent();
+    if (!this.isLoaded && this.#failure !== undefined) throw this.#failure;
+  }
+
+  /**
+   * Pins the layout that serves the snapshot at log index `at`. The index must be loaded.
+   * @throws WRITE_CONFLICT if no layout is old enough.
+   */
+  pin(at: number): PinnedLayout {
+    const layout =
+      this.#layout.from <= at
+        ? this.#layout
+        : this.#older.find((each) => each.layout.from <= at && at < each.until)?.layout;
+    if (layout === undefined) throw replacedError(this.#deps.index);
+    const pin = { layout, at };
+    this.#pins.add(pin);
+    const release = (): void => {
+      if (this.#pins.delete(pin) && layout.disk !== this.#layout.disk) this.#release();
+    };
+    return { layout, release };
+  }
+
+  /** Runs optional work after the work that was queued earlier. `idle` waits for it, and errors are ignored. */
+  inBackground(work: () => Promise<void>): void {
+    this.#background = this.#background.then(work).catch(() => undefined);
+  }
+
+  /** Reads the records of some entities. */
+  readRecords(
+    owners: readonly Uint8Array[],
+    snapshot: KvSnapshot,
+  ): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array | undefined }[]> {
+    const keys = owners.map((owner) => this.recordKey(owner));
+    return this.#deps.engine
+      .multiGet(keys, { snapshot })
+      .then((values) => keys.map((key, i) => ({ key, value: values[i] })));
+  }
+
+  dropColumns(): void {
+    for (const { columns } of this.#segments) columns.clear();
+  }
+
+  /** Frees the layouts of older transactions, whose next search then fails with WRITE_CONFLICT. */
+  dropOlder(): void {
+    this.#older = [];
+  }
+
+  /** Ends all work. Searches fail with `reason` when they next read from disk. */
+  stop(reason?: Error): void {
+    this.store.stop(reason);
+    this.#stopping.abort();
+    this.#timer?.cancel();
+    this.#wake();
+  }
+
+  /** Resolves when no background work uses the engine any more. Call `stop` first. */
+  async idle(): Promise<void> {
+    await Promise.allSettled([this.#sealing, this.#mergeInFlight, this.#working, this.#background]);
+  }
+
+  get #active(): MemorySegment {
+    return this.#layout.memory.at(-1)!;
+  }
+
+  get #segments(): Segment[] {
+    const { disk, memory } = this.#layout;
+    return [...disk.map(({ segment }) => segment), ...memory];
+  }
+
+  get #mustSeal(): boolean {
+    return this.#isSealDue || this.#fillOf(this.#layout.memory) >= 1;
+  }
+
+  /** Returns the size of some segments, relative to the size at which they are sealed. */
+  #fillOf(segments: readonly MemorySegment[], factor = 1): number {
+    const { limits } = this.#deps;
+    const writes = sumOf(segments, (each) => each.writes);
+    const bytes = writes < sealedWritesMin ? 0 : sumOf(segments, (each) => each.bytes);
+    return Math.max(
+      writes / limits.memoryEntities / factor,
+      sumOf(segments, ({ recordBytes }) => recordBytes) / limits.recordBytes / factor,
+      bytes / Math.min(limits.memoryBytes * factor, this.#deps.memoryBytes()),
+    );
+  }
+
+  #newSegment(): MemorySegment {
+    const { collection, index, kind } = this.#deps;
+    return new MemorySegment(collection, kind.create(index));
+  }
+
+  #wake(): void {
+    for (const wake of this.#waiters.splice(0)) wake();
+  }
+
+  /** Loads and seals until neither is due. It begins synchronously, so that it reads the current view. */
+  async #sealLoop(): Promise<void> {
+    await this.#retrying('an index could not be written to disk', async () => {
+      try {
+        if (this.#needsRecovery) await this.#fromRecords((view, into) => this.#recover(view, into));
+        for (;;) {
+          this.isLoaded = this.#position === undefined;
+          this.#failure = undefined;
+          this.#wake();
+          if (this.#mustSeal) await this.#seal();
+          else if (this.isLoaded) return;
+          else await this.#fromRecords((view, into) => this.#build(view, into));
+        }
+      } catch (error) {
+        this.#failure = error;
+        this.#wake();
+        throw error;
+      }
+    });
+    this.#sealing = undefined;
+    this.#wake();
+    this.#startMerging();
+    this.follow();
+  }
+
+  /** Repeats `work` with a growing delay until it succeeds, the index is stopped, or the error is permanent. */
+  async #retrying(message: string, work: () => Promise<void>): Promise<void> {
+    const { env, collection, index } = this.#deps;
+    for (let delayMs = retryMsMin; ; delayMs = Math.min(2 * delayMs, retryMsMax)) {
+      try {
+        return await work();
+      } catch (error) {
+        if (this.store.isStopped) return;
+        const isFull = hasCode(error, 'DISK_FULL');
+        const fields = { collection: collection.name, index: index.name, error: String(error) };
+        if (!hasCode(error, 'STORE_FAILED'))
+          env.log.write(isFull ? 'warn' : 'error', message, fields);
+        if (!isFull) return this.stop(error as Error);
+        await env.timers.sleep(delayMs, this.#stopping.signal).catch(() => undefined);
+        if (this.store.isStopped) return;
+      }
+    }
+  }
+
+  /**
+   * Fills a new segment from the records of the current view. It is placed after the writes so far, and before those
+   * that arrive meanwhile. Its entities count as written at log index 0, because the layout serves no older snapshot.
+   */
+  async #fromRecords(fill: (view: ReadView, into: MemorySegment) => Promise<void>): Promise<void> {
+    const view = this.#deps.views.current;
+    const into = this.#newSegment();
+    const memory = [...this.#layout.memory.filter(isUsed), into, this.#newSegment()];
+    this.#layout = { ...this.#layout, from: this.#writtenAt, memory };
+    view.hold();
+    try {
+      await fill(view, into);
+    } finally {
+      view.release();
+    }
+    if (!isUsed(this.#active)) this.#layout = { ...this.#layout, memory: memory.slice(0, -1) };
+  }
+
+  async #recover(view: ReadView, into: MemorySegment): Promise<void> {
+    const snapshot = view.snapshot();
+    const stored = await this.store.recover(view.index);
+    this.#needsRecovery = false;
+    if (stored === undefined) return this.#build(view, into);
+    const { disk, journal, upTo, position } = stored;
+    this.#layout = { ...this.#layout, disk };
+    this.#committed = { upTo, position };
+    const first = new Map<string, { readonly owner: Uint8Array; readonly previous: number }>();
+    for (const write of journal) {
+      if (!('owner' in write)) into.replace(write, 0);
+      else if (!first.has(keyText(write.owner))) first.set(keyText(write.owner), write);
+      this.#hasCleared ||= !('owner' in write);
+    }
+    for (const left = [...first.values()]; left.length > 0;) {
+      const writes = left.splice(-readBatchEntries);
+      const owners = writes.map(({ owner }) => owner);
+      for (const [i, record] of (await this.readRecords(owners, snapshot)).entries())
+        into.write({ ...record, previous: writes[i]!.previous }, 0);
+      await this.#catchUp(into);
+    }
+    // The journal also has an entry for each repeated write, and only a sealing trims it.
+    into.writes = journal.length;
+    this.#position = position;
+  }
+
+  /** Reads the next records of the build. */
+  async #build(view: ReadView, into: MemorySegment): Promise<void> {
+    const gte = this.#position!;
+    const range = { gte: this.recordKey(gte), lt: rangeOf(this.#prefix).lt };
+    let lt: Uint8Array | undefined;
+    const batchEntries = Math.min(readBatchEntries, this.#deps.limits.memoryEntities);
+    const options = { snapshot: view.snapshot(), batchEntries };
+    for await (const batch of this.#deps.engine.scan(range, options)) {
+      for (const { key, value } of batch) into.write({ key, value, previous: 0 }, 0);
+      await this.#catchUp(into);
+      if (this.#fillOf([into], buildFactor) < 1) continue;
+      lt = concatBytes(batch.at(-1)!.key.subarray(ownedPrefixBytes), new Uint8Array(1));
+      break;
+    }
+    if (this.#layout.disk.length > 0 || this.#layout.memory[0] !== into)
+      into.replace({ gte, lt }, 0);
+    this.#position = lt;
+  }
+
+  /** Does the deferred work of a segment that is being loaded, and reports the progress. */
+  async #catchUp({ index: loaded }: MemorySegment): Promise<void> {
+    const { env, collection, index } = this.#deps;
+    const { waitingMax = waitingMaxDefault } = loaded;
+    do {
+      await env.timers.yield();
+      this.store.mustBeCurrent();
+    } while ((loaded.waiting ?? 0) > waitingMax && loaded.work?.() === true);
+    this.#deps.onResized();
+    if (env.clock.monotonicMs() < this.#reportedMs + progressEveryMs) return;
+    this.#reportedMs = env.clock.monotonicMs();
+    const fields = { collection: collection.name, index: index.name, entities: this.entities };
+    env.log.write('info', 'an index is being built', fields);
+  }
+
+  async #seal(): Promise<void> {
+    // The journal is complete only from the batch after the clearing on.
+    await this.#deps.cleared;
+    // After a failed attempt, the last segment may still be empty.
+    const memory = this.#layout.memory.filter((segment, i) => i === 0 || isUsed(segment));
+    const from = this.#writtenAt;
+    const progress = { upTo: this.#deps.views.current.index, position: this.#position };
+    this.#layout = { ...this.#layout, memory: [...memory, this.#newSegment()] };
+    this.#hasCleared = false;
+    this.#isSealDue = true;
+    this.#wake();
+    const inputs = await this.store.run(segmentsAt({ from, disk: [], memory }, from));
+    const { segment } = await this.store.write(inputs);
+    await this.#commits.run(async () => {
+      const before = this.#layout.disk;
+      const seen = await this.store.run(segmentsAt({ from, disk: before, memory }, from));
+      const kept = before.map((layer, i) => ({ ...layer, deletions: seen[i]!.deletions }));
+      const added = segment === undefined ? [] : [{ segment, deletions: Deletions.none }];
+      const disk = await this.#commit([...kept, ...added], progress);
+      const old = this.#layout;
+      if (this.isLoaded && old.from < from)
+        this.#older = [...this.#older, { layout: { ...old, memory }, until: from }];
+      this.#layout = { from, disk, memory: old.memory.slice(memory.length) };
+      if (segment !== undefined) this.store.adopt(segment);
+    });
+    this.#isSealDue = false;
+    this.#release();
+    this.#deps.onResized();
+    this.#startMerging();
+  }
+
+  async #commit(
+    layers: readonly Layer<DiskSegment>[],
+    progress: Progress,
+  ): Promise<readonly Layer<DiskSegment>[]> {
+    const disk = layers
+      .filter((layer) => livingIn(layer) > 0)
+      .sort((a, b) => b.segment.count - a.segment.count);
+    await this.store.commit(this.#layout.disk, disk, progress);
+    this.#committed = progress;
+    return disk;
+  }
+
+  #startMerging(): void {
+    if (this.#merging !== undefined || this.store.isStopped) return;
+    const { limits, node } = this.#deps;
+    this.#mergedEntities = sumOf(chooseMerge(this.#layout.disk, limits), livingIn);
+    if (this.#mergedEntities === 0) return;
+    this.#merging = this.#retrying('the segments of an index could not be merged', () =>
+      node.merges.run(() => (this.#mergeInFlight = this.#merge())),
+    ).then(() => {
+      this.#merging = undefined;
+      this.#startMerging();
+    });
+  }
+
+  async #merge(): Promise<void> {
+    const { env, limits } = this.#deps;
+    this.store.mustBeCurrent();
+    const pin = { layout: { ...this.#layout, memory: [] }, at: Infinity };
+    const chosen = chooseMerge(pin.layout.disk, limits);
+    if (chosen.length === 0) return;
+    this.#pins.add(pin);
+    try {
+      const bytes = sumOf(chosen, ({ segment }) => segment.info.bytes);
+      if (bytes >= checkedMergeBytesMin && (await env.disk.availableBytes('')) < 2 * bytes)
+        throw themisError('DISK_FULL', { message: `a merge needs ${2 * bytes} free bytes` });
+      const inputs = await this.store.run(segmentsAt({ ...pin.layout, disk: chosen }, Infinity));
+      const { segment, sources } = await this.store.write(inputs);
+      await this.#commits.run(async () => {
+        const now = new Map(this.#layout.disk.map((layer) => [layer.segment, layer]));
+        // Sealings may have deleted more entities since the merge began.
+        const deletions = Deletions.none.copy(segment!.count);
+        for (const [i, { segment: input, deletions: before }] of chosen.entries()) {
+          const after = now.get(input)?.deletions;
+          now.delete(input);
+          if (after === before) continue;
+          sources[i]!.newSlots.forEach((newSlot, slot) => {
+            if (newSlot >= 0 && after?.has(slot) !== false) deletions.add(newSlot);
+          });
+        }
+        const merged = {
+          segment: segment!,
+          deletions: deletions.count > 0 ? deletions : Deletions.none,
+        };
+        const disk = await this.#commit([...now.values(), merged], this.#committed);
+        this.#layout = { ...this.#layout, disk };
+        this.store.adopt(segment!);
+      });
+    } finally {
+      this.#pins.delete(pin);
+      this.#release();
+    }
+  }
+
+  /** Runs the deferred work of the segments in memory. It would be wasted on segments that are about to be sealed. */
+  async #workLoop(): Promise<void> {
+    do await this.#deps.env.timers.yield();
+    while (
+      !this.store.isStopped &&
+      this.#sealing === undefined &&
+      this.#layout.memory.some(({ index }) => index.work?.() === true)
+    );
+    this.#working = undefined;
+  }
+
+  /** Frees the layouts and segments that no transaction needs any more. */
+  #release(): void {
+    const { views, env } = this.#deps;
+    if (this.store.isStopped) return;
+    this.#older = this.#older.filter(({ layout, until }) =>
+      views.isHeldBetween(layout.from, until),
+    );
+    // A search that is abandoned before its end may never release its pin.
+    for (const pin of this.#pins) if (pin.at < views.oldestIndex()) this.#pins.delete(pin);
+    const layouts = [this.#layout, ...[...this.#older, ...this.#pins].map(({ layout }) => layout)];
+    this.store.retain(new Set(layouts.flatMap(({ disk }) => disk.map(({ segment }) => segment))));
+    this.#hasCleared &&= this.#layout.disk.length > 0 || this.#sealing !== undefined;
+    if (this.#older.length === 0 && !this.#hasCleared) return;
+    this.#timer ??= env.timers.after(tidyMs, () => {
+      this.#timer = undefined;
+      this.#isSealDue ||= this.#hasCleared && this.#layout.disk.length > 0;
+      this.follow();
+    });
+  }
+}
+
+function isUsed({ writes }: MemorySegment): boolean {
+  return writes > 0;
+}
+
+function sumOf<T>(items: readonly T[], numberOf: (item: T) => number): number {
+  let sum = 0;
+  for (const item of items) sum += numberOf(item);
+  return sum;
+}

@@ -1,0 +1,291 @@
+import { assert, type Value } from '@themisdb/base';
+import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import { tokenOf } from '@themisdb/sharding';
+import type { EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
+import { type IndexInfo, type CollectionInfo } from '../../contract/catalog.ts';
+import type {
+  IndexSearch,
+  Pause,
+  Reads,
+  SearchHit,
+  SearchRequest,
+} from '../../contract/search-index.ts';
+import type { StoredRecord } from '../../contract/transaction.ts';
+import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
+import { CommittedRecord } from '../../format/record.ts';
+import type { TransactionView } from '../../mvcc/read-views.ts';
+import type { ShardState } from '../../mvcc/shard-state.ts';
+import { hitOrder } from './hit-order.ts';
+import type { EntityChange, IndexReader } from './index-reader.ts';
+import { segmentsAt, type Layout } from './layout.ts';
+import { columnOf, type ColumnDeps } from './load-column.ts';
+import {
+  isBatch,
+  mergeHits,
+  readOwners,
+  type SegmentHit,
+  type SegmentSearch,
+} from './merge-hits.ts';
+import type { SearchIndexes } from './search-indexes.ts';
+import type { SegmentedIndex } from './segmented-index.ts';
+import { narrowed, without } from './slot-sets.ts';
+
+/**
+ * The interval at which a search yields while its index is loading, so that the caller can check its
+ * deadline.
+ */
+const waitMs = 20;
+const waitMsMax = 10_000;
+
+type Context = Pick<ShardState, 'engine' | 'env' | 'keys' | 'views'> & {
+  readonly searchIndexes: SearchIndexes;
+};
+
+/** Reads the search indexes and adjacency lists of one shard. */
+export class ShardIndexReader implements IndexReader {
+  readonly #context: Context;
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  async *search(
+    view: TransactionView,
+    index: IndexInfo,
+    request: SearchRequest,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<readonly SearchHit[], void> {
+    const { searchIndexes } = this.#context;
+    if (!searchIndexes.find(index).isLoaded) for await (const _ of this.#loading(index)) yield [];
+    const segmented = searchIndexes.find(index);
+    const collection = view.catalog.byId(index.collectionId)!;
+    const pin = segmented.pin(view.index);
+    try {
+      const asked = { view, collection, segmented, layout: pin.layout };
+      for (const step of this.#search(asked, request, changes)) {
+        if (step instanceof Promise) await step;
+        else yield step ?? [];
+      }
+    } finally {
+      pin.release();
+    }
+  }
+
+  async *measure(
+    view: TransactionView,
+    index: IndexInfo,
+    query: Value,
+    changes: readonly EntityChange[],
+  ): AsyncGenerator<void, readonly number[], void> {
+    const { searchIndexes } = this.#context;
+    if (!searchIndexes.find(index).isLoaded) yield* this.#loading(index);
+    const collection = view.catalog.byId(index.collectionId)!;
+    const changed = changes.map(({ uuid }) => this.#ownerOf(collection, uuid));
+    const pin = searchIndexes.find(index).pin(view.index);
+    const totals: number[] = [];
+    const add = (numbers: readonly number[]): void =>
+      numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + each));
+    try {
+      for (const step of measureAll(pin.layout, view.index, { query, changed }, add)) {
+        if (step instanceof Promise) await step;
+        else yield;
+      }
+    } finally {
+      pin.release();
+    }
+    const { index: any } = pin.layout.memory[0]!;
+    for (const { after } of changes) if (after !== undefined) add(any.measureOf!(query, after));
+    return totals;
+  }
+
+  async edges(
+    view: TransactionView,
+    collectionId: number,
+    request: EdgeRequest,
+    changes: readonly EntityChange[],
+  ): Promise<EdgeLists> {
+    const { adjacency } = this.#context.searchIndexes;
+    const build = adjacency.find(collectionId, view.index, request.vertices.length);
+    if (build === undefined) return [];
+    const { table, lists } = build;
+    const visible = table.visibleAt(view.index);
+    if (changes.length === 0) return lists.read(request, (slot) => visible.has(slot));
+    const collection = view.catalog.byId(collectionId)!;
+    const replaced = new Set(
+      changes.map(({ uuid }) => table.findAt(this.#ownerOf(collection, uuid), 0, view.index)),
+    );
+    const path = { steps: [request.end] };
+    const incomplete = new Set(changes.map(({ after }) => after?.read(path)));
+    return lists
+      .read(request, (slot) => visible.has(slot) && !replaced.has(slot))
+      .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
+  }
+
+  *#search(
+    asked: Asked,
+    request: SearchRequest,
+    changes: readonly EntityChange[],
+  ): Generator<readonly SearchHit[] | Pause, void> {
+    const { among } = request;
+    const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
+    const wanted = request.wanted && request.wanted + changed.length;
+    const searches = yield* this.#prepare(asked, { ...request, wanted });
+    const { search } = searches.at(-1)!;
+    const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
+    const bestFirst = hitOrder(this.#context, asked.collection);
+    /** Hits with exact scores, held back until no better hit can follow. */
+    let held = changed
+      .flatMap(({ after }) => (after === undefined ? [] : hitOf(search, after)))
+      .sort(bestFirst);
+    const filled = searches.filter(({ segment }) => segment.count > 0);
+    for (const step of mergeHits(filled, wanted)) {
+      if (!isBatch(step) || step.length === 0) {
+        yield isBatch(step) ? undefined : step;
+        continue;
+      }
+      for (const { portion, worst } of portionsOf(step, wanted)) {
+        yield* readOwners([...portion, worst]);
+        const committed =
+          isChanged.size === 0 ? portion : portion.filter((hit) => !isChanged.has(uuidOf(hit)));
+        const hits = yield* withRecords(asked, search, committed);
+        if (held.length === 0 && search.isApproximate !== true) yield hits;
+        else {
+          held = [...held, ...hits].sort(bestFirst);
+          const best = { uuid: uuidOf(worst), score: worst.score };
+          const waiting = held.filter((hit) => bestFirst(hit, best) > 0);
+          const isReady = held.slice(0, held.length - waiting.length);
+          held = waiting;
+          yield isReady;
+        }
+      }
+    }
+    if (held.length > 0) yield held;
+  }
+
+  /** Prepares the search of each segment, restricted to the slots that can pass the request's filters. */
+  *#prepare(
+    { view, collection, segmented, layout }: Asked,
+    request: SearchRequest,
+  ): Reads<SegmentSearch[]> {
+    const { views, searchIndexes } = this.#context;
+    const { among, where = [] } = request;
+    const owners = among && Array.from(among, (uuid) => this.#ownerOf(collection, uuid));
+    const canSpare = (bytes: number): boolean => searchIndexes.canSpare(bytes);
+    const columns: ColumnDeps = { views, collection, index: segmented, canSpare };
+    const searches: SegmentSearch[] = [];
+    for (const { segment, visible } of yield* segmentsAt(layout, view.index)) {
+      const slots = owners && (yield* segment.slotsOf(owners, view.index));
+      let few: Int32Array | undefined =
+        slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
+      for (const comparison of where)
+        few = columnOf(columns, segment, comparison)?.select(comparison, few, visible.end) ?? few;
+      const search = segment.index.search(request, few ? narrowed(visible, few) : visible);
+      searches.push({ segment, search });
+    }
+    return searches;
+  }
+
+  /** Yields periodically until the index is loaded. */
+  async *#loading(index: IndexInfo): AsyncGenerator<void, void, void> {
+    const { searchIndexes, env } = this.#context;
+    const endMs = env.clock.monotonicMs() + waitMsMax;
+    for (
+      let found = searchIndexes.find(index);
+      !found.isLoaded;
+      found = searchIndexes.find(index)
+    ) {
+      found.store.mustBeCurrent();
+      if (env.clock.monotonicMs() >= endMs) {
+        const { entities, expected } = searchIndexes.statistics(index)!;
+        throw themisError('INDEX_LOADING', {
+          message: `index "${index.name}" is being built and has ${entities} of about ${expected} entities; try again shortly`,
+          details: { index: index.name, entities, expected },
+        });
+      }
+      const changed = found.changed();
+      yield;
+      await Promise.race([changed, env.timers.sleep(waitMs)]);
+    }
+  }
+
+  #ownerOf(collection: CollectionInfo, uuid: Uuid): Uint8Array {
+    const key = this.#context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
+    return key.subarray(ownedPrefixBytes);
+  }
+}
+
+interface Asked {
+  readonly view: TransactionView;
+  readonly collection: CollectionInfo;
+  readonly segmented: SegmentedIndex;
+  readonly layout: Layout;
+}
+
+/** Measures each segment, without the entities that the transaction has changed. */
+function* measureAll(
+  layout: Layout,
+  at: number,
+  { query, changed }: { readonly query: Value; readonly changed: readonly Uint8Array[] },
+  add: (numbers: readonly number[]) => void,
+): Reads<void> {
+  for (const { segment, visible } of yield* segmentsAt(layout, at)) {
+    assert(segment.index.measure !== undefined, 'only indexes that can measure are asked to');
+    const slots = changed.length === 0 ? [] : yield* segment.slotsOf(changed, at);
+    const hidden = slots.filter((slot) => slot >= 0);
+    const measured = hidden.length === 0 ? visible : without(visible, new Set(hidden));
+    add(yield* segment.index.measure(query, measured));
+  }
+}
+
+function* withRecords(
+  { view, collection, segmented }: Asked,
+  search: IndexSearch,
+  found: readonly SegmentHit[],
+): Reads<HitWithUuid[]> {
+  let hits: HitWithUuid[] = [];
+  if (found.length === 0) return hits;
+  const owners = found.map(({ owner }) => owner!);
+  yield segmented.readRecords(owners, view.snapshot()).then((records) => {
+    hits = records.flatMap(({ key, value }, i) => {
+      assert(value !== undefined, 'every visible slot has a record');
+      const record = new CommittedRecord(collection, key, value);
+      if (search.isApproximate === true) return hitOf(search, record);
+      return { uuid: record.uuid, score: found[i]!.score, record };
+    });
+  });
+  return hits;
+}
+
+interface Portion {
+  readonly portion: readonly SegmentHit[];
+  /** A bound for the remaining hits: no later hit has a better score than this one. */
+  readonly worst: SegmentHit;
+}
+
+/**
+ * Divides hits into batches whose records are read together. If the scores are only estimates, the first batch
+ * is limited to the hits that could be among the best `wanted`.
+ */
+function portionsOf(hits: readonly SegmentHit[], wanted: number | undefined): Portion[] {
+  const likely = wanted === undefined ? undefined : hits[wanted - 1]?.likely;
+  const cut = likely === undefined ? -1 : hits.findIndex(({ score }) => score < likely);
+  const worst = hits.at(-1)!;
+  if (cut <= 0) return [{ portion: hits, worst }];
+  return [
+    { portion: hits.slice(0, cut), worst: hits[cut]! },
+    { portion: hits.slice(cut), worst },
+  ];
+}
+
+interface HitWithUuid extends SearchHit {
+  readonly uuid: Uuid;
+}
+
+function uuidOf({ owner }: SegmentHit): Uuid {
+  return uuidFromBytes(owner!, tokenBytes);
+}
+
+function hitOf(search: IndexSearch, record: StoredRecord): HitWithUuid[] {
+  const score = search.score(record);
+  return score === undefined ? [] : [{ uuid: record.uuid, record, score }];
+}

@@ -5,7 +5,7 @@ import { keyText, rangeOf, space } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { rowsAtFirst } from './page-cache.ts';
 import type { TransactionView } from './read-views.ts';
-import { packRows, RecordPage } from './record-page.ts';
+import { packRows, pageBytesOf, RecordPage } from './record-page.ts';
 import type { ShardState } from './shard-state.ts';
 
 const zero = new Uint8Array(1);
@@ -93,12 +93,13 @@ function keep(
   const texts = { gte: keyText(range.gte), lt: keyText(range.lt) };
   if (recent.isForgotten(index) || recent.rangeChangedSince(texts, index))
     return { rows: plain(), reached };
-  const packed = tryPack(entries);
+  const rowBytes = pageBytesOf(entries) / Math.max(1, entries.length);
+  if (entries.length > 0) pages.learn(collection.id, rowBytes);
+  const isKept = pages.mayKeep(rowBytes * counters.get(collection.id));
+  const packed = isKept ? tryPack(entries) : undefined;
   if (packed === undefined) return { rows: plain(), reached };
   const page = new RecordPage(range, index, packed);
-  const rowBytes = page.byteLength / Math.max(1, page.rows);
-  if (page.rows > 0) pages.learn(collection.id, rowBytes);
-  if (pages.mayKeep(rowBytes * counters.get(collection.id))) pages.add(collection.id, page);
+  pages.add(collection.id, page);
   return { rows: page.records(collection, range.gte), reached };
 }
 

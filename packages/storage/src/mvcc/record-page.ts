@@ -5,6 +5,8 @@ import { checkEnvelope } from '../format/envelope.ts';
 import { recordKeyBytes } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 
+const pageHeaderBytes = 400;
+
 /**
  * All records in [gte, lt) as of log index `index`, in one buffer with checksums verified. Each row
  * consists of the record key and the envelope.
@@ -32,7 +34,7 @@ export class RecordPage {
 
   /** Memory taken, roughly. */
   get byteLength(): number {
-    return this.#bytes.length + this.#starts.byteLength + 400;
+    return this.#bytes.length + this.#starts.byteLength + pageHeaderBytes;
   }
 
   get rows(): number {
@@ -60,6 +62,14 @@ export class RecordPage {
     }
     return this.rows;
   }
+}
+
+/** Returns the memory that a page with these entries would take. */
+export function pageBytesOf(entries: readonly KvEntry[]): number {
+  return entries.reduce(
+    (sum, { value }) => sum + recordKeyBytes + value.length + 4,
+    pageHeaderBytes + 4,
+  );
 }
 
 /** Copies entries into the buffer of a page. @throws DATA_CORRUPT */

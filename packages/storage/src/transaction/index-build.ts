@@ -4,17 +4,19 @@ import {
   equalBytes,
   hasCode,
   isThemisError,
+  makeObject,
   type Env,
   type Value,
 } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
+import { isPersistent } from '../catalog/persistent-index.ts';
 import type { IndexProgress } from '../catalog/schema-changes.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexedBatch } from '../contract/shard.ts';
 import { decodeValue } from '../format/codec/decode.ts';
-import { valueAt } from '../format/codec/path-reader.ts';
+import { PathReader, valueAt } from '../format/codec/path-reader.ts';
 import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
 import { keyText, rangeOf, space } from '../format/keys.ts';
 import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
@@ -165,10 +167,11 @@ async function bufferEntries(
   records: readonly KvEntry[],
 ): Promise<void> {
   const encoder = state.context.encoderOf(index);
+  const decode = decoderFor(index);
   const entries: (RawEntry & { readonly claimant?: Uint8Array })[] = [];
   for (const { key, value } of records) {
     if (state.isSliceOver()) await state.pause();
-    const document = decodeValue(value, envelopeBytes);
+    const document = decode(value);
     for (const _ of encoder.precompute?.(document) ?? []) await state.pause();
     mustFit(encoder, document);
     for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
@@ -178,13 +181,11 @@ async function bufferEntries(
         entries.push(index.unique ? { ...placed, claimant: value } : placed);
     }
   }
-  const stored = await state.context.engine.multiGet(
-    entries.map(({ key }) => key),
-    { snapshot: state.snapshot() },
-  );
+  // An entry that a writer has added is simply written again, so only unique values need a lookup.
+  const looked = index.unique ? entries.map(({ key }) => key) : [];
+  const stored = await state.context.engine.multiGet(looked, { snapshot: state.snapshot() });
   entries.forEach(({ key, value, claimant }, i) => {
-    const text = keyText(key);
-    const there = stored[i] ?? state.writeBuffer.entries.get(text)?.value;
+    const there = claimant && (stored[i] ?? state.writeBuffer.entries.get(keyText(key))?.value);
     if (claimant !== undefined && there !== undefined && !equalBytes(there, value))
       throw notUnique(
         state.view.catalog.byId(index.collectionId)!,
@@ -195,6 +196,22 @@ async function bufferEntries(
     state.writeBuffer.entries.set(new PendingEntry(key, { index, existed: false, value }));
     state.writeBuffer.bytes += key.length + value.length + 8;
   });
+}
+
+/** Returns a function that decodes a record, or only the attributes that an index on plain attributes reads. */
+function decoderFor(index: IndexInfo): (envelope: Uint8Array) => Value {
+  const paths = [...index.paths, ...index.storedPaths];
+  if (!isPersistent(index) || paths.some(({ expression }) => expression !== undefined))
+    return (envelope) => decodeValue(envelope, envelopeBytes);
+  const names = [...new Set(paths.map(({ steps }) => steps[0]!))];
+  const reader = new PathReader(names.map((name) => ({ steps: [name] })));
+  const values: Value[] = [];
+  return (envelope) => {
+    reader.read(envelope, envelopeBytes, values);
+    const document = makeObject();
+    for (const [i, name] of names.entries()) document[name] = values[i]!;
+    return document;
+  };
 }
 
 function mustFit({ check }: EntryEncoder, document: Value): void {

@@ -22,9 +22,12 @@ const warnEveryMs = 600_000;
 export function guardMemory(memoryBytes: number, log: Log): () => void {
   setFlagsFromString('--expose-gc');
   // The flag adds `gc` only to contexts that are created afterwards. No code runs in this one.
-  const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as () => void;
+  const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as (options?: {
+    type: 'minor';
+  }) => void;
   const growthBytes = memoryBytes * growthShare;
   let [lowestResident, lowestRetained, warnedMs] = [0, 0, -Infinity];
+  let hasScavenged = false;
   let timer = setTimeout(check, checkMs.min).unref();
   function check(): void {
     const resident = process.memoryUsage.rss();
@@ -35,7 +38,11 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
     const retained = retainedBytes();
     lowestResident = Math.min(lowestResident, resident);
     lowestRetained = Math.min(lowestRetained, retained);
-    if (resident - lowestResident < growthBytes && retained - lowestRetained < growthBytes) return;
+    const hasGrown = Math.max(resident - lowestResident, retained - lowestRetained) >= growthBytes;
+    // A large scan leaves short-lived buffers, which a much cheaper minor collection frees by the next check.
+    hasScavenged = hasGrown && !hasScavenged;
+    if (hasScavenged) collectGarbage({ type: 'minor' });
+    if (hasScavenged || !hasGrown) return;
     collectGarbage();
     [lowestResident, lowestRetained] = [process.memoryUsage.rss(), retainedBytes()];
     if (lowestResident <= memoryBytes || performance.now() - warnedMs < warnEveryMs) return;

@@ -4,7 +4,8 @@ import { ApiTokenMethod } from './methods/api-token.ts';
 import { unauthenticated, type AuthMethod, type Credential } from './methods/method.ts';
 import { OidcMethod } from './methods/oidc.ts';
 import { OidcVerifier, type OidcOptions } from './methods/oidc-verifier.ts';
-import { PasswordMethod, type PasswordOptions } from './methods/password.ts';
+import { PasswordMethod, type PasswordOptions, type ScramLogin } from './methods/password.ts';
+import type { ScramStart } from './methods/scram.ts';
 import type { AuthState } from './state/auth-state.ts';
 
 export interface AuthenticatorOptions extends PasswordOptions {
@@ -70,6 +71,15 @@ export class Authenticator {
    */
   logIn(name: string, password: string, address: string): Promise<Principal> {
     return this.#password.logIn(name, password, address);
+  }
+
+  /**
+   * Begins a login by SCRAM-SHA-256, which shares its throttling with the other password logins.
+   *
+   * @throws BAD_REQUEST if the client's first message is malformed.
+   */
+  beginScram(name: string, address: string, start: ScramStart): Promise<ScramLogin> {
+    return this.#password.beginScram(name, address, start);
   }
 
   #tryMethods(credential: Credential): Principal | Promise<Principal> {

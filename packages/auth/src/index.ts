@@ -7,6 +7,7 @@ export { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
 export { LoginThrottle } from './methods/login-throttle.ts';
 export type { Credential } from './methods/method.ts';
 export { makePassword } from './methods/password-hash.ts';
+export { boundScramMechanism, scramMechanism } from './methods/scram.ts';
 export { limitToRouter } from './state/router-limits.ts';
 export {
   invalidSignature,

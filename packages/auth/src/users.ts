@@ -17,6 +17,7 @@ import type { AuthChange } from './state/auth-store.ts';
 import type { RoleRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
 import { mustKnowRoles, putRole, removeRole } from './custom-roles.ts';
 import { hashPassword, makePassword, mustBeUncommon } from './methods/password-hash.ts';
+import { makeVerifier } from './methods/scram.ts';
 import { hashToken, makeToken, passwordIdOf, idOfToken } from './state/token.ts';
 import { TokenTree } from './state/token-tree.ts';
 
@@ -109,7 +110,7 @@ export class Users {
     const user: UserRecord = {
       type: 'user',
       name,
-      ...(oidc ? {} : { password: await hashPassword(password, this.#options.passwordCost) }),
+      ...(oidc ? {} : await this.#storedForms(password)),
       ...(lifeMs === 0 ? {} : { passwordEndsMs: this.#clock.nowMs() + lifeMs }),
       grants,
       createdMs: this.#clock.nowMs(),
@@ -124,6 +125,14 @@ export class Users {
     return { user, password };
   }
 
+  async #storedForms(password: string): Promise<{ password: string; scram: string }> {
+    const { passwordCost } = this.#options;
+    return {
+      password: await hashPassword(password, passwordCost),
+      scram: await makeVerifier(password, passwordCost),
+    };
+  }
+
   /**
    * Changes a user's password or grants. A new password ends the user's logins but keeps the API keys.
    *
@@ -135,14 +144,13 @@ export class Users {
     caller: Requester,
   ): Promise<UserRecord> {
     if (password !== undefined) await mustBeUncommon(password, name);
-    const hash =
-      password === undefined ? undefined : await hashPassword(password, this.#options.passwordCost);
+    const hash = password === undefined ? undefined : await this.#storedForms(password);
     return this.#changeFor(caller, async (change) => {
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
       const next = {
         ...user,
-        ...(hash === undefined ? {} : { password: hash, passwordEndsMs: undefined }),
+        ...(hash === undefined ? {} : { ...hash, passwordEndsMs: undefined }),
         grants: grants ?? user.grants,
       };
       await change.put(next);

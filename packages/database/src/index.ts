@@ -79,6 +79,14 @@ export {
 } from './session/open-database.ts';
 export type { Cursors, Page } from './session/cursors.ts';
 export { runQuery, type ResultFormat, type SessionQuery } from './queries/run-query.ts';
+export { tryConsistencyLevel } from './access/consistency-level.ts';
+export type { Portal, SqlColumns, SqlRow } from './sql/portal.ts';
+export {
+  SqlSession,
+  type ResultSink,
+  type RowSink,
+  type SqlSessionOptions,
+} from './sql/session.ts';
 export { TimeSeries } from './series/time-series.ts';
 export { Session, type ResultForRev, type Written } from './session/session.ts';
 export type { OpenTransaction } from './session/open-transactions.ts';

@@ -1,3 +1,4 @@
+export { valueBytes } from './runtime/value-bytes.ts';
 export * from './contract/query-engine.ts';
 export { isBatchedInTransaction } from './batched-write.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';

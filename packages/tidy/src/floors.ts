@@ -27,6 +27,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   pki: { floor: 1, node: true },
   'kv-rocksdb': { floor: 2, node: true },
   wal: { floor: 2 },
+  pgwire: { floor: 2, only: ['base', 'protocol', 'sql'] },
   storage: { floor: 2, beside: ['wal'] },
   channel: { floor: 2, only: ['base', 'protocol'] },
   // Only `metadata/servers` uses Node; the main export is pure.

@@ -1,4 +1,4 @@
-import type { Clock } from '@themisdb/base';
+import { isThemisError, type Clock } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
 import { LRUCache } from 'lru-cache';
 import type { AuthState } from '../state/auth-state.ts';
@@ -11,12 +11,22 @@ import {
   type PasswordCredential,
 } from './method.ts';
 import { verifyPassword } from './password-hash.ts';
+import { makeVerifier, mockVerifier, ScramExchange, type ScramStart } from './scram.ts';
 
 export interface PasswordOptions {
   /** The base-2 logarithm of scrypt's cost parameter N (setting `limits.passwordCost`). */
   readonly passwordCost: number;
   /** Called after each password check, successful or not. */
   readonly onLogin: (login: { user: string; address: string; succeeded: boolean }) => void;
+}
+
+/** A SCRAM login that waits for the client's proof. */
+export interface ScramLogin {
+  readonly challenge: string;
+  /** Throws like `Authenticator.logIn`. */
+  finish(
+    clientFinal: string,
+  ): Promise<{ readonly principal: Principal; readonly serverFinal: string }>;
 }
 
 interface VerifiedPassword {
@@ -82,6 +92,51 @@ export class PasswordMethod implements AuthMethod {
         ? stored
         : undefined;
     });
+    const principal = this.#conclude(name, address, found);
+    if (this.#state.snapshot.user(name)?.scram === undefined)
+      await this.#addVerifier(name, password, found!);
+    return principal;
+  }
+
+  /** See `Authenticator.beginScram`. */
+  async beginScram(name: string, address: string, start: ScramStart): Promise<ScramLogin> {
+    await this.#state.catchUp();
+    const { snapshot } = this.#state;
+    const { scram, password } = snapshot.user(name) ?? {};
+    const exchange = new ScramExchange(
+      scram ?? mockVerifier(name, snapshot.saltKey, this.#options.passwordCost),
+      start,
+    );
+    return {
+      challenge: exchange.challenge,
+      finish: async (clientFinal) => {
+        const serverFinal = await this.#throttle.attempt({ address, user: name }, () =>
+          Promise.resolve(exchange.verify(clientFinal)),
+        );
+        return {
+          principal: this.#conclude(name, address, serverFinal && password),
+          serverFinal: serverFinal!,
+        };
+      },
+    };
+  }
+
+  async #addVerifier(name: string, password: string, hash: string): Promise<void> {
+    const scram = await makeVerifier(password, this.#options.passwordCost);
+    try {
+      await this.#state.store.change(async (change) => {
+        const user = change.user(name);
+        if (user?.password === hash) await change.put({ ...user, scram });
+      });
+      await this.#state.refresh();
+    } catch (error) {
+      // The login is valid all the same, and the next one tries again.
+      if (!isThemisError(error)) throw error;
+    }
+  }
+
+  /** @param found The stored hash, if the client has proved that it knows the password. */
+  #conclude(name: string, address: string, found: string | undefined): Principal {
     const hasExpired = this.#hasExpired(name);
     this.#options.onLogin({ user: name, address, succeeded: found !== undefined && !hasExpired });
     if (found === undefined) throw unauthenticated('the user name or the password is wrong');

@@ -10,6 +10,8 @@ export interface UserRecord {
    * password can log in through OIDC.
    */
   readonly password?: string;
+  /** The SCRAM verifier of the same password. Users from before it existed get one at their next login over HTTP. */
+  readonly scram?: string;
   /** The expiry time of a generated password. Chosen passwords do not expire. */
   readonly passwordEndsMs?: number | undefined;
   readonly grants: readonly Grant[];

@@ -101,6 +101,14 @@ export class AuthSnapshot {
     return !this.#isSecured && this.#users.size === 0;
   }
 
+  /** A secret that is the same on all nodes and rarely changes, from which salts for unknown users are derived. */
+  get saltKey(): string {
+    const [oldest] = this.users()
+      .filter(({ password }) => password !== undefined)
+      .sort((a, b) => a.createdMs - b.createdMs);
+    return this.#secret ?? oldest?.password ?? '';
+  }
+
   users(): readonly UserRecord[] {
     return [...this.#users.values()].map(({ record }) => record);
   }

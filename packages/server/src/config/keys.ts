@@ -41,6 +41,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 65_535,
     summary: 'Port to listen on; 0 picks a free port.',
   },
+  'sql.port': {
+    type: 'integer',
+    default: 0,
+    min: 0,
+    max: 65_535,
+    summary:
+      'An additional port for PostgreSQL clients only, such as 5432; 0 for none. They can always connect to `port`.',
+  },
   data: { type: 'text', default: './data', summary: 'Folder that holds all data.' },
   engine: {
     type: 'choice',
@@ -578,11 +586,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
 export type ConfigName =
   | Exclude<
       keyof ServerConfig,
-      'oidc' | 'audit' | 'backup' | 'tracing' | 'limits' | 'query' | 'cluster' | 'store'
+      'oidc' | 'audit' | 'backup' | 'tracing' | 'sql' | 'limits' | 'query' | 'cluster' | 'store'
     >
   | `audit.${keyof ServerConfig['audit']}`
   | `backup.${keyof ServerConfig['backup']}`
   | `tracing.${keyof ServerConfig['tracing']}`
+  | `sql.${keyof ServerConfig['sql']}`
   | `oidc.${keyof OidcConfig}`
   | `limits.${keyof ServerLimits}`
   | `query.${keyof ServerQueryLimits}`

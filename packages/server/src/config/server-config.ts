@@ -27,6 +27,8 @@ export interface ServerLimits {
 export interface ServerConfig {
   readonly host: string;
   readonly port: number;
+  /** `port` is 0 if PostgreSQL clients have no port of their own. */
+  readonly sql: { readonly port: number };
   readonly data: string;
   readonly engine: 'rocksdb' | 'memory';
   readonly processes: number | 'auto';

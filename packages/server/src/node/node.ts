@@ -7,6 +7,7 @@ import {
   AuthState,
   MemoryFile,
   Users,
+  UserTraffic,
 } from '@themisdb/auth';
 import {
   hasCode,
@@ -46,6 +47,7 @@ import { CertificateFolder } from '../env/certificate-folder.ts';
 import { FolderGauge, historyBytesMaxOf, type DiskGauge } from '../env/disk-space.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
+import { ThreadedSqlParser } from '../env/sql-parser.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
 import { reportForPeer } from '../http/routes/admin/node-reports.ts';
@@ -58,6 +60,10 @@ import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../http/routing/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
+import type { PostgresSocket } from '../http/transport/shared-port.ts';
+import { PostgresListener } from '../postgres/listener.ts';
+import { factsOf } from '../postgres/startup.ts';
+import { acceptTunnel, isTunnel } from '../postgres/tunnel.ts';
 import { LostNodes } from '../recovery/lost-nodes.ts';
 import { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
@@ -137,6 +143,7 @@ export class DatabaseNode {
   readonly #cluster: Cluster;
   readonly #services: NodeServices;
   readonly #listener: Listener;
+  readonly #postgres: PostgresListener;
   readonly #shardServer: ShardService;
   readonly #watchdog: NodeWatchdog | undefined;
   readonly #stopping = new AbortController();
@@ -175,6 +182,7 @@ export class DatabaseNode {
       ),
       idPrefix: `${randomId(env, 5)}-`,
     });
+    this.#postgres = new PostgresListener(this.#services);
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
@@ -194,6 +202,7 @@ export class DatabaseNode {
         database.isAllowed(who, accessRequest) && mayContinue(who, accessRequest);
       this.#endRevoked();
       this.#listener.endDenied(authorizer);
+      this.#postgres.reauthorize(database.isAllowed, mayContinue);
       database.closeUnauthorized(authorizer).catch((error: unknown) => {
         failedInBackground(env, error, deps.onBrokenInvariant);
       });
@@ -327,7 +336,14 @@ export class DatabaseNode {
 
   /** Serves one request. Never rejects. */
   handle(transport: RequestTransport): Promise<void> {
-    return this.#listener.handle(transport);
+    if (!isTunnel(transport)) return this.#listener.handle(transport);
+    this.#postgres.accept(...acceptTunnel(this.#services, transport));
+    return Promise.resolve();
+  }
+
+  /** Serves a PostgreSQL client. */
+  accept(client: PostgresSocket): void {
+    this.#postgres.accept(client.socket, factsOf(client), client);
   }
 
   /** Starts accepting requests forwarded by other nodes. `url` is where clients reach this node. */
@@ -390,6 +406,9 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#listener.idle();
+    // A commit without a quorum ends only when the store closes.
+    await this.#finishesWithin(this.#postgres.close(), statementsEndMsMax);
+    this.#services.sqlParser.close();
     this.#services.recovery.close();
     await this.#services.backups.close();
     await this.#services.growth.close();
@@ -448,6 +467,7 @@ export class DatabaseNode {
  * hung disk from blocking the shutdown forever.
  */
 const checkpointMsMax = 60_000;
+const statementsEndMsMax = 1_000;
 const storeCloseMsMax = 10_000;
 /** A replica waits this many election timeouts for another node to take over leadership. */
 const transferElections = 2;
@@ -623,6 +643,9 @@ function makeServices(
       // Without certificates, no operator could reset the expired password of the last administrator.
       firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
     }),
+    traffic: new UserTraffic(audit, limits.userRequestsPerSecond),
+    sqlParser: new ThreadedSqlParser(),
+    sqlConnections: new Map(),
     keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
     backups,
     recovery: new MajorityRecovery({ ...given, env, data, signedRequests }),

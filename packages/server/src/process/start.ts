@@ -3,8 +3,8 @@ import { processMemoryBytes } from '../config/memory.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { guardMemory } from '../env/memory-guard.ts';
 import { tuneGarbageCollector } from '../env/tune-gc.ts';
-import { HttpFront } from '../http/transport/http-front.ts';
 import { DatabaseNode } from '../node/node.ts';
+import { openFronts } from '../http/transport/open-fronts.ts';
 import { startRouter } from './router/start-router.ts';
 import { once, type RunningServer, type StartOptions, type StopOptions } from './running-server.ts';
 import { Watchdog } from './watchdog/watchdog.ts';
@@ -35,23 +35,13 @@ export async function startInThisProcess(
     nodeOptions,
     watchdog ? (log) => new Watchdog(config, log) : undefined,
   );
-  const listen = (port: number): Promise<HttpFront> =>
-    HttpFront.open(
-      { ...config, port },
-      node.env,
-      (transport) => node.handle(transport),
-      node.certificates,
-    );
-  let front: HttpFront;
-  let shared: HttpFront | undefined;
-  try {
-    shared = siblings && (await listen(siblings.sharedPort));
-    front = await listen(config.port);
-  } catch (error) {
-    await shared?.close(0);
-    await node.close();
-    throw error;
-  }
+  const fronts = await openFronts(config, node, siblings?.sharedPort).catch(
+    async (error: unknown) => {
+      await node.close();
+      throw error;
+    },
+  );
+  const [front] = fronts;
   node.serveAt(front.url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
   return {
@@ -63,7 +53,7 @@ export async function startInThisProcess(
       await node.drain();
       // This also aborts requests forwarded by other nodes, which bypass the HTTP front end.
       const timer = node.env.timers.after(graceMs, () => node.abortRequests());
-      await Promise.all([front.close(graceMs), shared?.close(graceMs)]);
+      await Promise.all(fronts.map((each) => each.close(graceMs)));
       await siblings?.untilAllDrained();
       await node.close();
       timer.cancel();

@@ -96,7 +96,7 @@ export function byKind<T>(valueOf: (kind: RequestKind) => T): Record<RequestKind
 
 /** Classifies a route for the metrics. Returns undefined for routes that neither read nor write data. */
 export function kindOfRoute(method: string, route: string): RequestKind | undefined {
-  if (/^\/(query|api\/query|cursor|v1\/execute)/.test(route)) return 'queries';
+  if (method === 'SQL' || /^\/(query|api\/query|cursor|v1\/execute)/.test(route)) return 'queries';
   if (route === '/batch/get') return 'reads';
   if (/^\/batch\/|\/import$/.test(route)) return 'writes';
   if (/^\/entit(y|ies)\//.test(route)) return method === 'GET' ? 'reads' : 'writes';

@@ -1,9 +1,7 @@
+import { tryConsistencyLevel } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { tryTimestamp, type Consistency, type Timestamp } from '@themisdb/storage';
 import type { RequestContext } from './request-context.ts';
-
-const boundedDefaultMs = 5000;
-const boundedMax = 86_400_000;
 
 export const consistencyLevels =
   'strong, strict, bounded, bounded=<milliseconds>, eventual, at-least=<X-Themis-Commit-Token>';
@@ -40,18 +38,8 @@ export function commitTokenOf(ctx: Pick<RequestContext, 'header'>): Timestamp | 
 }
 
 function levelOf(text: string, source: 'header' | 'body'): Consistency {
-  if (text === 'strong') return { maxLagMs: 0 };
-  if (text === 'strict') return { maxLagMs: 0, isStrict: true };
-  if (text === 'eventual') return { maxLagMs: Infinity };
-  const lag = /^bounded(?:=(\d{1,8}))?$/.exec(text);
-  if (lag !== null) {
-    const maxLagMs = lag[1] === undefined ? boundedDefaultMs : Number(lag[1]);
-    if (maxLagMs <= boundedMax) return { maxLagMs };
-  }
-  // `atLeast(token)` is also accepted, for compatibility with the first version of /v1/execute.
-  const token = /^at-least=([0-9a-f]{16})$|^atLeast\(([0-9a-f]{16})\)$/.exec(text);
-  const timestamp = token === null ? undefined : tryTimestamp((token[1] ?? token[2])!);
-  if (timestamp !== undefined) return { maxLagMs: Infinity, after: timestamp };
+  const level = tryConsistencyLevel(text);
+  if (level !== undefined) return level;
   throw source === 'header'
     ? themisError('BAD_REQUEST', {
         message: `X-Themis-Consistency is ${JSON.stringify(text.slice(0, 100))}; allowed: ${consistencyLevels}`,

@@ -1,4 +1,4 @@
-import { limitToRouter, UserTraffic } from '@themisdb/auth';
+import { limitToRouter } from '@themisdb/auth';
 import { hasCode, InFlightList, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import type { Authorizer } from '@themisdb/database';
@@ -56,7 +56,6 @@ const exitDelayMs = 1000;
 export class Listener {
   readonly #services: Services;
   readonly #guard: HostGuard;
-  readonly #traffic: UserTraffic;
   readonly #router = new Router<Target>();
   readonly #unrouted: RouteMetrics;
   readonly #idPrefix: string;
@@ -67,7 +66,6 @@ export class Listener {
   constructor({ services, routes, guard, idPrefix }: ListenerOptions) {
     this.#services = services;
     this.#guard = guard;
-    this.#traffic = new UserTraffic(services.audit, services.config.limits.userRequestsPerSecond);
     this.#idPrefix = idPrefix;
     for (const route of routes) {
       const metrics = services.metrics.forRoute(route.method, route.path);
@@ -127,7 +125,7 @@ export class Listener {
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
       if (forwardedBy !== undefined) ctx.principal = principalVia(forwardedBy, target.route, ctx);
       if (forwardedBy === undefined && 'name' in ctx.principal)
-        this.#traffic.admit(ctx.principal, transport.address, startedMs);
+        this.#services.traffic.admit(ctx.principal, transport.address, startedMs);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) ctx.remainingMs();
       const response = await runRoute(target.route, ctx, found);

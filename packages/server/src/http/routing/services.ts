@@ -5,6 +5,7 @@ import type {
   Authenticator,
   AuthState,
   Users,
+  UserTraffic,
 } from '@themisdb/auth';
 import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
@@ -15,6 +16,8 @@ import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import type { DiskGauge } from '../../env/disk-space.ts';
+import type { ThreadedSqlParser } from '../../env/sql-parser.ts';
+import type { SqlConnections } from '../../contract/sql-connections.ts';
 import type { OtlpTracer } from '../../telemetry/otlp-tracer.ts';
 import type { RecentLog } from '../../telemetry/recent-log.ts';
 import type { StatementStatistics } from '../../telemetry/statement-statistics.ts';
@@ -41,6 +44,9 @@ export interface Services {
   readonly access: AuthState;
   readonly authenticator: Authenticator;
   readonly users: Users;
+  readonly traffic: UserTraffic;
+  readonly sqlParser: ThreadedSqlParser;
+  readonly sqlConnections: SqlConnections;
   /** Undefined on a server without certificates. */
   readonly certificates: CertificateFolder | undefined;
   readonly isAllowed: Authorizer;

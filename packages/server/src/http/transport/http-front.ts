@@ -21,14 +21,23 @@ import { HttpTransport, type RequestTransport } from './request-transport.ts';
 import { principalOf } from './client-certificate.ts';
 import { refuseMalformed } from './malformed.ts';
 import { Pipelines } from './pipelines.ts';
+import { postgresAlpn, SharedPort, type PostgresSocket } from './shared-port.ts';
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
 
-/** The HTTP front end of a server: it handles sockets and HTTP, and passes requests on. */
+/** Receives the clients of a port. */
+export interface FrontHandlers {
+  /** Missing on a port that is only for PostgreSQL clients. */
+  readonly handle?: ((transport: RequestTransport) => Promise<void>) | undefined;
+  readonly accept: (client: PostgresSocket) => void;
+}
+
+/** The front end of a server: it handles sockets and HTTP, and passes on requests and PostgreSQL clients. */
 export class HttpFront {
   readonly #server: Server;
   readonly #frames: ClientFrames;
+  readonly #shared: SharedPort;
   readonly #timers: Pick<Timers, 'after'>;
   readonly url: string;
   readonly port: number;
@@ -36,11 +45,13 @@ export class HttpFront {
   private constructor(
     server: Server,
     frames: ClientFrames,
+    shared: SharedPort,
     config: Pick<ServerConfig, 'host' | 'certs'>,
     timers: Pick<Timers, 'after'>,
   ) {
     this.#server = server;
     this.#frames = frames;
+    this.#shared = shared;
     this.#timers = timers;
     this.port = (server.address() as AddressInfo).port;
     this.url = urlOf(config, this.port);
@@ -50,9 +61,10 @@ export class HttpFront {
   static async open(
     config: ServerConfig,
     env: Pick<Env, 'clock' | 'timers' | 'log'>,
-    handle: (transport: RequestTransport) => Promise<void>,
+    handlers: FrontHandlers,
     certificates?: CertificateFolder,
   ): Promise<HttpFront> {
+    const { accept, handle = () => Promise.resolve() } = handlers;
     const principals = new WeakMap<Socket, Principal>();
     const server = makeServer(certificates, principals, {
       // Join duplicate headers, so that a request with two Authorization headers is rejected. By
@@ -87,10 +99,16 @@ export class HttpFront {
     server.maxConnections = config.limits.connectionsMax;
     shareConnections(server, config.limits.connectionsMax);
     dropStalled(server, config.limits.receiveTimeoutMs);
+    const shared = new SharedPort(server, {
+      timers: env.timers,
+      accept,
+      principalOf: (socket) => principals.get(socket),
+      isPostgresOnly: handlers.handle === undefined,
+    });
     await bind(server, config);
     const frames = new ClientFrames({ env, handle });
     frames.attach(server, (socket) => principals.get(socket));
-    return new HttpFront(server, frames, config, env.timers);
+    return new HttpFront(server, frames, shared, config, env.timers);
   }
 
   /**
@@ -101,10 +119,12 @@ export class HttpFront {
     const server = this.#server;
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     server.closeIdleConnections();
+    this.#shared.closeIdle();
     this.#frames.drain();
     const timer = this.#timers.after(graceMs, () => {
       server.closeAllConnections();
       this.#frames.cut();
+      this.#shared.closeAll();
     });
     await closed;
     timer.cancel();
@@ -135,6 +155,7 @@ function makeServer(
     ...options,
     ...certificates.current.context,
     SNICallback: (name, use) => use(null, certificates.current.publicContext(name)),
+    ALPNProtocols: ['http/1.1', postgresAlpn],
     requestCert: true,
     // Most clients present no certificate, so the handshake must succeed without one. Invalid
     // certificates are rejected below.
@@ -161,7 +182,7 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const why =
         error.code === 'EADDRINUSE'
-          ? `the port is in use; give another with --port${config.processes === 1 ? '' : `, after which ${config.processes} more are free for the processes`}`
+          ? `the port is in use; give another with ${config.port === config.sql.port ? '--sql-port' : '--port'}${config.processes === 1 ? '' : `, after which ${config.processes} more are free for the processes`}`
           : (error.code ?? error.message);
       reject(
         themisError('CONFIG_INVALID', {

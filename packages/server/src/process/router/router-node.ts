@@ -24,7 +24,9 @@ import { proxyRequest, respondWithError } from '../../http/forwarding/proxy.ts';
 import type { RequestTransport } from '../../http/transport/request-transport.ts';
 import { HostGuard } from '../../http/transport/host-guard.ts';
 import { jsonType } from '../../http/transport/media-type.ts';
+import type { PostgresSocket } from '../../http/transport/shared-port.ts';
 import type { RoutingTable } from '../../node/routing-table.ts';
+import { openTunnel } from '../../postgres/tunnel.ts';
 
 export interface RouterDeps {
   readonly env: Env;
@@ -81,6 +83,15 @@ export class RouterNode {
       { ...this.#deps, channel: { duplex }, onHeaders: this.#learnRule },
       transport,
     );
+  }
+
+  /** Passes a PostgreSQL client to a node, with which it stays. */
+  accept(client: PostgresSocket): void {
+    void openTunnel(this.#deps, client, async (...call) => {
+      const node = this.#choose(undefined);
+      if (node !== undefined) return await this.#deps.nodes.peerOf(node)!.duplex(...call);
+      throw themisError('NO_LEADER', { message: 'this router reaches no node of its cluster' });
+    });
   }
 
   readonly #learnRule = (fields: readonly string[]): void => {

@@ -5,7 +5,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { CertificateFolder } from '../../env/certificate-folder.ts';
 import { makeJsonLog, nodeNetwork } from '../../env/index.ts';
 import { makeTlsNetwork } from '../../env/tls-network.ts';
-import { HttpFront } from '../../http/transport/http-front.ts';
+import { openFronts } from '../../http/transport/open-fronts.ts';
 import { envOf } from '../../node/storage/open.ts';
 import type { StartOptions } from '../running-server.ts';
 import { once, type RunningServer, type StopOptions } from '../running-server.ts';
@@ -44,12 +44,13 @@ export async function startRouter(
     certificates?.close();
     await nodes.close();
   };
-  const front = await HttpFront.open(
-    config,
+  const fronts = await openFronts(config, {
     env,
-    (transport) => router.handle(transport),
     certificates,
-  ).catch((error: unknown) => close().then(() => Promise.reject(error as Error)));
+    handle: (transport) => router.handle(transport),
+    accept: (client) => router.accept(client),
+  }).catch((error: unknown) => close().then(() => Promise.reject(error as Error)));
+  const [front] = fronts;
   return {
     url: front.url,
     port: front.port,
@@ -57,6 +58,8 @@ export async function startRouter(
       throw themisError('NOT_IMPLEMENTED', { message: 'a router has no data: reach it over HTTP' });
     },
     reload: (next) => nodes.setNodes(next.cluster.peers),
-    stop: once(({ graceMs = 30_000 }: StopOptions = {}) => front.close(graceMs).then(close)),
+    stop: once(({ graceMs = 30_000 }: StopOptions = {}) =>
+      Promise.all(fronts.map((each) => each.close(graceMs))).then(close),
+    ),
   };
 }

@@ -1,7 +1,9 @@
 import { isThemisError, Serial, type LogLevel } from '@themisdb/base';
+import type { CancelKey } from '@themisdb/pgwire';
 import { themisError, version, type NodeSize, type SlowQueryBody } from '@themisdb/protocol';
 import { z } from 'zod';
 import { redactedSettings } from '../../../config/redact.ts';
+import { cancelStatement } from '../../../contract/sql-connections.ts';
 import { sampleMs } from '../../../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
@@ -20,7 +22,9 @@ const request = z.object({
     'requireVersion',
     'backupPiece',
     'recoveryStep',
+    'cancelStatement',
   ]),
+  key: z.object({ processId: z.int(), secret: z.int() }).optional(),
   piece: z.unknown().optional(),
   step: z.unknown().optional(),
   namespace: z.string().default('*'),
@@ -41,6 +45,8 @@ interface ReportArguments {
   readonly version: number;
   /** The step of a recovery that the node is to perform. */
   readonly step?: unknown;
+  /** The PostgreSQL connection whose statement the node is to cancel. */
+  readonly key?: CancelKey | undefined;
 }
 
 interface Reports {
@@ -54,6 +60,7 @@ interface Reports {
   readonly setLogLevel: number;
   readonly requireVersion: true;
   readonly recoveryStep: object;
+  readonly cancelStatement: true;
 }
 
 const hourMs = 3_600_000;
@@ -89,6 +96,10 @@ const reports: {
     return true as const;
   },
   recoveryStep: ({ recovery }, { step }) => recovery.perform(step),
+  cancelStatement({ sqlConnections }, { key }) {
+    if (key !== undefined) cancelStatement(sqlConnections, key);
+    return true;
+  },
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;

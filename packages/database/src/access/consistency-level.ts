@@ -1,0 +1,20 @@
+import { tryTimestamp, type Consistency } from '@themisdb/storage';
+
+const boundedDefaultMs = 5000;
+const boundedMax = 86_400_000;
+
+/** Parses the name of a consistency level, such as `strong` or `bounded=500`. */
+export function tryConsistencyLevel(text: string): Consistency | undefined {
+  if (text === 'strong') return { maxLagMs: 0 };
+  if (text === 'strict') return { maxLagMs: 0, isStrict: true };
+  if (text === 'eventual') return { maxLagMs: Infinity };
+  const lag = /^bounded(?:=(\d{1,8}))?$/.exec(text);
+  if (lag !== null) {
+    const maxLagMs = lag[1] === undefined ? boundedDefaultMs : Number(lag[1]);
+    if (maxLagMs <= boundedMax) return { maxLagMs };
+  }
+  // `atLeast(token)` is also accepted, for compatibility with the first version of /v1/execute.
+  const token = /^at-least=([0-9a-f]{16})$|^atLeast\(([0-9a-f]{16})\)$/.exec(text);
+  const timestamp = token === null ? undefined : tryTimestamp((token[1] ?? token[2])!);
+  return timestamp === undefined ? undefined : { maxLagMs: Infinity, after: timestamp };
+}

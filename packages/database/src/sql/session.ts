@@ -1,0 +1,695 @@
+/**
+ * The SQL session of one connection: its settings, transaction, statements and portals.
+ *
+ * A client sends statements in batches: one simple query, or the messages up to a Sync. A batch ends with
+ * `finish`, or with `fail` after an error. Outside a transaction block, it is atomic:
+ *
+ * - If only its last statement writes, that statement commits by itself, and is retried after a conflict.
+ * - Otherwise the first write begins an implicit transaction, which `finish` commits.
+ * - DDL is not transactional. It commits what precedes it, and is refused in a transaction block.
+ */
+import {
+  Cancellation,
+  isThemisError,
+  throwIfAborted,
+  type Awaitable,
+  type Lease,
+  type TimerHandle,
+  type Value,
+} from '@themisdb/base';
+import { memoryExhausted } from '@themisdb/protocol';
+import {
+  sqlError,
+  sqlstateOf,
+  types,
+  unsupported,
+  type ParsedStatement,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Consistency, Transaction } from '@themisdb/storage';
+import { LRUCache } from 'lru-cache';
+import type { Caller } from '../access/caller.ts';
+import { tryConsistencyLevel } from '../access/consistency-level.ts';
+import { holderOf, type Owner, type Principal } from '../access/principal.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
+import { Session } from '../session/session.ts';
+import { withLiteralParameters } from './literal-parameters.ts';
+import {
+  Portal,
+  type RowSource,
+  type SessionStatement,
+  type SqlColumns,
+  type SqlRow,
+} from './portal.ts';
+import {
+  emptyStatement,
+  endsFailure,
+  prepareCommand,
+  type CommandTarget,
+} from './session-commands.ts';
+import { durationMs, messageLevels, SqlSettings } from './settings.ts';
+import { prepareStatement, sqlCatalogOf, type SqlScope } from './statement.ts';
+import { TransactionBlock } from './transaction-block.ts';
+
+export interface SqlSessionOptions extends Owner {
+  readonly database: OpenDatabase;
+  /** The name under which the client has logged in. */
+  readonly user: string;
+  readonly backendPid: number;
+  /** The settings with which the session starts. */
+  readonly settings: Iterable<readonly [string, string]>;
+  readonly parse: (text: string) => Awaitable<readonly ParsedStatement[]>;
+  /** Awaited before DROP and TRUNCATE, so that they can be audited. */
+  readonly beforeDrop?: ((statement: string) => Promise<void>) | undefined;
+  readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
+}
+
+/** Receives rows. It returns a promise to make the statement wait for a slow client. */
+export type RowSink = (rows: readonly SqlRow[], portal: Portal) => Promise<void> | undefined;
+
+/** Receives the results of the statements of a simple query. */
+export interface ResultSink {
+  columns(columns: NonNullable<SqlColumns>): void;
+  readonly rows: RowSink;
+  /** The tag of an empty query is empty. */
+  complete(commandTag: string): void;
+}
+
+type Declared = readonly (SqlType | undefined)[];
+
+const cachedMax = 128;
+const cachedTextLengthMax = 8_192;
+const portalsMax = 1_000;
+/** An estimate of the memory that the tree and the plan of a statement take. */
+const statementBytes = ({ source }: SessionStatement): number => 2_048 + 64 * source.length;
+/** The errors that a catalog which lags behind another node can cause. */
+const unknownNames = new Set(['42P01', '42703', '42704', '42P10', '42601', '3F000']);
+
+/** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
+class StatementCaller implements Caller {
+  readonly namespace: string;
+  readonly principal: Principal;
+  readonly transactionId: undefined;
+  readonly idempotency: undefined;
+  consistency: Consistency | undefined;
+  cancellation: Cancellation = new Cancellation();
+
+  constructor({ namespace, principal }: Owner) {
+    this.namespace = namespace;
+    this.principal = principal;
+  }
+
+  get signal(): AbortSignal {
+    return this.cancellation.signal;
+  }
+
+  checkDeadline(): void {
+    throwIfAborted(this.cancellation);
+  }
+
+  wait<Result>(turn: Promise<Result>): Promise<Result> {
+    const { cancellation } = this;
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(cancellation.reason as Error);
+      cancellation.addEventListener('abort', giveUp);
+      if (cancellation.aborted) giveUp();
+      void turn
+        .then(resolve, reject)
+        .finally(() => cancellation.removeEventListener('abort', giveUp));
+    });
+  }
+}
+
+export class SqlSession implements SqlScope, CommandTarget {
+  readonly session: Session;
+  readonly backendPid: number;
+  readonly parameters: SqlSettings;
+  readonly block: TransactionBlock;
+  readonly context: SqlContext;
+  readonly #options: SqlSessionOptions;
+  readonly #caller: StatementCaller;
+  readonly #statements = new Map<string, SessionStatement>();
+  readonly #portals = new Map<string, Portal>();
+  readonly #cached = new LRUCache<string, SessionStatement>({
+    max: cachedMax,
+    maxSize: 8 * cachedTextLengthMax,
+    sizeCalculation: (_, key) => key.length + 1,
+  });
+  readonly #memory: Lease;
+  #running: Portal | undefined;
+  #isLast = false;
+  #executed = 0;
+  #startMs: number | undefined;
+  #epoch = 0;
+
+  /** @throws The errors of SET for an invalid setting. */
+  constructor(options: SqlSessionOptions) {
+    const { database, user, settings } = options;
+    const { clock, random } = database.env;
+    const parameters = (this.parameters = new SqlSettings(user, settings));
+    const startMs = (): number => (this.#startMs ??= Math.floor(clock.nowMs()));
+    this.#options = options;
+    this.#caller = new StatementCaller(options);
+    this.#memory = this.#lease();
+    this.backendPid = options.backendPid;
+    this.session = new Session(database, this.#caller);
+    this.block = new TransactionBlock(this.session, parameters);
+    this.context = {
+      get timeZone() {
+        return parameters.get('timezone')!;
+      },
+      get nowMs() {
+        return startMs();
+      },
+      clockMs: () => clock.nowMs(),
+      random: () => random.float(),
+      charge: (bytes) => {
+        if (bytes > this.#memory.quota.leaseMax) throw memoryExhausted(this.#memory);
+      },
+      catalog: sqlCatalogOf(this.session),
+    };
+  }
+
+  /** As ReadyForQuery reports it: idle, in a transaction block, or in a failed one. */
+  get status(): 'I' | 'T' | 'E' {
+    return this.block.state === 'none' ? 'I' : this.block.state === 'explicit' ? 'T' : 'E';
+  }
+
+  get isInBatch(): boolean {
+    return !this.#isLast || this.#executed > 1;
+  }
+
+  setting(name: string): string | undefined {
+    return this.parameters.get(name);
+  }
+
+  settings(): Iterable<[string, string]> {
+    return this.parameters.all();
+  }
+
+  setSetting(name: string, value: string, isLocal: boolean): void {
+    this.changeSetting(name, value, isLocal);
+  }
+
+  changeSetting(name: string, value: string | undefined, isLocal: boolean): void {
+    const { parameters } = this;
+    const [isolation, readOnly] = [
+      parameters.get('transaction_isolation'),
+      parameters.get('transaction_read_only'),
+    ];
+    parameters.set(name, value, isLocal);
+    if (/^default_transaction_/i.test(name)) {
+      // The new default applies from the next transaction on.
+      parameters.set('transaction_isolation', isolation, true);
+      parameters.set('transaction_read_only', readOnly, true);
+    }
+    if (!this.block.hasBegun) return;
+    if (parameters.get('transaction_isolation') !== isolation)
+      throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
+    if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
+      throw sqlError('25001', 'transaction read-write mode must be set before any query');
+  }
+
+  notice(severity: string, sqlstate: string, message: string): void {
+    const level = messageLevels.indexOf(severity.toLowerCase());
+    if (level < 0 || level >= messageLevels.indexOf(this.parameters.get('client_min_messages')!))
+      this.#options.onNotice(severity, sqlstate, message);
+  }
+
+  /** Runs the statements of a simple query, and finishes the batch. */
+  async query(text: string, sink: ResultSink): Promise<void> {
+    this.closeStatement('');
+    this.closePortal('');
+    const lookup = withLiteralParameters(text);
+    let known =
+      lookup &&
+      (this.#cachedStatement(`=${lookup.text}`) ??
+        (await this.#tryPrepareLookup(lookup.text, lookup.params.length)));
+    const params = known === undefined ? [] : lookup!.params;
+    known ??= this.#cachedStatement(` ${text}`);
+    const all = known === undefined ? await this.#options.parse(text) : [known.parsed];
+    if (all.length === 0) sink.complete('');
+    for (let i = 0; i < all.length; i++) {
+      const statement = known ?? (await this.prepareParsed(text, all[i]!, []));
+      if (statement.prepared.parameterTypes.length > params.length)
+        throw sqlError('42P02', 'there is no parameter $1');
+      if (known === undefined && all.length === 1) this.#cache(` ${text}`, statement);
+      const portal = new Portal(statement, params);
+      const isLast = i === all.length - 1;
+      try {
+        const tag = await this.execute(portal, Infinity, isLast, sink.rows, sink);
+        // A failure of the commit takes the place of the last result.
+        if (isLast && this.block.hasBegun) await this.finish();
+        sink.complete(tag!);
+      } finally {
+        portal.close();
+      }
+    }
+    const finishing = this.finish();
+    if (finishing !== undefined) await finishing;
+  }
+
+  /** If the text with parameters is invalid, the original text is prepared instead and reports its own error. */
+  async #tryPrepareLookup(text: string, count: number): Promise<SessionStatement | undefined> {
+    try {
+      const [parsed] = await this.#options.parse(text);
+      return this.#cache(
+        `=${text}`,
+        await this.prepareParsed(
+          text,
+          parsed!,
+          Array.from({ length: count }, () => types.int4),
+        ),
+      );
+    } catch (error) {
+      if (isThemisError(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** Prepares a text of at most one statement. */
+  async prepare(text: string, declared: Declared): Promise<SessionStatement> {
+    const key = `${declared.map((type) => type?.oid ?? 0).join()} ${text}`;
+    const cached = this.#cachedStatement(key);
+    if (cached !== undefined) return cached;
+    const all = await this.#options.parse(text);
+    if (all.length > 1)
+      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
+    return this.#cache(key, await this.prepareParsed(text, all[0], declared));
+  }
+
+  #cachedStatement(key: string): SessionStatement | undefined {
+    const statement = this.#cached.get(key);
+    const isUsable =
+      statement !== undefined && this.block.state !== 'failed' && !statement.needsLatestCatalog;
+    return isUsable && this.#isCurrent(statement, this.session.database.store.catalog().version)
+      ? statement
+      : undefined;
+  }
+
+  #cache(key: string, statement: SessionStatement): SessionStatement {
+    const isStable = statement.isSessionCommand
+      ? statement.parsed !== undefined && 'TransactionStmt' in statement.parsed.tree
+      : true;
+    if (isStable && key.length <= cachedTextLengthMax) this.#cached.set(key, statement);
+    return statement;
+  }
+
+  #isCurrent(
+    { isSessionCommand, catalogVersion, settings, epoch }: SessionStatement,
+    version: number,
+  ): boolean {
+    if (isSessionCommand) return true;
+    const { session, local } = this.parameters.values;
+    return (
+      catalogVersion === version &&
+      epoch === this.#epoch &&
+      settings[0] === session &&
+      settings[1] === local
+    );
+  }
+
+  async prepareParsed(
+    source: string,
+    parsed: ParsedStatement | undefined,
+    declaredTypes: Declared,
+  ): Promise<SessionStatement> {
+    this.mustBeUsable(parsed);
+    this.#arrive();
+    const command =
+      parsed === undefined
+        ? emptyStatement
+        : await prepareCommand(this, source, parsed, declaredTypes);
+    if (command !== undefined)
+      return {
+        source,
+        parsed,
+        declaredTypes,
+        prepared: command,
+        isSessionCommand: true,
+        needsLatestCatalog: false,
+        catalogVersion: 0,
+        settings: [],
+        epoch: 0,
+      };
+    const needsLatestCatalog =
+      !/^(Select|Insert|Update|Delete)Stmt$/.test(Object.keys(parsed!.tree)[0]!) ||
+      /\b(pg_|information_schema|reg(class|type))/i.test(parsed!.text);
+    if (needsLatestCatalog && !this.block.hasBegun) await this.session.database.store.syncCatalog();
+    return this.#withCatalogRetry(() =>
+      this.block.use((transaction) =>
+        this.#bind({ source, parsed, declaredTypes, needsLatestCatalog }, transaction),
+      ),
+    );
+  }
+
+  async #bind(
+    text: Pick<SessionStatement, 'source' | 'parsed' | 'declaredTypes' | 'needsLatestCatalog'>,
+    transaction: Transaction | undefined,
+  ): Promise<SessionStatement> {
+    const { source, parsed, declaredTypes, needsLatestCatalog } = text;
+    const { session, local } = this.parameters.values;
+    const [catalogVersion, epoch] = [this.#catalogVersion(transaction), this.#epoch];
+    const prepared = await prepareStatement(this, parsed!, declaredTypes, transaction);
+    return {
+      source,
+      parsed,
+      declaredTypes,
+      prepared,
+      isSessionCommand: false,
+      needsLatestCatalog,
+      catalogVersion,
+      settings: [session, local],
+      epoch,
+    };
+  }
+
+  #catalogVersion(transaction: Transaction | undefined): number {
+    return (transaction?.catalog ?? this.session.database.store.catalog()).version;
+  }
+
+  /** Repeats work that has failed only because this node had not heard of a schema change yet. */
+  async #withCatalogRetry<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { store } = this.session.database;
+    const { version } = store.catalog();
+    try {
+      return await work();
+    } catch (error) {
+      if (!unknownNames.has(sqlstateOf(error))) throw error;
+      await store.syncCatalog();
+      if (store.catalog().version === version) throw error;
+      return await work();
+    }
+  }
+
+  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
+  mustBeUsable(parsed: ParsedStatement | undefined): void {
+    if (this.block.state === 'failed' && !endsFailure(parsed))
+      throw sqlError(
+        '25P02',
+        'current transaction is aborted, commands ignored until end of transaction block',
+      );
+  }
+
+  /** Notes the start of the transaction, and lets the next reads share any snapshot that is taken from now on. */
+  #arrive(mayLag = false): void {
+    const { clock } = this.session.database.env;
+    const arrivedMs = clock.monotonicMs();
+    const level = mayLag ? this.parameters.get('themis.consistency')! : undefined;
+    this.#startMs ??= Math.floor(clock.nowMs());
+    this.#caller.consistency =
+      level === undefined
+        ? { arrivedMs }
+        : level === 'strong'
+          ? { arrivedMs, maxLagMs: 0 }
+          : { arrivedMs, ...tryConsistencyLevel(level) };
+  }
+
+  /**
+   * Runs a portal, or continues it.
+   *
+   * @param isLast Whether the batch is known to end with this statement.
+   * @returns The command tag, or undefined if the portal has more than `rowsMax` rows.
+   */
+  async execute(
+    portal: Portal,
+    rowsMax: number,
+    isLast: boolean,
+    sink: RowSink,
+    header?: Pick<ResultSink, 'columns'>,
+  ): Promise<string | undefined> {
+    this.mustBeUsable(portal.statement.parsed);
+    this.#running = portal;
+    this.#caller.cancellation = portal.cancellation;
+    this.#isLast = isLast;
+    this.#executed++;
+    const timer = this.#startTimer(portal);
+    try {
+      if (!portal.hasStarted) await this.start(portal);
+      else if (portal.columns === undefined)
+        throw sqlError('55000', 'the portal has already been run');
+      if (portal.columns !== undefined) header?.columns(portal.columns);
+      let count = 0;
+      while (count < rowsMax && (portal.isLive || portal.hasBufferedRows)) {
+        if (!portal.hasBufferedRows) {
+          await this.#fill(portal);
+          continue;
+        }
+        const rows = portal.take(rowsMax - count);
+        count += rows.length;
+        const draining = sink(rows, portal);
+        if (draining !== undefined) await draining;
+      }
+      if (count === rowsMax) return undefined;
+      return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
+        ? `SELECT ${count}`
+        : portal.commandTag;
+    } catch (error) {
+      // The engine reports a cancellation in its own words.
+      throw portal.cancellation.aborted && sqlstateOf(error) === '57014'
+        ? portal.cancellation.reason
+        : error;
+    } finally {
+      timer?.cancel();
+      this.#running = undefined;
+    }
+  }
+
+  #startTimer({ cancellation }: Portal): TimerHandle | undefined {
+    const timeout = this.parameters.get('statement_timeout')!;
+    if (timeout === '0') return undefined;
+    return this.session.database.env.timers.after(durationMs(timeout), () =>
+      cancellation.abort(sqlError('57014', 'canceling statement due to statement timeout')),
+    );
+  }
+
+  async start(portal: Portal): Promise<void> {
+    const { statement } = portal;
+    const { kind } = statement.prepared;
+    const { block } = this;
+    this.#arrive(kind === 'read' && block.state === 'none');
+    if (statement.isSessionCommand)
+      return portal.start(
+        await statement.prepared.execute(portal.params, {
+          transaction: undefined,
+          signal: portal.cancellation,
+        }),
+      );
+    if (kind === 'write' || kind === 'ddl') await this.#beforeWrite(statement);
+    if (!block.hasBegun && this.#needsTransaction(kind)) {
+      this.#arrive();
+      await block.begin();
+    } else if (statement.needsLatestCatalog && !block.hasBegun)
+      await this.session.database.store.syncCatalog();
+    portal.start(await block.use((transaction) => this.#open(portal, transaction)));
+    // A write takes its full effect, however few of its rows the client fetches.
+    if (kind !== 'read') await block.use(() => portal.materialize(() => this.#lease()));
+  }
+
+  #needsTransaction(kind: string): boolean {
+    if (kind === 'ddl') return false;
+    if (this.block.state !== 'none') return true;
+    if (kind !== 'read') return !this.#isLast;
+    return !this.#isLast && this.parameters.get('transaction_isolation') === 'serializable';
+  }
+
+  async #beforeWrite({ prepared, parsed }: SessionStatement): Promise<void> {
+    const { block, parameters } = this;
+    if (parameters.get('transaction_read_only') === 'on') {
+      const [verb = 'a write'] =
+        /^(Insert|Update|Delete)/
+          .exec(Object.keys(parsed!.tree)[0]!)
+          ?.map((word) => word.toUpperCase()) ?? [];
+      throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
+    }
+    if (
+      prepared.kind === 'ddl' &&
+      block.state !== 'none' &&
+      parameters.get('autocommit_before_ddl') === 'off'
+    ) {
+      throw unsupported(
+        'DDL in a transaction block',
+        'Run it in autocommit mode. With SET autocommit_before_ddl = on, it commits the transaction so far and takes effect at once.',
+      );
+    }
+    if (/^(Drop|Dropdb|Truncate)Stmt$/.test(Object.keys(parsed!.tree)[0]!))
+      await this.#options.beforeDrop?.(parsed!.text);
+    // Open cursors must not see the write.
+    await this.#materialize(() => true);
+    if (prepared.kind === 'ddl') await block.commit();
+  }
+
+  async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
+    for (const portal of this.#portals.values()) {
+      if (!portal.isLive || portal === this.#running || !matches(portal)) continue;
+      const { cancellation } = this.#caller;
+      cancellation.addEventListener('abort', () => portal.cancellation.abort(cancellation.reason));
+      await this.block.use(() => portal.materialize(() => this.#lease()));
+    }
+  }
+
+  #open(portal: Portal, transaction: Transaction | undefined): Promise<RowSource> {
+    const { statement, params, cancellation: signal } = portal;
+    const latest = statement.successor ?? statement;
+    if (this.#isCurrent(latest, this.#catalogVersion(transaction)))
+      return latest.prepared.execute(params, { transaction, signal });
+    return this.#bind(
+      { ...statement, declaredTypes: statement.prepared.parameterTypes },
+      transaction,
+    ).then((successor) => {
+      const shape = ({ prepared }: SessionStatement): string | undefined =>
+        prepared.columns?.map(({ name, type }) => `${name} ${type.oid}`).join();
+      if (shape(successor) !== shape(statement))
+        throw sqlError('0A000', 'cached plan must not change result type');
+      statement.successor = successor;
+      return successor.prepared.execute(params, { transaction, signal });
+    });
+  }
+
+  #fill(portal: Portal): Promise<void> {
+    return this.block.hasBegun && !portal.statement.isSessionCommand
+      ? this.block.use(() => portal.fill())
+      : portal.fill();
+  }
+
+  async fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined> {
+    if (!portal.hasStarted) await this.start(portal);
+    while (portal.isLive && !portal.hasBufferedRows) await this.#fill(portal);
+    return portal.hasBufferedRows ? portal.take(rowsMax) : undefined;
+  }
+
+  /** Ends a batch without an error. Outside a transaction block, this commits. */
+  finish(): Awaitable<void> {
+    this.#executed = 0;
+    return this.block.state === 'none' ? this.commit() : undefined;
+  }
+
+  /** Ends a batch after an error. */
+  fail(): void {
+    this.#executed = 0;
+    if (this.block.state === 'none') this.rollback();
+    else {
+      this.#closePortals((portal) => portal.cancellation.aborted);
+      this.block.fail();
+    }
+  }
+
+  commit(): Awaitable<void> {
+    // If the commit fails, the transaction block has ended all the same.
+    this.block.state = 'none';
+    let hasWork = this.block.hasBegun;
+    for (const { hold } of this.#portals.values()) hasWork ||= hold === 'wanted';
+    return hasWork ? this.#commitTransaction() : this.#endTransaction(true);
+  }
+
+  async #commitTransaction(): Promise<void> {
+    await this.#materialize(({ hold }) => hold === 'wanted');
+    this.#closePortals(({ hold }) => hold === 'no');
+    await this.block.commit();
+    for (const portal of this.#portals.values()) if (portal.hold === 'wanted') portal.hold = 'held';
+    this.#endTransaction(true);
+  }
+
+  rollback(): void {
+    this.block.state = 'none';
+    this.#endTransaction(false);
+    this.block.rollback();
+  }
+
+  #endTransaction(isCommitted: boolean): void {
+    this.#closePortals(({ hold }) => hold !== 'held');
+    this.parameters.endTransaction(isCommitted);
+    this.#startMs = undefined;
+  }
+
+  addStatement(name: string, statement: SessionStatement): void {
+    if (name === '') return void this.#statements.set(name, statement);
+    if (this.#statements.has(name))
+      throw sqlError('42P05', `prepared statement "${name}" already exists`);
+    if (!this.#memory.tryAdd(statementBytes(statement) + 2 * name.length))
+      throw sqlError('53200', 'out of memory for prepared statements', {
+        hint: 'Close some with DEALLOCATE.',
+      });
+    this.#statements.set(name, statement);
+  }
+
+  statementNamed(name: string): SessionStatement {
+    const statement = this.#statements.get(name);
+    if (statement !== undefined) return statement;
+    throw sqlError(
+      '26000',
+      `${name === '' ? 'unnamed prepared statement' : `prepared statement "${name}"`} does not exist`,
+    );
+  }
+
+  closeStatement(name?: string): void {
+    if (name === undefined)
+      return this.#statements.forEach((_, each) => each === '' || this.closeStatement(each));
+    const statement = this.#statements.get(name);
+    if (statement !== undefined && name !== '')
+      this.#memory.add(-statementBytes(statement) - 2 * name.length);
+    this.#statements.delete(name);
+  }
+
+  addPortal(name: string, portal: Portal): void {
+    if (name === '') this.closePortal(name);
+    else if (this.#portals.has(name)) throw sqlError('42P03', `cursor "${name}" already exists`);
+    else if (this.#portals.size >= portalsMax)
+      throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
+    else portal.keep(this.#lease(), 2 * name.length);
+    this.#portals.set(name, portal);
+  }
+
+  /** Creates a portal. Its parameters have the types of the statement. */
+  bind(name: string, statement: SessionStatement, params: readonly Value[]): Portal {
+    const portal = new Portal(statement, params);
+    this.addPortal(name, portal);
+    return portal;
+  }
+
+  portalNamed(name: string, noun = 'portal'): Portal {
+    const portal = this.#portals.get(name);
+    if (portal === undefined) throw sqlError('34000', `${noun} "${name}" does not exist`);
+    return portal;
+  }
+
+  closePortal(name?: string): void {
+    if (name === undefined) return this.#closePortals(() => true);
+    const portal = this.#portals.get(name);
+    if (portal !== this.#running) portal?.close();
+    this.#portals.delete(name);
+  }
+
+  #closePortals(matches: (portal: Portal) => boolean): void {
+    for (const [name, portal] of this.#portals) if (matches(portal)) this.closePortal(name);
+  }
+
+  #lease(): Lease {
+    return this.#options.database.queries.memory.lease(holderOf(this.#options.principal));
+  }
+
+  /** Cancels the running statement, if any. */
+  cancel(reason: Error): void {
+    this.#running?.cancellation.abort(reason);
+  }
+
+  /**
+   * Prepares all statements again before their next use, because permissions have changed.
+   *
+   * @param denial If the caller has lost a permission, the error with which all portals end.
+   */
+  invalidate(denial?: Error): void {
+    this.#epoch++;
+    if (denial === undefined) return;
+    this.cancel(denial);
+    for (const portal of this.#portals.values()) portal.cancellation.abort(denial);
+  }
+
+  /** Rolls back, and releases everything. No statement may be running. */
+  close(): void {
+    this.closePortal();
+    this.rollback();
+    this.#memory.close();
+  }
+}

@@ -1,0 +1,205 @@
+import { ByteWriter, pooledBytes, type Value } from '@themisdb/base';
+import type { SqlContext, SqlErrorFields, SqlType } from '@themisdb/sql';
+import { isBinary, type CancelKey, type Formats } from './frontend.ts';
+
+export interface ResultColumn {
+  readonly name: string;
+  readonly type: SqlType;
+  readonly typmod: number;
+  readonly tableOid: number;
+  readonly columnNumber: number;
+}
+
+const emptyMessages = {
+  ParseComplete: '1',
+  BindComplete: '2',
+  CloseComplete: '3',
+  NoData: 'n',
+  EmptyQueryResponse: 'I',
+  PortalSuspended: 's',
+};
+const authenticationCodes = { ok: 0, password: 3, sasl: 10, saslContinue: 11, saslFinal: 12 };
+const errorFields = {
+  sqlstate: 'C',
+  message: 'M',
+  detail: 'D',
+  hint: 'H',
+  position: 'P',
+  schema: 's',
+  table: 't',
+  column: 'c',
+  constraint: 'n',
+};
+
+const initialBytes = 1_024;
+/** A buffer that has grown beyond this size is not kept for the next response. */
+const keptBytesMax = 16_384;
+const encoder = new TextEncoder();
+
+/** Collects the server's messages, so that a response takes one write. */
+export class MessageWriter {
+  #out = new ByteWriter(initialBytes);
+  /** The end of the last complete message. A message whose encoding has failed is dropped. */
+  #completed = 0;
+
+  get length(): number {
+    return this.#completed;
+  }
+
+  /** Removes and returns the messages so far. */
+  take(): Uint8Array {
+    const messages = this.#out.bytes.subarray(0, this.#completed);
+    this.#completed = 0;
+    if (this.#out.bytes.length > keptBytesMax) {
+      this.#out = new ByteWriter(initialBytes);
+      return messages;
+    }
+    const copy = pooledBytes(messages.length);
+    copy.set(messages);
+    return copy;
+  }
+
+  empty(name: keyof typeof emptyMessages): void {
+    this.#begin(emptyMessages[name]);
+    this.#end();
+  }
+
+  authentication(step: keyof typeof authenticationCodes, data = ''): void {
+    this.#begin('R');
+    this.#int32(authenticationCodes[step]);
+    this.#text(data);
+    this.#end();
+  }
+
+  /** Tells a newer client that the protocol is 3.0, and which of its protocol options are unknown. */
+  negotiateProtocolVersion(unknownOptions: readonly string[]): void {
+    this.#begin('v');
+    this.#int32(3 << 16);
+    this.#int32(unknownOptions.length);
+    for (const option of unknownOptions) this.#string(option);
+    this.#end();
+  }
+
+  parameterStatus(name: string, value: string): void {
+    this.#begin('S');
+    this.#string(name);
+    this.#string(value);
+    this.#end();
+  }
+
+  backendKeyData({ processId, secret }: CancelKey): void {
+    this.#begin('K');
+    this.#int32(processId);
+    this.#int32(secret);
+    this.#end();
+  }
+
+  /** @param status Idle, in a transaction block, or in a failed one. */
+  readyForQuery(status: 'I' | 'T' | 'E'): void {
+    this.#begin('Z');
+    this.#text(status);
+    this.#end();
+  }
+
+  parameterDescription(types: readonly SqlType[]): void {
+    this.#begin('t');
+    this.#int16(types.length);
+    for (const { oid } of types) this.#int32(oid);
+    this.#end();
+  }
+
+  rowDescription(columns: readonly ResultColumn[], formats: Formats): void {
+    this.#begin('T');
+    this.#int16(columns.length);
+    for (let i = 0; i < columns.length; i++) {
+      const { name, type, typmod, tableOid, columnNumber } = columns[i]!;
+      this.#string(name);
+      this.#int32(tableOid);
+      this.#int16(columnNumber);
+      this.#int32(type.oid);
+      this.#int16(type.length);
+      this.#int32(typmod);
+      this.#int16(isBinary(formats, i) ? 1 : 0);
+    }
+    this.#end();
+  }
+
+  dataRow(
+    row: readonly Value[],
+    columns: readonly ResultColumn[],
+    formats: Formats,
+    context: SqlContext,
+  ): void {
+    const out = this.#out;
+    this.#begin('D');
+    this.#int16(columns.length);
+    for (let i = 0; i < columns.length; i++) {
+      const value = row[i] ?? null;
+      this.#int32(-1);
+      if (value === null) continue;
+      const start = out.length;
+      if (isBinary(formats, i)) out.raw(columns[i]!.type.send(value));
+      else this.#text(columns[i]!.type.output(value, context));
+      out.view.setInt32(start - 4, out.length - start);
+    }
+    this.#end();
+  }
+
+  commandComplete(tag: string): void {
+    this.#begin('C');
+    this.#string(tag);
+    this.#end();
+  }
+
+  /** An ErrorResponse for the severities ERROR and FATAL, and otherwise a NoticeResponse. */
+  report(severity: string, fields: SqlErrorFields): void {
+    this.#begin(severity === 'ERROR' || severity === 'FATAL' ? 'E' : 'N');
+    this.#string(`S${severity}`);
+    this.#string(`V${severity}`);
+    for (const [name, letter] of Object.entries(errorFields)) {
+      const value = fields[name as keyof typeof errorFields];
+      if (value !== undefined) this.#string(`${letter}${value}`);
+    }
+    this.#out.u8(0);
+    this.#end();
+  }
+
+  #begin(letter: string): void {
+    this.#out.length = this.#completed;
+    this.#out.u8(letter.charCodeAt(0));
+    this.#int32(0);
+  }
+
+  #end(): void {
+    const out = this.#out;
+    out.view.setInt32(this.#completed + 1, out.length - this.#completed - 1);
+    this.#completed = out.length;
+  }
+
+  #int16(value: number): void {
+    this.#out.reserve(2);
+    this.#out.view.setInt16((this.#out.length += 2) - 2, value);
+  }
+
+  #int32(value: number): void {
+    this.#out.reserve(4);
+    this.#out.view.setInt32((this.#out.length += 4) - 4, value);
+  }
+
+  /** Documents can contain the character 0, which would end the field. */
+  #string(text: string): void {
+    this.#text(text.includes('\0') ? text.replaceAll('\0', '\ufffd') : text);
+    this.#out.u8(0);
+  }
+
+  #text(text: string): void {
+    const out = this.#out;
+    out.reserve(3 * text.length);
+    const { bytes, length } = out;
+    let i = 0;
+    if (text.length <= 48)
+      for (; i < text.length && text.charCodeAt(i) < 0x80; i++)
+        bytes[length + i] = text.charCodeAt(i);
+    out.length += i === text.length ? i : encoder.encodeInto(text, bytes.subarray(length)).written;
+  }
+}

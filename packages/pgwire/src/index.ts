@@ -1,0 +1,3 @@
+export * from './backend.ts';
+export * from './framing.ts';
+export * from './frontend.ts';

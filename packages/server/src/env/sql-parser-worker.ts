@@ -1,0 +1,29 @@
+// The worker thread of `ThreadedSqlParser`.
+import { parentPort } from 'node:worker_threads';
+import { isThemisError } from '@themisdb/base';
+import { loadSqlParser, sqlstateOf } from '@themisdb/sql';
+import type { ParserReply } from './sql-parser.ts';
+
+/** The main thread builds a tree in one step, so its size bounds the time for which other clients wait. */
+const treeLengthMax = 32 * 2 ** 20;
+const parser = await loadSqlParser();
+
+function reply(text: string): ParserReply {
+  try {
+    const statements = JSON.stringify(parser.parse(text));
+    if (statements.length <= treeLengthMax + 2 * text.length) return { statements };
+    return {
+      sqlstate: '54000',
+      message: 'the statement has too many parts',
+      hint: 'Split it into statements of at most 200,000 values.',
+    };
+  } catch (error) {
+    return {
+      ...(isThemisError(error) && error.details),
+      sqlstate: sqlstateOf(error),
+      message: (error as Error).message,
+    };
+  }
+}
+
+parentPort!.on('message', (text: string) => parentPort!.postMessage(reply(text)));

@@ -1,0 +1,76 @@
+import { Worker } from 'node:worker_threads';
+import { Serial, type Awaitable } from '@themisdb/base';
+import {
+  loadSqlParser,
+  sqlError,
+  type ParsedStatement,
+  type SqlErrorFacts,
+  type SqlParser,
+} from '@themisdb/sql';
+
+/** Longer texts would block the event loop for more than a few milliseconds. */
+const inlineLengthMax = 16_384;
+/** After a longer text the thread is ended, because the memory of WebAssembly never shrinks. */
+const reusedLengthMax = 2 ** 18;
+
+/** The response of the worker thread. The statements are JSON, which is faster to receive than a cloned tree. */
+export type ParserReply =
+  | { readonly statements: string }
+  | ({ readonly sqlstate: string; readonly message: string } & SqlErrorFacts);
+
+/** Parses SQL: short texts at once, and long ones in a worker thread. */
+export class ThreadedSqlParser {
+  #parser: SqlParser | undefined;
+  #worker: Worker | undefined;
+  #waiting = 0;
+  readonly #queue = new Serial();
+
+  parse(text: string): Awaitable<readonly ParsedStatement[]> {
+    if (text.length > inlineLengthMax) return this.#parseLong(text);
+    return (
+      this.#parser?.parse(text) ??
+      loadSqlParser().then((parser) => (this.#parser = parser).parse(text))
+    );
+  }
+
+  async #parseLong(text: string): Promise<readonly ParsedStatement[]> {
+    this.#waiting++;
+    try {
+      const reply = await this.#queue.run(() => this.#ask(text));
+      if ('statements' in reply) return JSON.parse(reply.statements) as ParsedStatement[];
+      throw sqlError(reply.sqlstate, reply.message, reply);
+    } finally {
+      if (--this.#waiting === 0 && text.length > reusedLengthMax) this.close();
+    }
+  }
+
+  #ask(text: string): Promise<ParserReply> {
+    const worker = (this.#worker ??= startWorker().on('error', () => undefined));
+    return new Promise((resolve) => {
+      const finish = (reply: ParserReply): void => {
+        worker.off('message', finish).off('exit', fail).unref();
+        resolve(reply);
+      };
+      const fail = (): void => {
+        if (this.#worker === worker) this.#worker = undefined;
+        finish({ sqlstate: '53200', message: 'the parser has run out of memory' });
+      };
+      worker.on('message', finish).on('exit', fail).ref();
+      worker.postMessage(text);
+    });
+  }
+
+  close(): void {
+    void this.#worker?.terminate();
+    this.#worker = undefined;
+  }
+}
+
+function startWorker(): Worker {
+  if (!import.meta.url.endsWith('.ts'))
+    return new Worker(new URL('./sql-parser-worker.js', import.meta.url));
+  // A server that runs from its sources needs the TypeScript loader in every thread.
+  const loader = new URL('../../../testing/src/ts-register.mjs', import.meta.url).href;
+  const execArgv = ['--import', loader, '--conditions', 'themis-src', '--no-warnings'];
+  return new Worker(new URL('./sql-parser-worker.ts', import.meta.url), { execArgv });
+}

@@ -1,0 +1,44 @@
+import type { Env } from '@themisdb/base';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { CertificateFolder } from '../../env/certificate-folder.ts';
+import { HttpFront } from './http-front.ts';
+import type { RequestTransport } from './request-transport.ts';
+import type { PostgresSocket } from './shared-port.ts';
+
+/** A database node or a router. */
+export interface ClientServer {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly certificates: CertificateFolder | undefined;
+  handle(transport: RequestTransport): Promise<void>;
+  accept(client: PostgresSocket): void;
+}
+
+/**
+ * Listens on all client ports, or on none. The first result is that of the setting `port`.
+ *
+ * @param sharedPort The port that the processes of a node share.
+ */
+export async function openFronts(
+  config: ServerConfig,
+  server: ClientServer,
+  sharedPort?: number,
+): Promise<readonly [HttpFront, ...HttpFront[]]> {
+  const handle = (transport: RequestTransport): Promise<void> => server.handle(transport);
+  const accept = (client: PostgresSocket): void => server.accept(client);
+  const listen = (port: number, servesHttp: boolean): Promise<HttpFront> =>
+    HttpFront.open(
+      { ...config, port },
+      server.env,
+      servesHttp ? { handle, accept } : { accept },
+      server.certificates,
+    );
+  const others: HttpFront[] = [];
+  try {
+    if (sharedPort !== undefined) others.push(await listen(sharedPort, true));
+    if (config.sql.port !== 0) others.push(await listen(config.sql.port, false));
+    return [await listen(config.port, true), ...others];
+  } catch (error) {
+    await Promise.all(others.map((front) => front.close(0)));
+    throw error;
+  }
+}

@@ -1,0 +1,124 @@
+import type { Server } from 'node:http';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import type { Timers } from '@themisdb/base';
+import type { Principal } from '@themisdb/database';
+
+/** The name of PostgreSQL's protocol in the TLS handshake (ALPN). */
+export const postgresAlpn = 'postgresql';
+
+export interface PostgresSocket {
+  /** It is paused, and may hold data already. */
+  readonly socket: Socket;
+  /** The holder of the client certificate. */
+  readonly principal?: Principal | undefined;
+  /**
+   * Starts the TLS handshake, after which the encrypted socket arrives as a new `PostgresSocket`. Missing if
+   * the server has no certificates, or if the socket is encrypted.
+   */
+  readonly startTls?: (() => void) | undefined;
+}
+
+export interface SharedPortOptions {
+  readonly timers: Pick<Timers, 'after'>;
+  readonly accept: (client: PostgresSocket) => void;
+  readonly principalOf: (socket: Socket) => Principal | undefined;
+  /** Whether to close all connections that are not PostgreSQL's. */
+  readonly isPostgresOnly: boolean;
+}
+
+/** A connection that stays silent this long is left to the timeouts of HTTP. */
+const firstByteMs = 5_000;
+
+type Listener = (socket: Socket) => void;
+
+/**
+ * Lets PostgreSQL's protocol share the port of an HTTP server. Its first byte is 0, which starts neither an
+ * HTTP request nor a TLS handshake. Both protocols use the server's TLS settings and connection limits.
+ */
+export class SharedPort {
+  readonly #undecided = new Set<Socket>();
+  readonly #postgres = new Map<string, Socket>();
+
+  /** Takes the place of the server's first listeners, with which it starts TLS and HTTP. */
+  constructor(server: Server, options: SharedPortOptions) {
+    const [connection] = server.listeners('connection') as [Listener];
+    const [secureConnection] = server.listeners('secureConnection') as Listener[];
+    const { timers, accept, principalOf, isPostgresOnly } = options;
+    const isSecured = secureConnection !== undefined;
+    // The server emits a socket again after it has declined a protocol upgrade.
+    const decided = new WeakSet<Socket>();
+    const pass = (socket: Socket): void => connection.call(server, socket);
+    server.off('connection', connection).on('connection', (socket: Socket) => {
+      if (decided.has(socket)) return pass(socket);
+      if (socket.destroyed) return;
+      decided.add(socket);
+      this.#awaitFirstByte(socket, timers, (byte) => {
+        if (byte === 0) {
+          this.#track(socket);
+          accept({ socket, startTls: isSecured ? () => pass(socket) : undefined });
+        } else if (isSecured) pass(socket);
+        else if (isPostgresOnly) socket.destroy();
+        else {
+          pass(socket);
+          socket.resume();
+        }
+      });
+    });
+    if (secureConnection === undefined) return;
+    server.off('secureConnection', secureConnection).on('secureConnection', (socket: TLSSocket) => {
+      if (socket.destroyed) return;
+      if (socket.alpnProtocol === postgresAlpn || this.#postgres.has(peerOf(socket))) {
+        this.#track(socket);
+        accept({ socket, principal: principalOf(socket) });
+      } else if (isPostgresOnly) socket.destroy();
+      else secureConnection.call(server, socket);
+    });
+  }
+
+  #awaitFirstByte(
+    socket: Socket,
+    timers: Pick<Timers, 'after'>,
+    decide: (byte: number | undefined) => void,
+  ): void {
+    const destroy = (): void => void socket.destroy();
+    const stop = (): void => {
+      timer.cancel();
+      this.#undecided.delete(socket);
+      socket.off('data', take).off('end', destroy).off('close', stop);
+    };
+    const take = (chunk?: Buffer): void => {
+      socket.pause();
+      stop();
+      if (chunk !== undefined) socket.unshift(chunk);
+      decide(chunk?.[0]);
+    };
+    const timer = timers.after(firstByteMs, () => take());
+    this.#undecided.add(socket);
+    socket
+      .on('data', take)
+      .on('end', destroy)
+      .on('close', stop)
+      .on('error', () => undefined);
+  }
+
+  #track(socket: Socket): void {
+    const peer = peerOf(socket);
+    this.#postgres.set(peer, socket);
+    socket.once('close', () => this.#postgres.get(peer) === socket && this.#postgres.delete(peer));
+  }
+
+  /** Closes the connections that have sent nothing yet. */
+  closeIdle(): void {
+    for (const socket of this.#undecided) socket.destroy();
+  }
+
+  closeAll(): void {
+    for (const socket of this.#postgres.values()) socket.destroy();
+  }
+}
+
+/** Identifies a connection, and is the same for a TCP socket and the TLS socket above it. */
+function peerOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}

@@ -1,0 +1,227 @@
+import type { Duplex } from 'node:stream';
+import { hasCode, isThemisError } from '@themisdb/base';
+import {
+  holderOf,
+  mustBeAllowed,
+  nameOf,
+  SqlSession,
+  type Authorizer,
+  type SqlSessionOptions,
+} from '@themisdb/database';
+import { settingsInOptions, type CancelKey, type StartupMessage } from '@themisdb/pgwire';
+import { sqlError } from '@themisdb/sql';
+import { cancelStatement } from '../contract/sql-connections.ts';
+import { brokenInvariant } from '../http/routing/broken-invariant.ts';
+import type { Services } from '../http/routing/services.ts';
+import type { PostgresSocket } from '../http/transport/shared-port.ts';
+import type { RouteMetrics } from '../telemetry/metrics.ts';
+import { Connection, shuttingDown } from './connection.ts';
+import { logIn, namespaceOf } from './login.ts';
+import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
+import { Wire } from './wire.ts';
+
+/** The process ID of a connection has its node in the upper half, so that any node can forward a cancellation. */
+const idsPerNode = 2 ** 16;
+const nodeTag = (node: number): number => node % 2 ** 15;
+const cancelDeadlineMs = 5_000;
+
+/** The PostgreSQL connections of a node. */
+export class PostgresListener {
+  readonly #services: Services;
+  readonly #loggingIn = new Set<Wire>();
+  readonly #connections = new Set<Connection>();
+  readonly #serving = new Set<Promise<void>>();
+  readonly #metrics: RouteMetrics;
+  #lastId = 0;
+
+  constructor(services: Services) {
+    this.#services = services;
+    this.#metrics = services.metrics.forRoute('SQL', 'postgres');
+    services.stopping.addEventListener('abort', () => {
+      for (const wire of this.#loggingIn) wire.close(notAccepting());
+      for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
+    });
+    services.stopNow.addEventListener('abort', () => this.#terminateAll());
+  }
+
+  /** Serves a client until its connection ends. Never rejects. */
+  accept(socket: Duplex, client: ClientFacts, tls: Pick<PostgresSocket, 'startTls'> = {}): void {
+    const { env, config, onBrokenInvariant } = this.#services;
+    const wire = new Wire(socket, env.timers, config.limits.receiveTimeoutMs);
+    const serving = this.#serve(wire, client, tls)
+      .catch((error: unknown) => {
+        wire.close(error);
+        if (isThemisError(error) && error.kind !== 'internal') return;
+        env.log.write('error', 'an SQL connection failed', {
+          error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+        });
+        const broken = brokenInvariant(error);
+        if (broken !== undefined) onBrokenInvariant(broken);
+      })
+      .finally(() => this.#serving.delete(serving));
+    this.#serving.add(serving);
+  }
+
+  async #serve(
+    wire: Wire,
+    client: ClientFacts,
+    tls: Pick<PostgresSocket, 'startTls'>,
+  ): Promise<void> {
+    const timer = this.#services.env.timers.after(loginTimeoutMs, () =>
+      wire.close(sqlError('57014', 'canceling authentication due to timeout')),
+    );
+    let login: Login;
+    this.#loggingIn.add(wire);
+    try {
+      const packet = await readStartup(wire, tls);
+      if (packet?.type === 'cancel') await this.#cancel(packet).finally(() => wire.close());
+      if (packet?.type !== 'startup') return;
+      login = await this.#logIn(wire, client, packet);
+    } finally {
+      timer.cancel();
+      this.#loggingIn.delete(wire);
+    }
+    await this.#run(wire, client, login);
+  }
+
+  async #logIn(
+    wire: Wire,
+    client: ClientFacts,
+    { major, minor, parameters }: StartupMessage,
+  ): Promise<Login> {
+    const services = this.#services;
+    if (services.stopping.aborted) throw notAccepting();
+    if (major !== 3)
+      throw sqlError(
+        '0A000',
+        `unsupported frontend protocol ${major}.${minor}: server supports 3.0 to 3.0`,
+      );
+    const {
+      user = '',
+      database,
+      options = '',
+      replication = 'false',
+      ...rest
+    } = Object.fromEntries(parameters);
+    const extensions = Object.keys(rest).filter((name) => name.startsWith('_pq_.'));
+    if (minor > 0 || extensions.length > 0) wire.out.negotiateProtocolVersion(extensions);
+    if (user === '') throw sqlError('28000', 'no PostgreSQL user name specified in startup packet');
+    if (!/^(false|off|no|0)$/.test(replication))
+      throw sqlError('0A000', 'replication connections are not supported', {
+        hint: 'Read the change feed instead.',
+      });
+    const settings = [
+      ...settingsInOptions(options),
+      ...Object.entries(rest).filter(([name]) => !extensions.includes(name)),
+    ];
+    let who = 'anonymous';
+    try {
+      const principal = await logIn(services, wire, client, user);
+      who = nameOf(principal);
+      wire.out.authentication('ok');
+      const namespace = await namespaceOf(services, database || user, user);
+      mustBeAllowed({ principal, namespace }, 'query:run', services.isAllowed);
+      return { principal, namespace, settings, user: 'name' in principal ? principal.name : user };
+    } catch (error) {
+      if (hasCode(error, 'UNAUTHENTICATED', 'PERMISSION_DENIED'))
+        services.audit.count('ACCESS_DENIED', { who, address: client.address, method: 'SQL' });
+      throw error;
+    }
+  }
+
+  async #run(wire: Wire, { address }: ClientFacts, login: Login): Promise<void> {
+    const services = this.#services;
+    const { database, sqlConnections, config } = services;
+    if (wire.isClosed) return;
+    // Permissions may have changed since the login, while the connection was in no list.
+    mustBeAllowed(login, 'query:run', services.isAllowed);
+    const key = this.#makeKey();
+    const session = new SqlSession({
+      ...login,
+      database,
+      backendPid: key.processId,
+      parse: (text) => services.sqlParser.parse(text),
+      beforeDrop: (statement) =>
+        services.audit.record('COLLECTION_DROPPED', {
+          who: nameOf(login.principal),
+          address,
+          request: `SQL ${statement.slice(0, 1_000)}`,
+          change: { namespace: login.namespace },
+        }),
+      onNotice: (severity, sqlstate, message) => wire.out.report(severity, { sqlstate, message }),
+    });
+    const connection = new Connection({
+      services,
+      wire,
+      session,
+      key,
+      address,
+      metrics: this.#metrics,
+    });
+    wire.reader.bytesMax = config.limits.bodyBytesMax;
+    wire.memory = database.queries.memory.lease(holderOf(login.principal));
+    wire.out.backendKeyData(key);
+    this.#connections.add(connection);
+    sqlConnections.set(key.processId, connection);
+    try {
+      await connection.serve();
+      wire.close();
+    } finally {
+      this.#connections.delete(connection);
+      sqlConnections.delete(key.processId);
+      session.close();
+    }
+  }
+
+  #makeKey(): CancelKey {
+    const { cluster, env, sqlConnections } = this.#services;
+    if (sqlConnections.size >= idsPerNode - 1)
+      throw sqlError('53300', 'sorry, too many clients already');
+    let processId: number;
+    do {
+      this.#lastId = (this.#lastId % (idsPerNode - 1)) + 1;
+      processId = nodeTag(cluster.nodes.nodeId) * idsPerNode + this.#lastId;
+    } while (sqlConnections.has(processId));
+    return { processId, secret: Buffer.from(env.random.bytes(4)).readInt32BE() };
+  }
+
+  /** As in PostgreSQL, the client learns nothing about the outcome. */
+  async #cancel({ processId, secret }: CancelKey): Promise<void> {
+    const {
+      cluster: { nodes },
+      sqlConnections,
+    } = this.#services;
+    const key = { processId, secret };
+    cancelStatement(sqlConnections, key);
+    const owners = nodes.memberIds.filter(
+      (id) => id !== nodes.nodeId && nodeTag(id) === Math.floor(processId / idsPerNode),
+    );
+    await Promise.allSettled(
+      owners.map(async (id) =>
+        nodes.reportAt(id, { report: 'cancelStatement', key }, cancelDeadlineMs),
+      ),
+    );
+  }
+
+  /** Ends the connections and the statements that have lost a permission. */
+  reauthorize(isAllowed: Authorizer, mayContinue: Authorizer): void {
+    for (const connection of this.#connections) connection.reauthorize(isAllowed, mayContinue);
+  }
+
+  #terminateAll(): void {
+    for (const wire of this.#loggingIn) wire.close(notAccepting());
+    for (const connection of this.#connections) connection.terminate(shuttingDown());
+  }
+
+  /** Ends all connections, and resolves when their statements have ended. */
+  async close(): Promise<void> {
+    this.#terminateAll();
+    await Promise.all(this.#serving);
+  }
+}
+
+type Login = Pick<SqlSessionOptions, 'principal' | 'namespace' | 'settings' | 'user'>;
+
+function notAccepting(): Error {
+  return sqlError('57P03', 'the database system is shutting down');
+}

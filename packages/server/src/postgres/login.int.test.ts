@@ -1,0 +1,102 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type pg from 'pg';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connectSql, message, outcomeOf, RawClient } from '../testing/postgres-client.ts';
+import { TestCertificates } from '../testing/test-certificates.ts';
+import {
+  startTestServer,
+  testClient,
+  type TestClient,
+  type TestServer,
+} from '../testing/test-server.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'themis-sql-login-'));
+const certificates = new TestCertificates(root);
+const operator = certificates.client('operator', 'admin');
+const ssl = { ca: operator.ca, servername: 'localhost' };
+const password = 'correct horse battery';
+let server: TestServer;
+let admin: TestClient;
+
+beforeAll(async () => {
+  server = await startTestServer({ certs: certificates.node(1), 'limits-password-cost': 10 });
+  admin = testClient(server.running.url, operator);
+});
+afterAll(async () => {
+  await server.stop();
+  rmSync(root, { recursive: true });
+});
+
+async function addUser(name: string, namespace = 'default'): Promise<void> {
+  const json = { name, password, grants: [{ role: 'viewer', namespaces: [namespace] }] };
+  expect((await admin.send('POST', '/api/admin/users', { json })).status).toBe(201);
+}
+
+function login(options: pg.ClientConfig): Promise<string> {
+  return outcomeOf(
+    connectSql(server.running.port, { ssl, password, ...options }).then((client) =>
+      client.query('select 1').then(() => client.end()),
+    ),
+  );
+}
+
+test('SCRAM admits only the right password, over TLS, to a permitted namespace', async () => {
+  await addUser('anna');
+  expect(await login({ user: 'anna' })).toBe('ok');
+  expect(await login({ user: 'anna', enableChannelBinding: true } as pg.ClientConfig)).toBe('ok');
+  expect(await login({ user: 'anna', password: 'wrong' })).toBe('28P01');
+  expect(await login({ user: 'nobody' })).toBe('28P01');
+  expect(await login({ user: 'anna', ssl: false })).toBe('28000');
+  expect(await login({ user: 'anna', database: 'other' })).toBe('42501');
+  expect((await admin.send('GET', '/api/admin/users')).text).not.toContain('SCRAM');
+});
+
+test('data that follows the request for TLS is refused', async () => {
+  const smuggled = [message('', 1234, 5679), message('', 3, 0, 'user', 'anna', '')];
+  expect(await new RawClient(server.running.port).exchange(...smuggled)).toEqual([
+    'E 08P01',
+    'closed',
+  ]);
+});
+
+test('a certificate admits only its holder, and an API key is the password of the user token', async () => {
+  await addUser('bert');
+  const own = { ...ssl, ...certificates.client('user', 'bert') };
+  expect(await login({ user: 'bert', ssl: own, password: 'unused' })).toBe('ok');
+  expect(await login({ user: 'admin', ssl: own })).toBe('28000');
+  const { json, text } = await admin.send('POST', '/api/admin/api-keys', {
+    json: { user: 'bert' },
+  });
+  expect(await login({ user: 'token', password: json.key }), text).toBe('ok');
+  expect(await login({ user: 'token', password: `${json.key}x` })).toBe('28P01');
+});
+
+test('wrong passwords are throttled', async () => {
+  await addUser('carl');
+  const outcomes = await Promise.all(
+    Array.from({ length: 10 }, () => login({ user: 'carl', password: 'wrong' })),
+  );
+  expect(new Set(outcomes)).toEqual(new Set(['28P01', '53000']));
+});
+
+test('a new password ends the connections that used the old one', async () => {
+  await addUser('dora');
+  const client = await connectSql(server.running.port, { ssl, user: 'dora', password });
+  const ended = new Promise((resolve) => client.once('error', resolve));
+  await admin.send('PATCH', '/api/admin/users/dora', { json: { password: `${password} staple` } });
+  expect(await ended).toMatchObject({ code: '42501', severity: 'FATAL' });
+  expect(await login({ user: 'dora', password: `${password} staple` })).toBe('ok');
+});
+
+test('the first user ends the trusted connections of an open server', async () => {
+  const open = await startTestServer({ 'limits-password-cost': 10 });
+  const trusted = await RawClient.loggedIn(open.running.port);
+  await open.send('POST', '/api/admin/users', {
+    json: { name: 'root', password, grants: [{ role: 'admin', namespaces: ['*'] }] },
+  });
+  expect(await trusted.exchange()).toEqual(['E 42501', 'closed']);
+  await (await connectSql(open.running.port, { user: 'root', password })).end();
+  await open.stop();
+});

@@ -1,0 +1,133 @@
+import type { Duplex } from 'node:stream';
+import type { Lease, Timers } from '@themisdb/base';
+import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
+import { memoryExhausted } from '@themisdb/protocol';
+import { toSqlError } from '@themisdb/sql';
+
+/** Reading pauses while this many bytes wait to be processed. Longer messages are charged to the user. */
+const readAheadBytes = 65_536;
+/** The time for which a closing connection waits for the client to take the last messages. */
+const lingerMs = 1_000;
+
+/** The messages on a socket, with backpressure in both directions. */
+export class Wire {
+  readonly reader: FrameReader = new FrameReader();
+  readonly out: MessageWriter = new MessageWriter();
+  /** Called when the client has gone, and has left no message to process. */
+  onGone: () => void = () => undefined;
+  /** Pays for long messages. */
+  memory: Lease | undefined;
+  readonly #socket: Duplex;
+  readonly #timers: Pick<Timers, 'after'>;
+  readonly #stallMs: number;
+  #wake: (() => void) | undefined;
+  #hasEnded = false;
+  #isClosed = false;
+  #chargedBytes = 0;
+
+  /** @param stallMs How long the client may pause in the middle of a message, or leave a response unread. */
+  constructor(socket: Duplex, timers: Pick<Timers, 'after'>, stallMs: number) {
+    this.#socket = socket;
+    this.#timers = timers;
+    this.#stallMs = stallMs;
+    socket
+      .on('data', this.#receive)
+      .on('end', this.#end)
+      .on('close', this.#end)
+      .on('drain', this.#resume)
+      .on('error', () => undefined);
+    socket.resume();
+  }
+
+  readonly #receive = (chunk: Uint8Array): void => {
+    if (this.#isClosed) return;
+    this.reader.push(chunk);
+    if (this.reader.buffered > readAheadBytes) this.#socket.pause();
+    this.#resume();
+  };
+
+  readonly #end = (): void => {
+    this.#hasEnded = true;
+    if (this.reader.buffered === 0 || this.#socket.destroyed) this.onGone();
+    this.#resume();
+  };
+
+  readonly #resume = (): void => {
+    const wake = this.#wake;
+    this.#wake = undefined;
+    wake?.();
+  };
+
+  /** Waits for the next event of the socket. */
+  #event(mayStall: boolean): Promise<void> {
+    const event = new Promise<void>((resolve) => (this.#wake = resolve));
+    if (mayStall) return event;
+    const timer = this.#timers.after(this.#stallMs, () => this.#socket.destroy());
+    return event.then(() => timer.cancel());
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed || this.#socket.destroyed;
+  }
+
+  /** Waits for the next message. Returns undefined once the connection has ended. */
+  async read(isStartup = false): Promise<Frame | undefined> {
+    this.#charge(0);
+    while (!this.isClosed) {
+      const frame = this.reader.next(isStartup);
+      if (frame !== undefined || this.#hasEnded) return frame;
+      const { buffered } = this.reader;
+      this.#charge(buffered > readAheadBytes ? 2 * buffered : 0);
+      if (this.#socket.isPaused()) this.#socket.resume();
+      await this.#event(buffered === 0);
+    }
+    return undefined;
+  }
+
+  #charge(bytes: number): void {
+    if (this.memory === undefined || bytes === this.#chargedBytes) return;
+    if (bytes < this.#chargedBytes) this.memory.add(bytes - this.#chargedBytes);
+    else if (!this.memory.tryAdd(bytes - this.#chargedBytes)) throw memoryExhausted(this.memory);
+    this.#chargedBytes = bytes;
+  }
+
+  /** Sends the messages so far. Returns a promise if the client has to catch up first. */
+  flush(): Promise<void> | undefined {
+    if (this.out.length === 0) return undefined;
+    const bytes = this.out.take();
+    return this.isClosed || this.#socket.write(bytes) ? undefined : this.#drained();
+  }
+
+  async #drained(): Promise<void> {
+    while (this.#socket.writableNeedDrain && !this.isClosed) await this.#event(false);
+  }
+
+  /** Sends the single letter that answers a request for encryption. */
+  answer(letter: 'S' | 'N'): void {
+    this.#socket.write(letter);
+  }
+
+  /** Stops reading, so that TLS can take over the socket. */
+  detach(): void {
+    this.#socket.pause().off('data', this.#receive);
+  }
+
+  /** Closes the connection, after reporting `error` as fatal. */
+  close(error?: unknown): void {
+    if (this.#isClosed) return;
+    if (error !== undefined) this.out.report('FATAL', toSqlError(error));
+    const socket = this.#socket;
+    if (!socket.destroyed) {
+      // Unread data would make the kernel reset the connection, and the client might miss the error.
+      const timer = this.#timers.after(lingerMs, () => socket.destroy());
+      socket
+        .end(this.out.take())
+        .once('close', () => timer.cancel())
+        .resume();
+    }
+    this.#isClosed = true;
+    this.memory?.close();
+    this.memory = undefined;
+    this.#resume();
+  }
+}

@@ -30,6 +30,7 @@ const clone = resolve(path);
 const { ThemisClient } = await import(pathToFileURL(join(clone, 'packages/client/dist/index.js')));
 const range = (n) => Array.from({ length: n }, (_, i) => i);
 const timeoutMs = 12_000;
+const dataCalls = ['get', 'put', 'query by key', 'update query', 'transaction'];
 
 const cluster = await startCluster({
   clone,
@@ -40,7 +41,7 @@ const cluster = await startCluster({
   settings: { 'cluster.electionMs': 3000, 'limits.passwordCost': 10 },
 });
 const open = new ThemisClient({ urls: cluster.urls, timeoutMs: 120_000 });
-const keys = range(160).map((n) => `k${n}`);
+const keys = range(320).map((n) => `k${n}`);
 const lines = (all) => all.map((_key) => JSON.stringify({ _key, balance: 100 })).join('\n');
 const spare = range(160).map((n) => `s${n}`);
 await (await open.createCollection({ name: 'things' })).import(lines(keys));
@@ -118,6 +119,15 @@ async function probe(scene, away, concerned) {
             await rowsOf(at(n), 'FOR t IN things FILTER t._key == @key RETURN t._key', { key })
           )[0] === key,
       ),
+      timed('update query', () =>
+        rowsOf(at(n), 'UPDATE @key WITH { m: 1 } IN things', { key: spared.at(-1 - n) }),
+      ),
+      timed('transaction', () =>
+        at(n).transaction(async (transaction) => {
+          const id = `things/${spared[40 + n]}`;
+          return transaction.put(id, { n, before: (await transaction.get(id)).n ?? null });
+        }),
+      ),
     );
     await sleep(150);
   }
@@ -131,7 +141,7 @@ async function probe(scene, away, concerned) {
     );
   }
   const all = await Promise.all(calls);
-  const cells = ['get', 'put', 'query by key', 'login', 'readyz'].map((name) => {
+  const cells = [...dataCalls, 'login', 'readyz'].map((name) => {
     const own = all.filter((call) => call.name === name);
     const times = own.map(({ ms }) => Math.round(ms)).sort((a, b) => a - b);
     const codes = [...new Set(own.map(({ code }) => code))].filter((code) => code !== 'ok');
@@ -194,7 +204,7 @@ async function loseMajority(scene, shards) {
 }
 
 console.log(
-  '| scene | nodes away | shards concerned | get: success, median / longest | put | query by key | login | readyz |\n|---|---|---|---|---|---|---|---|',
+  '| scene | nodes away | shards concerned | get: success, median / longest | put | query by key | update query | transaction | login | readyz |\n|---|---|---|---|---|---|---|---|---|---|',
 );
 for (const scene of given.length > 0
   ? given
@@ -229,7 +239,7 @@ console.log(
   `\nworst share of calls that succeed on shards that are not concerned (ideal 100): ${Object.entries(
     results,
   )
-    .map(([scene, shares]) => `${scene}=${Math.min(...shares.slice(0, 3))}`)
+    .map(([scene, shares]) => `${scene}=${Math.min(...shares.slice(0, dataCalls.length))}`)
     .join('; ')}`,
 );
 process.exit(0);

@@ -8,6 +8,7 @@ import {
   type KvEntry,
 } from '@themisdb/kv';
 import { emptyBytes } from '@themisdb/base';
+import { lowerCompactionPriority } from './compaction-priority.ts';
 
 /** A view of the database: the live one, or a snapshot session of it. */
 export type NativeSession = RocksDB;
@@ -35,6 +36,7 @@ export async function openNative(
     skipStatsUpdateOnOpen: true,
   });
   await database.ready();
+  lowerCompactionPriority();
   return database;
 }
 

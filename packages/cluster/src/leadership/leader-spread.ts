@@ -63,6 +63,8 @@ export interface LeaderSpreadOptions {
   readonly version: () => string;
 }
 
+type IsUpToDate = (member: MemberStatus, members: readonly MemberStatus[]) => boolean;
+
 const transfersPerRoundMax = 32;
 const pollMs = 5;
 const electionMsMax = 500;
@@ -115,7 +117,7 @@ export class LeaderSpread {
   #offers(): readonly ProposedTransfer[] {
     const { nodeId, shards, version } = this.#options;
     if (this.#balancedAt === version()) return [];
-    const offers = (isUpToDate: (member: MemberStatus) => boolean): ProposedTransfer[] =>
+    const offers = (isUpToDate: IsUpToDate): ProposedTransfer[] =>
       balancingTransfersOf(
         nodeId,
         [...shards].map((each) => leaderOf(each, isUpToDate)),
@@ -124,10 +126,13 @@ export class LeaderSpread {
     // leadership counts as balanced only if no transfer would help even with all followers caught up.
     if (offers(() => true).length === 0) this.#balancedAt = version();
     // Skip nodes that stall intermittently. They would otherwise regain leadership between stalls, and
-    // each stall would delay requests.
+    // each stall would delay requests. Also skip shards that are sending a snapshot, which a new leader would restart.
     return offers(
-      ({ isActive, isUnsteady, state }) =>
-        isActive === true && isUnsteady !== true && state === 'replicate',
+      ({ isActive, isUnsteady, state }, members) =>
+        isActive === true &&
+        isUnsteady !== true &&
+        state === 'replicate' &&
+        members.every((member) => member.state !== 'snapshot'),
     );
   }
 
@@ -152,7 +157,7 @@ export class LeaderSpread {
 
 function leaderOf(
   [shard, { leader, nodeId, isLeading, localReplica }]: readonly [number, Leadership],
-  isUpToDate: (member: MemberStatus) => boolean,
+  isUpToDate: IsUpToDate,
 ): ShardLeader {
   return {
     shard,
@@ -163,7 +168,7 @@ function leaderOf(
       return localReplica!
         .status()
         .members.filter(
-          (member) => member.nodeId !== nodeId && member.isVoter && isUpToDate(member),
+          (member, _, all) => member.nodeId !== nodeId && member.isVoter && isUpToDate(member, all),
         )
         .map((member) => member.nodeId);
     },

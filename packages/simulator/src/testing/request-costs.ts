@@ -263,6 +263,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     test('a write of one entity is one log entry', async () => {
       await expectCost(oneWrite, (n) => client.put(`notes/k${n}`, {}));
       await expectCost(oneWrite, (n) => client.patch(person(n), { n }));
+      await expectCost(oneWrite, (n) => aql(`UPDATE "p${n % 20}" WITH { n: ${n} } IN people`));
       await expectCost(oneWrite, () => client.collection('notes').insert({}));
       await expectCost(oneWrite, (n) => client.collection('notes').insert({ _key: `k${n}` }));
       await expectCost(oneWrite, (n) =>

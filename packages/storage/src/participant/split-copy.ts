@@ -1,5 +1,11 @@
 import { concatBytes, crc32c, emptyBytes, equalBytes } from '@themisdb/base';
-import { eachOperation, type KvBatch, type KvOperation, type KvSnapshot } from '@themisdb/kv';
+import {
+  eachOperation,
+  type KvBatch,
+  type KvEntry,
+  type KvOperation,
+  type KvSnapshot,
+} from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import {
@@ -21,6 +27,8 @@ import type { ReadView } from '../mvcc/read-views.ts';
 
 /** The number of keys per engine call, which takes the event loop a millisecond or two. */
 const batchEntries = 256;
+/** Copying this many bytes of values takes about as long as copying one more key. */
+const bytesPerKeyCost = 4096;
 
 /** One key whose value changes in the copy. An undefined value means that the key is absent. */
 interface Difference {
@@ -65,6 +73,8 @@ export class SplitCopy {
   /** The differences that the current round has read, but `next` has not returned yet. */
   #unsent: readonly Difference[] = [];
   #round: AsyncGenerator<readonly Difference[], void> | undefined;
+  /** The cost of the first round, as estimated at its start and as spent so far. See `costOf`. */
+  readonly #cost = { expected: Infinity, spent: 0 };
 
   constructor(
     source: ShardContext,
@@ -87,6 +97,12 @@ export class SplitCopy {
   get backlog(): number {
     const isScanning = this.#round !== undefined || this.#writtenRanges.length > 0;
     return isScanning ? Infinity : this.#writtenKeys.size;
+  }
+
+  /** The estimated share of the first round that is complete. The later rounds are short. */
+  get share(): number {
+    const { expected, spent } = this.#cost;
+    return this.#previous === undefined ? Math.min(1, spent / Math.max(1, expected)) : 1;
   }
 
   /** The number of keys that are remembered for the next round. */
@@ -138,6 +154,7 @@ export class SplitCopy {
       (text) => !ranges.some(({ gte, lt }) => gte <= text && text < lt),
     );
     [this.#writtenKeys, this.#writtenRanges] = [new Set(), []];
+    if (previous === undefined) this.#cost.expected = await this.#estimateCost(ranges, snapshot);
     for (const range of ranges) {
       if (previous !== undefined) yield* this.#scan(range, previous, 'before');
       yield* this.#scan(range, snapshot, 'after');
@@ -152,6 +169,28 @@ export class SplitCopy {
     [this.#previous, this.#current] = [this.#current, undefined];
   }
 
+  /**
+   * Estimates the cost of scanning the ranges. Hashing spreads keys evenly over the ring, so the token that the first
+   * batch of a range reaches predicts the size of that range. Old versions can outnumber the records.
+   */
+  async #estimateCost(ranges: readonly TextRange[], snapshot: KvSnapshot): Promise<number> {
+    const { engine, views, counters } = this.#source;
+    const { start, end } = this.range;
+    let cost = 0;
+    for (const { id, indexes } of views.current.catalog.all())
+      cost += counters.get(id) * indexes.length;
+    for (const { gte, lt } of ranges) {
+      const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
+      if (spaceOf(range.gte) === space.index) continue;
+      const sample: KvEntry[] = [];
+      for await (const batch of engine.scan(range, { snapshot, limit: batchEntries }))
+        sample.push(...batch);
+      const reached = sample.length < batchEntries ? end : tokenOfKey(sample.at(-1)!.key)! + 1n;
+      cost += (costOf(sample) * Number(end - start)) / Number(reached - start);
+    }
+    return cost;
+  }
+
   /** Yields the entries of a key range as removals (`before`) or as insertions (`after`). */
   async *#scan(
     { gte, lt }: TextRange,
@@ -159,7 +198,8 @@ export class SplitCopy {
     side: 'before' | 'after',
   ): AsyncGenerator<readonly Difference[], void> {
     const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
-    for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries }))
+    for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries })) {
+      this.#cost.spent += costOf(batch);
       yield batch
         .filter(({ key }) => this.#includes(key))
         .map(({ key, value }) =>
@@ -167,6 +207,7 @@ export class SplitCopy {
             ? { key, before: value, after: undefined }
             : { key, before: undefined, after: value },
         );
+    }
   }
 
   #includes(key: Uint8Array): boolean {
@@ -228,4 +269,9 @@ const idempotencyRecordTag = 2;
 
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value, 0, value.length, crc32c(key));
+}
+
+/** The time that copying the entries takes, in units of one key. */
+function costOf(entries: readonly KvEntry[]): number {
+  return entries.reduce((sum, { value }) => sum + 1 + value.length / bytesPerKeyCost, 0);
 }

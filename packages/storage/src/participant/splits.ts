@@ -32,7 +32,7 @@ export type CopyReport =
       /** The bytes and entities that this call has copied. */
       readonly bytes: number;
       readonly entities: number;
-      /** The estimated share of the range's entities that the copy holds by now. */
+      /** The estimated share of the copy that is complete. */
       readonly share: number;
     }
   | { readonly type: 'sealed'; readonly checksum: number; readonly counts: EntityCounts };
@@ -259,12 +259,7 @@ export class ShardSplits {
     const isCaughtUp = isNearEnd && staging.isFlushed;
     if (isNearEnd && !staging.isFlushed) await this.#context.engine.flush();
     staging.isFlushed ||= isNearEnd;
-    const { views, counters } = this.#context;
-    const all = views.current.catalog.all().reduce((sum, { id }) => sum + counters.get(id), 0);
-    const expected = (all * Number(sizeOf([copy.range]))) / Number(sizeOf(this.#owned) || 1n);
-    const held = [...copy.counts.values()].reduce((sum, count) => sum + count, 0);
-    const share = Math.min(1, held / Math.max(1, expected));
-    return { type: isCaughtUp ? 'caught-up' : 'copying', ...copied, share };
+    return { type: isCaughtUp ? 'caught-up' : 'copying', ...copied, share: copy.share };
   }
 
   async #seal(

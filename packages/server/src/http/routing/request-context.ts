@@ -116,10 +116,10 @@ export class RequestContext implements Caller {
    */
   readToken: string | undefined;
   /**
-   * The position of the request's shard key on the hash ring. The request's idempotency record is stored
-   * on the shard that owns this position.
+   * The ring token of the request's shard key, or of the only entity that a query writes. The request's
+   * idempotency record is stored on the shard that owns this token.
    */
-  shardKeyToken: bigint | undefined;
+  recordToken: bigint | undefined;
   /** The consistency of the request's transactions, once its placement is known. */
   consistency: Consistency | undefined;
 
@@ -219,11 +219,15 @@ export class RequestContext implements Caller {
         details: { header: 'Idempotency-Key' },
       });
     }
-    const placed =
-      this.shardKeyToken === undefined || key.includes('@')
-        ? key
-        : `${key}@${tokenText(this.shardKeyToken)}`;
-    return (this.#idempotency = { key: placed, fingerprint: this.#fingerprint() });
+    return (this.#idempotency = { key: this.placedKey, fingerprint: this.#fingerprint() });
+  }
+
+  /** The Idempotency-Key, with the suffix that selects the shard of its record. Requires `isKeyed`. */
+  get placedKey(): string {
+    const key = this.header('idempotency-key')!;
+    return this.recordToken === undefined || key.includes('@')
+      ? key
+      : `${key}@${tokenText(this.recordToken)}`;
   }
 
   /** Whether the request has an idempotency key and so takes effect only once. */

@@ -194,7 +194,7 @@ function targetOfWrite(
     const token = ringToken?.(ctx, decodeParams(path.names, path.values));
     if (token !== undefined) return { shard: map.shardOf(token) };
     if (!ctx.isKeyed) return {};
-    const recordToken = idempotencyToken(idempotencyRecordKey(ctx, ctx.header('idempotency-key')!));
+    const recordToken = idempotencyToken(idempotencyRecordKey(ctx, ctx.placedKey));
     return { shard: map.shardOf(recordToken), recordToken };
   } catch (error) {
     if (!isThemisError(error)) throw error;

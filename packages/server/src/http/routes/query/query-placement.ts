@@ -1,6 +1,7 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
+import { collectionUuidNamespace } from '@themisdb/protocol';
 import type { QueryRequest } from '@themisdb/query';
-import { tokenOfShardKey } from '@themisdb/sharding';
+import { tokenOf, tokenOfShardKey, uuidOfKey } from '@themisdb/sharding';
 import { dataWrite, type Placement, routedByRingToken } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { locate } from './shards.ts';
@@ -33,8 +34,11 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
     consistency: body.consistency ?? body.options?.consistency,
   };
   const ringToken = ringTokenOf(ctx, body);
-  const ofText = (): Placement =>
-    routedByRingToken(queries.modifies(body.query) ? dataWrite : read, ringToken);
+  const ofText = (): Placement => {
+    if (!queries.modifies(body.query)) return routedByRingToken(read, ringToken);
+    if (ctx.isKeyed) ctx.recordToken ??= tokenOfOnlyEntity(ctx, body);
+    return routedByRingToken(dataWrite, ringToken);
+  };
   // An invalid query modifies nothing, so any node can report its errors.
   const ofInvalid = (error: unknown): Placement => {
     if (!isThemisError(error)) throw error;
@@ -48,6 +52,20 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
   }
 }
 
+/**
+ * Returns the ring token of the only entity that a query accesses, assuming a collection without a shard key. The
+ * catalog is not consulted, so every node places the idempotency record of a request alike.
+ */
+function tokenOfOnlyEntity(
+  { services, namespace }: RequestContext,
+  { query: text, params }: QueryInput['body'],
+): bigint | undefined {
+  const { entity } = services.database.queries.access({ text, params });
+  if (entity === undefined) return undefined;
+  const placement = { uuidNamespace: collectionUuidNamespace(namespace, entity.collection) };
+  return tokenOf({}, uuidOfKey(placement, entity.key));
+}
+
 function ringTokenOf(
   ctx: RequestContext,
   { shard_key: key, options }: QueryInput['body'],
@@ -56,7 +74,7 @@ function ringTokenOf(
   // not decide that, because its position on the hash ring depends on this node's catalog. A retry on
   // another node might then look for the record on a different shard.
   const value = key === undefined ? options?.shardKey : /[/:]/.test(key) ? undefined : key;
-  if (value !== undefined) return (ctx.shardKeyToken = tokenOfShardKey(value));
+  if (value !== undefined) return (ctx.recordToken = tokenOfShardKey(value));
   try {
     return key === undefined ? undefined : locate(ctx, key).token;
   } catch (error) {

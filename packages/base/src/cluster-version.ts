@@ -13,6 +13,8 @@ const introducedIn = {
   deletePrefix: 2,
   /** Shard calls that carry a trace context. */
   tracedShardCalls: 2,
+  /** Definitions made by SQL, whose constraints an older build would ignore. */
+  sqlDefinitions: 2,
 } as const;
 
 /** The cluster version as one node knows it. */

@@ -70,6 +70,15 @@ export {
   type Zone,
 } from '@themisdb/protocol/time-zone';
 export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timeseries/functions.ts';
+export { keyOfPrimaryKey, shardKeyPosition } from './relational/primary-key.ts';
+export {
+  collectionNameOf,
+  shownValues,
+  sqlColumnType,
+  sqlNameOf,
+  sqlViolation,
+  utcContext,
+} from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';

@@ -231,6 +231,7 @@ export class ActiveQuery implements QueryRun {
       id: this.id,
       namespace: request.namespace,
       text: request.text,
+      isSql: request.sql !== undefined,
       startedMs: this.#startedWallMs,
       runtimeMs: this.#runtimeMs(),
       memoryBytes: this.#execution?.memory.used ?? 0,
@@ -261,6 +262,7 @@ export class ActiveQuery implements QueryRun {
       transaction: this.#deps.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       user: request.user,
+      session: request.sql?.context,
       profiler: this.#profiler,
     });
     this.#execution = execution;

@@ -195,6 +195,10 @@ class Engine implements QueryEngine {
     return modifiesData(this.#trees.of(text));
   }
 
+  forgetStatistics(): void {
+    this.#planner.clear();
+  }
+
   running(): readonly RunningQuery[] {
     return this.#running.values().map((query) => query.describe());
   }
@@ -249,6 +253,11 @@ class Engine implements QueryEngine {
       throwIfAborted(request.signal);
     };
     try {
+      const prepared = await this.#withPauses(this.#planner.prepare(request), settings.name, check);
+      const { unsampled = [] } = prepared;
+      if (unsampled.length === 0) return prepared;
+      this.#scheduler.end();
+      await Promise.all(unsampled.map((collection) => this.#planner.samples.load(collection)));
       return await this.#withPauses(this.#planner.prepare(request), settings.name, check);
     } catch (error) {
       throw withPosition(error, request.text);

@@ -12,3 +12,23 @@ export {
   rowExpressionCompiler,
   rulesWithExpressions,
 } from './storage-extensions.ts';
+export {
+  bindStatement,
+  compileRowExpression,
+  statementParams,
+  type BoundStatement,
+  type CompiledExpression,
+  type ExpressionUse,
+  type ResultColumn,
+} from './sql/bind.ts';
+export { mustBePlainCollation } from './sql/bind-expression.ts';
+export { nextvalText, parseExpression as parseSqlExpression } from './sql/bind-modify.ts';
+export {
+  findRelation,
+  mustRelation,
+  tableColumns,
+  type RelationName,
+  type TableColumn,
+} from './sql/collection-table.ts';
+export type { SqlSchema } from './sql/context.ts';
+export * as sqlTree from './sql/tree.ts';

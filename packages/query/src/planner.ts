@@ -1,13 +1,14 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, typeRank, type Value } from '@themisdb/base';
-import type { Query } from '@themisdb/aql';
+import { parse, type Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
-import type { Catalog, Store } from '@themisdb/storage';
+import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
-import { bindQuery, type BoundQuery } from './aql/bind.ts';
+import { Samples } from './samples.ts';
+import { bindQuery } from './aql/bind.ts';
 import { checkCopies } from './aql/copies.ts';
 import { checkSize } from './aql/size.ts';
 import { keysParameter, stepPlan, type BatchStep } from './plan/batch-steps.ts';
@@ -16,7 +17,7 @@ import type { Plan } from './plan/node.ts';
 import { optimize } from './optimizer/optimize.ts';
 import type { Rule, Statistics } from './optimizer/rule.ts';
 import { rulesFor } from './optimizer/rules/index.ts';
-import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
+import type { BoundPlan, QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 
 /** A compiled query together with its parameter values. */
@@ -28,6 +29,8 @@ export interface Prepared {
   readonly params: Readonly<Record<string, Value>>;
   readonly cached: boolean;
   readonly catalogVersion: number;
+  /** The collections of which the optimizer lacked a sample. Such a plan is not cached. */
+  readonly unsampled?: readonly CollectionInfo[];
 }
 
 /** A request for a whole query, or for one step of a write with `commitEvery`. */
@@ -44,6 +47,7 @@ interface CachedPlan {
   readonly applied: readonly string[];
   readonly program: Program;
   readonly catalogVersion: number;
+  readonly unsampled: readonly CollectionInfo[];
   /** The number of shards at planning time. */
   readonly shards: number;
   /** Parameters whose values are embedded in the plan. */
@@ -63,13 +67,14 @@ interface CachedPlan {
 export class Planner {
   readonly statistics: Statistics;
   readonly indexKinds: readonly PlannedIndexKind[];
+  readonly samples: Samples;
   readonly #rules: readonly Rule[];
   readonly #store: Store;
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
   /** Keyed by `planKey`. */
   readonly #cache: LRUCache<string, CachedPlan[]>;
-  #last: { readonly text: string; readonly namespace: string; readonly key: string } | undefined;
+  #last: { text: string; namespace: string; variant: string | undefined; key: string } | undefined;
 
   constructor(
     store: Store,
@@ -80,6 +85,7 @@ export class Planner {
     this.indexKinds = indexKinds;
     this.#rules = rulesFor(indexKinds);
     this.#store = store;
+    this.samples = new Samples(store);
     this.#limits = limits;
     this.#trees = trees;
     this.#cache = new LRUCache({
@@ -112,11 +118,19 @@ export class Planner {
   *prepare(request: StepRequest): Generator<void, Prepared, void> {
     const params = engineParams(request.params);
     const catalog = this.#catalogOf(request);
-    const tree = yield* this.#trees.read(request.text);
+    const tree =
+      request.sql === undefined ? yield* this.#trees.read(request.text) : { ...noClauses };
     yield;
     const made = yield* this.#plan(tree, catalog, request, params);
-    if (catalog.isPartial !== true) this.#remember(planKey(request), made);
+    if (catalog.isPartial !== true && made.unsampled.length === 0)
+      this.#remember(planKey(request), made);
     return { ...made, params: allParams(params, made, request), cached: false };
+  }
+
+  /** Discards all cached plans and samples. */
+  clear(): void {
+    this.#cache.clear();
+    this.samples.clear();
   }
 
   /** Like `planKey`, but reuses the last key for a repeated query, which saves building and hashing a long string. */
@@ -127,8 +141,13 @@ export class Planner {
       transaction === undefined &&
       (options?.fullCount ?? options?.asOf ?? options?.optimizer) === undefined;
     if (!isPlain) return planKey(request);
-    if (this.#last?.text !== text || this.#last.namespace !== namespace)
-      this.#last = { text, namespace, key: planKey(request) };
+    const variant = request.sql?.variant;
+    if (
+      this.#last?.text !== text ||
+      this.#last.namespace !== namespace ||
+      this.#last.variant !== variant
+    )
+      this.#last = { text, namespace, variant, key: planKey(request) };
     return this.#last.key;
   }
 
@@ -143,12 +162,10 @@ export class Planner {
     request: StepRequest,
     params: Params,
   ): Generator<void, CachedPlan, void> {
-    const { text, namespace, options } = request;
-    checkSize(ast, text);
-    checkCopies(ast, text);
-    yield;
-    const bound = bindQuery(ast, { text, namespace, catalog, params });
-    const { literals: found } = bound.context;
+    const { options } = request;
+    const bound = request.sql?.bind(catalog) ?? (yield* bindAql(ast, catalog, request, params));
+    const { literals: found } = bound;
+    const unsampled = new Set<CollectionInfo>();
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
     const valueOf = (name: string): Value | undefined => literals?.[name] ?? params[name];
     const statistics: Statistics = {
@@ -157,18 +174,23 @@ export class Planner {
         const value = valueOf(name);
         return isArray(value) ? value.length : undefined;
       },
+      sample: (collection) => {
+        const sample = this.samples.get(collection);
+        if (sample === undefined) unsampled.add(collection);
+        return sample;
+      },
     };
     const whole = options?.fullCount === true ? withFullCount(bound.plan) : bound.plan;
     const start = request.step === undefined ? whole : stepPlan(whole, request.step);
     yield;
     const { plan, applied } = yield* optimize(start, this.#rules, options?.optimizer?.rules ?? [], {
-      id: () => bound.context.id(),
+      id: () => bound.id(),
       param: valueOf,
       indexesReadable: indexesReadable(request),
       shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
       statistics,
       repeats: 1,
-      warn: (code, message) => bound.context.warn(code, message),
+      warn: (code, message) => bound.warn(code, message),
     });
     const program = lowerPlan(plan, { catalog, indexKinds: this.indexKinds });
     const counts = plan.reads.map((collection) => ({
@@ -182,6 +204,7 @@ export class Planner {
       program,
       catalogVersion: catalog.version,
       shards: statistics.shards,
+      unsampled: [...unsampled],
       counts,
       literals,
       ...keyOf(bound, params),
@@ -215,6 +238,24 @@ export class Planner {
   }
 }
 
+/** Stands in for the syntax tree of an SQL statement. */
+const noClauses: Query = { ...parse('RETURN 1'), clauses: [] };
+
+function* bindAql(
+  ast: Query,
+  catalog: Catalog,
+  { text, namespace }: QueryRequest,
+  params: Params,
+): Generator<void, BoundPlan, void> {
+  checkSize(ast, text);
+  checkCopies(ast, text);
+  yield;
+  const { plan, context } = bindQuery(ast, { text, namespace, catalog, params });
+  const { literals, structuralParams, runtimeParams } = context;
+  const warn: BoundPlan['warn'] = (code, message) => context.warn(code, message);
+  return { plan, literals, structuralParams, runtimeParams, id: () => context.id(), warn };
+}
+
 /** The estimated heap size of a syntax tree and its plan, per character of the query. */
 export const planBytesPerCharacter = 150;
 
@@ -237,7 +278,8 @@ export function planKey(request: StepRequest): string {
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
     (canRunOnShards(request) ? 4 : 0);
-  return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${text}`;
+  const language = request.sql === undefined ? '' : `sql ${request.sql.variant}`;
+  return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${language}\u0000${text}`;
 }
 
 /**
@@ -256,8 +298,8 @@ function indexesReadable({ options, transaction }: QueryRequest): boolean {
   return options?.asOf === undefined && transaction?.indexesReadable !== false;
 }
 
-function keyOf(bound: BoundQuery, params: Params): Pick<CachedPlan, 'structural' | 'types'> {
-  const { structuralParams, runtimeParams } = bound.context;
+function keyOf(bound: BoundPlan, params: Params): Pick<CachedPlan, 'structural' | 'types'> {
+  const { structuralParams, runtimeParams } = bound;
   return {
     structural: new Map([...structuralParams].map((name) => [name, params[name]!])),
     types: new Map([...runtimeParams].map((name) => [name, typeRank(params[name]!)])),

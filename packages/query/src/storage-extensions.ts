@@ -2,7 +2,7 @@
 // which they evaluate indexed expressions, column defaults and generated columns.
 
 import type { Expression } from '@themisdb/aql';
-import type { Env, Value } from '@themisdb/base';
+import { isThemisError, type Env, type Value } from '@themisdb/base';
 import {
   collectionRules,
   indexKinds,
@@ -58,7 +58,18 @@ function evaluator(
     allocate: () => registers++,
     bind: () => undefined,
   });
-  return (row, spent = { units: 0, bytes: 0 }) => run([row], new RowContext(text, env, spent));
+  return (row, spent = { units: 0, bytes: 0 }) => {
+    try {
+      return run([row], new RowContext(text, env, spent));
+    } catch (error) {
+      // A routine of SQL trusts the types of its operands, which a hand-written expression can get wrong.
+      if (isThemisError(error) || !text.includes('PG')) throw error;
+      throw themisError('SCHEMA_VIOLATION', {
+        message: `the expression ${text.slice(0, 200)} received a value of the wrong type`,
+        cause: error,
+      });
+    }
+  };
 }
 
 /**

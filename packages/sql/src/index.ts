@@ -35,3 +35,4 @@ export {
 } from './types/registry.ts';
 export { columnStorage, sqlTypeOfColumn } from './types/storage.ts';
 export { offsetText, tryTimeZone } from './types/time-zones.ts';
+export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';

@@ -7,6 +7,7 @@ export { edgeUuid } from './index/memory/adjacency.ts';
 export * from './contract/search-index.ts';
 export type * from './contract/shard.ts';
 export type * from './contract/series.ts';
+export type * from './contract/sql-definition.ts';
 export type * from './contract/store.ts';
 export type * from './contract/transaction.ts';
 export { openValue, sealValue } from './format/sealed-value.ts';
@@ -17,7 +18,8 @@ export {
   tokensAt,
   type IndexedTokens,
 } from './catalog/encryption.ts';
-export { vectorSpecOf } from './catalog/definition.ts';
+export { indexOfSql, vectorSpecOf } from './catalog/definition.ts';
+export { columnPairsOf, fieldOfColumn, isUniqueOn } from './catalog/keys.ts';
 export { parseAttributePath } from './catalog/attribute-path.ts';
 export { isPersistent, persistentIndex, persistentIndexWith } from './catalog/persistent-index.ts';
 export { PathReader, valueAt, valueOfPath } from './format/codec/path-reader.ts';

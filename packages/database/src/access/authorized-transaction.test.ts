@@ -23,6 +23,7 @@ const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null
   insert: 'entity:write',
   insertMany: 'entity:write',
   insertRows: 'entity:write',
+  beginStatement: 'entity:write',
   put: 'entity:write',
   replace: 'entity:write',
   update: 'entity:write',

@@ -29,6 +29,7 @@ import type {
   Transaction,
   WriteOptions,
   WriteResult,
+  WriteStatement,
 } from '@themisdb/storage';
 import { withoutHiddenNames } from './hidden-names.ts';
 import { mustBeAllowed, type Authorizer } from './permission.ts';
@@ -202,6 +203,12 @@ export class AuthorizedTransaction implements Transaction {
   ): Promise<(WriteResult | { readonly error: unknown })[]> {
     this.#checkWrite(collection);
     return this.#eachRedacted(collection, this.inner.insertMany(collection, documents));
+  }
+
+  beginStatement(collection: CollectionInfo): WriteStatement {
+    this.#checkWrite(collection);
+    const { finish, close } = this.inner.beginStatement(collection);
+    return { finish: () => this.#redacted(collection, finish()), close };
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {

@@ -245,6 +245,7 @@ export class Restore implements NdjsonSink {
       schema,
       retention,
       columns,
+      sql: spec.sql,
       // Earlier releases allowed dropping a collection that a foreign key referred to. Omit such
       // foreign keys.
       foreignKeys: foreignKeys?.filter((key) => {
@@ -402,6 +403,7 @@ export class Restore implements NdjsonSink {
       ...spec,
       columns,
       schema: undefined,
+      sql: spec.sql && { ...spec.sql, indexes: undefined },
       foreignKeys: undefined,
       retention: undefined,
     };

@@ -81,6 +81,10 @@ export class Alteration {
     const wasNotNull = (name: string): boolean =>
       old.columns?.find((column) => column.name === name)?.notNull === true;
     return (
+      (!rewrites &&
+        spec.sql?.checks?.some(
+          (check) => !old.sql?.checks?.some(({ expression }) => expression === check.expression),
+        )) ||
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
       foreignKeys.some(
         (key) =>
@@ -126,7 +130,14 @@ export class Alteration {
           });
       return;
     }
-    const documents = rows.map((row) => this.#converted(this.#plaintext(this.#old, row)));
+    const documents: ValueObject[] = [];
+    for (const row of rows) {
+      const old = this.#plaintext(this.#old, row);
+      const document = Object.assign(makeObject(), this.#converted(old));
+      for (const [name, convert] of this.#plan.conversions ?? [])
+        document[name] = await convert(old);
+      documents.push(document);
+    }
     await runTransaction(this.#session.database.store, {}, async (transaction) => {
       const results = await transaction.insertMany(target, documents);
       for (const [n, result] of results.entries())
@@ -147,19 +158,25 @@ export class Alteration {
   #converted(document: ValueObject): ValueObject {
     const {
       kept,
-      spec: { columns },
+      spec: { columns, sql },
     } = this.#plan;
     // When a collection gets columns for the first time, no attribute is dropped. The insert rejects
     // any attribute that the columns do not declare.
     if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
-    for (const name of ['_key', '_from', '_to'])
+    // A primary key determines the `_key` anew.
+    for (const name of [...(sql?.primaryKey ? [] : ['_key']), '_from', '_to'])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;
     for (const [from, to] of kept) row[to] = attribute(document, from);
     for (const column of columns) {
       const { name, generated } = column;
       if (Object.hasOwn(row, name))
-        row[name] = generated === undefined ? convertValue(row[name]!, column) : null;
+        row[name] =
+          generated !== undefined
+            ? null
+            : column.sql
+              ? row[name]!
+              : convertValue(row[name]!, column);
     }
     return row;
   }

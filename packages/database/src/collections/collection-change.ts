@@ -1,3 +1,4 @@
+import type { Awaitable, Value, ValueObject } from '@themisdb/base';
 import { convertValue, mustHaveColumn } from '@themisdb/models';
 import { columnTypeText, otherAttributes, themisError } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/query';
@@ -12,6 +13,7 @@ import {
   type EncryptionSpec,
   type IndexSpec,
   type SchemaSpec,
+  type SqlDefinition,
 } from '@themisdb/storage';
 import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
@@ -36,6 +38,16 @@ export interface CollectionChange {
   readonly addForeignKeys?: CollectionSpec['foreignKeys'];
   readonly schema?: SchemaSpec | null | undefined;
   readonly retention?: string | null | undefined;
+  /** Set if the change comes from SQL. */
+  readonly sql?: SqlChange | undefined;
+}
+
+export interface SqlChange {
+  readonly definition: SqlDefinition;
+  /** The columns that get other values although their stored type stays. `_key` stands for a new primary key. */
+  readonly changedColumns?: readonly string[];
+  /** For some columns, the function that computes the new value from the old row. */
+  readonly conversions?: ReadonlyMap<string, (row: ValueObject) => Awaitable<Value>>;
 }
 
 type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';
@@ -54,11 +66,19 @@ export interface ChangePlan {
   readonly changed: ReadonlySet<string>;
   /** Whether the change requires rewriting the stored rows. */
   readonly rewrites: boolean;
+  readonly conversions: SqlChange['conversions'];
 }
 
 /** Applies a change to a definition. @throws UNKNOWN_COLUMN, INVALID_FIELD */
 export function planChange(old: CollectionInfo, change: CollectionChange): ChangePlan {
   const { name = old.name, schema = old.schema, retention = old.retention } = change;
+  const { schema: _schema, sql, ...others } = change;
+  if (
+    old.sql !== undefined &&
+    sql === undefined &&
+    Object.values(others).some((each) => each !== undefined)
+  )
+    throw invalid(`${old.name} was defined in SQL; change it with ALTER TABLE`);
   const { columns, kept } = columnsAfter(old, change);
   const isDropped = (column: string): boolean =>
     !kept.has(column) && old.columns?.some((each) => each.name === column) === true;
@@ -75,10 +95,15 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
       addForeignKeys === undefined ? foreignKeys : [...(foreignKeys ?? []), ...addForeignKeys],
     schema: schema ?? undefined,
     retention: retention ?? undefined,
+    sql: sql?.definition ?? old.sql,
     shardKey: old.shardKey && renamed(old.shardKey),
     encryption: old.encryption && encryptionAfter(old.encryption, isDropped, renamed),
   };
-  const rewrites = name !== old.name || changesRows(old, spec, kept);
+  const { changedColumns: alsoChanged = [], conversions } = sql ?? {};
+  const rewrites =
+    name !== old.name ||
+    changesRows(old, spec, kept) ||
+    alsoChanged.length + (conversions?.size ?? 0) > 0;
   if (rewrites) mustBeRewritable(old, spec, kept);
   const implied = columnIndexes(old);
   const indexes = old.indexes
@@ -86,7 +111,7 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
       (index) =>
         !implied.some(
           (each) =>
-            each.name === index.name &&
+            (each.name === index.name || old.sql !== undefined) &&
             each.unique === (index.unique || undefined) &&
             each.fields.join() === index.fields.join(),
         ),
@@ -108,8 +133,15 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
         storedValues: index.storedValues.map(inNewNames),
       };
     });
-  const changed = changedColumns(old, spec, kept);
-  return { spec, indexes: [...indexes, ...columnIndexes(spec)], kept, changed, rewrites };
+  const changed = new Set([...changedColumns(old, spec, kept), ...alsoChanged]);
+  return {
+    spec,
+    indexes: [...indexes, ...columnIndexes(spec)],
+    kept,
+    changed,
+    rewrites,
+    conversions,
+  };
 }
 
 function columnsAfter(
@@ -178,7 +210,8 @@ function alterColumn(before: ColumnSpec, change: ColumnChange): ColumnSpec {
 
 function mustBeColumn(collection: Pick<CollectionInfo, 'name' | 'columns'>, name: string): void {
   mustHaveColumn(collection, name);
-  if (name.startsWith('_')) throw invalid(`${name} is a system attribute and cannot be changed`);
+  if (name.startsWith('_') && !collection.columns?.some((column) => column.name === name))
+    throw invalid(`${name} is a system attribute and cannot be changed`);
 }
 
 /**
@@ -266,7 +299,7 @@ function mustBeRewritable(
     );
   for (const { name, type } of old.columns ?? []) {
     const to = spec.columns?.find((column) => column.name === kept.get(name))?.type ?? type;
-    if (type === 'bytes' && !['bytes', 'string', 'json'].includes(to))
+    if (type === 'bytes' && spec.sql === undefined && !['bytes', 'string', 'json'].includes(to))
       throw invalid(`column ${name} holds bytes, which cannot become ${to}, only a string`);
   }
   if (old.encryption?.keys !== 'client') return;

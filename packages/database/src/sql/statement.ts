@@ -1,145 +1,414 @@
-/** Prepares and runs the statements that are not session commands. So far these are SELECTs of one expression. */
-import { throwIfAborted, type Abortable, type Value } from '@themisdb/base';
+// Prepares and executes the statements that read or change data or the schema. The session handles those that concern
+// only its own state, such as SET and BEGIN.
+
+import { LRUCache } from 'lru-cache';
+import { isThemisError, type Abortable, type Value } from '@themisdb/base';
 import {
-  findCast,
-  resolveFunction,
-  routineById,
-  typeByName,
+  bindStatement,
+  sqlTree,
+  statementParams,
+  type BoundStatement,
+  type QueryRequest,
+  type QueryRun,
+  type ResultColumn,
+} from '@themisdb/query';
+import {
+  loadSqlParser,
+  sqlError,
   types,
   unsupported,
   type ParsedStatement,
   type pg,
   type SqlContext,
+  type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
+import type { Catalog, Timestamp, Transaction } from '@themisdb/storage';
+import { mustBeAllowed } from '../access/permission.ts';
+import { holderOf } from '../access/principal.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
 import type { Session } from '../session/session.ts';
+import { bindingSchema, contextOf } from './catalog/binding-schema.ts';
+import type { SqlScope } from './catalog/scope.ts';
+import { SessionCatalog, type RunningStatement } from './catalog/session-catalog.ts';
+import { Ddl, isOn, optionsOf, type RunStatement } from './ddl/ddl-context.ts';
+import { schemaChangeOf } from './ddl/run-ddl.ts';
 
-/** What a statement may know about its session. */
-export interface SqlScope {
-  readonly session: Session;
-  setting(name: string): string | undefined;
-  setSetting(name: string, value: string, isLocal: boolean): void;
-  settings(): Iterable<[string, string]>;
-  readonly backendPid: number;
-  notice(severity: string, sqlstate: string, message: string): void;
-  readonly context: SqlContext;
+export type { SqlScope };
+
+export interface ExecuteOptions {
+  /** Without one, the statement commits by itself, and is retried after a conflict. */
+  readonly transaction: Transaction | undefined;
+  readonly signal: Abortable;
+}
+
+export type SqlRow = readonly Value[];
+
+export interface StatementResult {
+  /** Returns the next batch of rows, or undefined at the end. */
+  next(): Promise<readonly SqlRow[] | undefined>;
+  close(): void;
+  /** Valid at the end. */
+  readonly commandTag: string;
+  /** Set if the statement has committed a transaction of its own. */
+  readonly commitTimestamp?: Timestamp | undefined;
 }
 
 export interface PreparedStatement {
   readonly parameterTypes: readonly SqlType[];
-  readonly columns:
-    | readonly {
-        name: string;
-        type: SqlType;
-        typmod: number;
-        tableOid: number;
-        columnNumber: number;
-      }[]
-    | undefined;
+  /** Undefined if the statement returns no rows. */
+  readonly columns: readonly ResultColumn[] | undefined;
+  /** A statement of the kind `ddl` fails with NOT_LEADER unless this node leads shard 1. */
   readonly kind: 'read' | 'write' | 'ddl' | 'utility';
-  /** Without a transaction, the statement commits automatically. */
-  execute(
-    params: readonly Value[],
-    options: { transaction: Transaction | undefined; signal: Abortable },
-  ): Promise<{
-    next(): Promise<readonly (readonly Value[])[] | undefined>;
-    close(): void;
-    readonly commandTag: string;
-  }>;
+  execute(params: readonly Value[], options: ExecuteOptions): Promise<StatementResult>;
 }
 
-interface Bound {
-  readonly type: SqlType;
-  values(params: readonly Value[]): Iterable<Value>;
+/** Resolves the names in the text forms of `regclass` and similar types. */
+export function sqlCatalogOf(session: Session): SqlContext['catalog'] {
+  return new SessionCatalog(session);
 }
 
-const lastName = (names: pg.Node[] = []): string =>
-  (names.at(-1) as { String: pg.String }).String.sval!;
-const refused = (): Error => unsupported('this statement', 'Use AQL.');
+let parser: SqlParser | undefined;
 
-export function prepareStatement(
-  { context, session }: SqlScope,
-  { tree }: ParsedStatement,
-  declared: readonly (SqlType | undefined)[],
-  _transaction: Transaction | undefined,
+const queryTags: Readonly<Partial<Record<sqlTree.NodeType, string>>> = {
+  SelectStmt: 'SELECT',
+  InsertStmt: 'INSERT 0',
+  UpdateStmt: 'UPDATE',
+  DeleteStmt: 'DELETE',
+};
+
+/**
+ * Determines the parameter types and result columns of a statement. The result stays valid across schema changes, as
+ * long as they leave the result columns alone.
+ *
+ * @throws A ThemisError that `toSqlError` turns into the error that PostgreSQL would raise.
+ */
+export async function prepareStatement(
+  scope: SqlScope,
+  statement: ParsedStatement,
+  parameterTypes: readonly (SqlType | undefined)[],
+  transaction: Transaction | undefined,
 ): Promise<PreparedStatement> {
-  const parameterTypes = [...declared];
-  const first = (bound: Bound, params: readonly Value[]): Value => [...bound.values(params)][0]!;
-  function bind(node: pg.Node, wanted: SqlType = types.text): Bound {
-    if ('ParamRef' in node) {
-      const index = node.ParamRef.number! - 1;
-      return { type: (parameterTypes[index] ??= wanted), values: (params) => [params[index]!] };
-    }
-    if ('A_Const' in node) {
-      const { ival, sval } = node.A_Const;
-      return {
-        type: ival === undefined ? types.text : types.int4,
-        values: () => [ival === undefined ? (sval?.sval ?? null) : (ival.ival ?? 0)],
-      };
-    }
-    if ('TypeCast' in node) {
-      const type = typeByName(lastName(node.TypeCast.typeName!.names)) ?? types.text;
-      const operand = bind(node.TypeCast.arg!, type);
-      const convert =
-        findCast(operand.type, type, 'explicit')?.convert ?? ((value: Value) => value);
-      return {
-        type,
-        values: (params) =>
-          [...operand.values(params)].map((value) =>
-            value === null ? null : convert(value, context),
-          ),
-      };
-    }
-    if (!('FuncCall' in node)) throw refused();
-    const args = (node.FuncCall.args ?? []).map((arg) => bind(arg));
-    const { id, kind, resultType } = resolveFunction(
-      lastName(node.FuncCall.funcname),
-      args.map(({ type }) => type),
+  parser ??= await loadSqlParser();
+  const { tree } = statement;
+  const change = schemaChangeOf(tree);
+  if (change !== undefined)
+    return withoutRows(
+      'ddl',
+      async (options) => (await change.run(ddlOf(scope, statement, options))) ?? change.tag,
     );
-    const call = (params: readonly Value[]) =>
-      routineById<'scalar' | 'set'>(id)(
-        args.map((arg) => first(arg, params)),
-        context,
-      );
+  if ('ExplainStmt' in tree)
+    return prepareExplain(scope, statement, tree.ExplainStmt, parameterTypes, transaction);
+  if (queryTags[sqlTree.typeOfNode(tree)] === undefined) return prepareUtility(scope, tree);
+  return new Query(
+    scope,
+    statement,
+    await describe({ scope, parser, transaction }, statement, parameterTypes),
+  );
+}
+
+function withoutRows(
+  kind: 'ddl' | 'utility',
+  run: (options: ExecuteOptions) => Promise<string>,
+): PreparedStatement {
+  return {
+    kind,
+    parameterTypes: [],
+    columns: undefined,
+    execute: async (_, options) => resultOf([], await run(options)),
+  };
+}
+
+function resultOf(rows: readonly SqlRow[], commandTag: string): StatementResult {
+  const batches = rows.length === 0 ? [] : [rows];
+  return { commandTag, next: () => Promise.resolve(batches.pop()), close() {} };
+}
+
+function ddlOf(scope: SqlScope, statement: ParsedStatement, { signal }: ExecuteOptions): Ddl {
+  const run: RunStatement = async (inner) => {
+    const query = await prepareStatement(scope, inner, [], undefined);
+    const result = await query.execute([], { transaction: undefined, signal });
+    const rows: SqlRow[] = [];
+    for (let batch = await result.next(); batch !== undefined; batch = await result.next())
+      rows.push(...batch);
+    return { rows, count: Number(result.commandTag.split(' ').at(-1)) };
+  };
+  return new Ddl(statement, { scope, parser: parser!, signal }, run);
+}
+
+interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns'> {
+  readonly modifies: boolean;
+  /** The plan of a statement without parameters, until its first execution has used it. */
+  unused:
+    | { readonly bound: BoundStatement; readonly catalog: Catalog; readonly timeZone: string }
+    | undefined;
+}
+
+const descriptions = new WeakMap<OpenDatabase, LRUCache<string, Description>>();
+const describedLengthMax = 256 * 1024;
+
+function typesKey(parameterTypes: readonly (SqlType | undefined)[]): string {
+  return parameterTypes.map((type) => type?.oid).join();
+}
+
+async function describe(
+  running: RunningStatement,
+  { tree, text }: ParsedStatement,
+  declared: readonly (SqlType | undefined)[],
+): Promise<Description> {
+  const { scope, transaction } = running;
+  const { database, namespace } = scope.session;
+  const catalogNow = (): Catalog => transaction?.catalog ?? scope.session.catalog;
+  let cache = descriptions.get(database);
+  if (cache === undefined)
+    descriptions.set(
+      database,
+      (cache = new LRUCache({
+        maxSize: describedLengthMax,
+        sizeCalculation: (_, key) => key.length,
+      })),
+    );
+  const keyFor = ({ version }: Catalog): string =>
+    `${namespace} ${version} ${typesKey(declared)} ${text}`;
+  let catalog = catalogNow();
+  const known = catalog.isPartial === true ? undefined : cache.get(keyFor(catalog));
+  if (known !== undefined) return { ...known };
+  let bound: BoundStatement;
+  try {
+    bound = bindStatement(tree, bindingSchema(running, catalog), declared);
+  } catch (error) {
+    // This node may not have heard of a schema change yet.
+    if (!isThemisError(error)) throw error;
+    await syncCatalog(running);
+    if (catalogNow().version === catalog.version) throw error;
+    bound = bindStatement(tree, bindingSchema(running, (catalog = catalogNow())), declared);
+  }
+  const { parameterTypes, columns, plan } = bound;
+  const description = { parameterTypes, columns, modifies: plan.modifies, unused: undefined };
+  if (catalog.isPartial !== true) cache.set(keyFor(catalog), description);
+  return {
+    ...description,
+    unused:
+      parameterTypes.length === 0
+        ? { bound, catalog, timeZone: scope.context.timeZone }
+        : undefined,
+  };
+}
+
+async function syncCatalog({ scope, transaction }: RunningStatement): Promise<void> {
+  await scope.session.database.store.syncCatalog();
+  transaction?.refreshCatalog();
+}
+
+/** A prepared SELECT, INSERT, UPDATE or DELETE. */
+class Query implements PreparedStatement {
+  readonly kind: 'read' | 'write';
+  readonly parameterTypes: readonly SqlType[];
+  readonly columns: readonly ResultColumn[] | undefined;
+  readonly #scope: SqlScope;
+  readonly #statement: ParsedStatement;
+  readonly #description: Description;
+  readonly #variant: string;
+  readonly #readsCatalog: boolean;
+
+  constructor(scope: SqlScope, statement: ParsedStatement, description: Description) {
+    this.kind = description.modifies ? 'write' : 'read';
+    this.parameterTypes = description.parameterTypes;
+    this.columns = description.columns;
+    this.#scope = scope;
+    this.#statement = statement;
+    this.#description = description;
+    // A plan is shared only by statements that expect the same columns.
+    this.#variant = `${typesKey(this.parameterTypes)} ${typesKey(this.columns?.map(({ type }) => type) ?? [])}`;
+    this.#readsCatalog = /pg_|information_schema|regclass/i.test(statement.text);
+  }
+
+  request(params: readonly Value[], { transaction, signal }: ExecuteOptions): QueryRequest {
+    const scope = this.#scope;
+    const { database, caller, namespace, authorize, visibleCatalog } = scope.session;
+    const { principal, consistency } = caller;
+    if (principal.type !== 'unrestricted') mustBeAllowed(caller, 'query:run', database.isAllowed);
+    const running = { scope, parser: parser!, transaction, signal };
+    const context = contextOf(running);
+    const bind = (catalog: Catalog): BoundStatement =>
+      this.#bind(running, catalog, context, params);
     return {
-      type: resultType,
-      values: (params) =>
-        kind === 'set' ? (call(params) as Iterable<Value>) : [call(params) as Value],
+      text: this.#statement.text,
+      params: statementParams(params, context),
+      sql: { variant: `${context.timeZone} ${this.#variant}`, bind, context },
+      namespace,
+      user: 'name' in principal ? principal.name : null,
+      holder: holderOf(principal),
+      transaction,
+      consistency,
+      signal,
+      authorize,
+      visibleCatalog,
     };
   }
-  const { targetList = [], fromClause, whereClause } = 'SelectStmt' in tree ? tree.SelectStmt : {};
-  if (targetList.length > 1 || !('SelectStmt' in tree) || (fromClause ?? whereClause) !== undefined)
-    return Promise.reject(refused());
-  const columns = targetList.map((target) =>
-    bind((target as { ResTarget: pg.ResTarget }).ResTarget.val!),
-  );
-  return Promise.resolve({
-    kind: 'read',
-    parameterTypes: Array.from(parameterTypes, (type) => type ?? types.text),
-    columns: columns.map(({ type }) => ({
-      name: '?column?',
-      type,
-      typmod: -1,
-      tableOid: 0,
-      columnNumber: 0,
-    })),
-    execute(params, { signal }) {
-      const values = (columns[0]?.values(params) ?? [null])[Symbol.iterator]();
-      let batches = 0;
-      async function next(): Promise<Value[][] | undefined> {
-        if (++batches > 2) await session.database.env.timers.yield();
-        throwIfAborted(signal);
-        const rows: Value[][] = [];
-        for (let step = values.next(); step.done !== true; step = values.next())
-          if (rows.push([step.value]) === 1_000) break;
-        return rows.length === 0 ? undefined : rows;
-      }
-      return Promise.resolve({ next, close() {}, commandTag: 'SELECT' });
-    },
-  });
+
+  #bind(
+    running: RunningStatement,
+    catalog: Catalog,
+    context: SqlContext,
+    params: readonly Value[],
+  ): BoundStatement {
+    const { unused } = this.#description;
+    this.#description.unused = undefined;
+    if (unused?.catalog === catalog && unused.timeZone === context.timeZone) return unused.bound;
+    const bound = bindStatement(
+      this.#statement.tree,
+      bindingSchema(running, catalog, context),
+      this.parameterTypes,
+      params,
+    );
+    const isSame =
+      bound.columns?.length === this.columns?.length &&
+      (bound.columns ?? []).every(({ type }, i) => type.oid === this.columns![i]!.type.oid);
+    if (!isSame) throw sqlError('0A000', 'cached plan must not change result type');
+    return bound;
+  }
+
+  async execute(params: readonly Value[], options: ExecuteOptions): Promise<StatementResult> {
+    const scope = this.#scope;
+    if (this.#readsCatalog)
+      await syncCatalog({ scope, parser: parser!, transaction: options.transaction });
+    const run = await scope.session.database.queries.execute(this.request(params, options));
+    return new QueryResult(run, queryTags[sqlTree.typeOfNode(this.#statement.tree)]!);
+  }
 }
 
-export function sqlCatalogOf(_session: Session): SqlContext['catalog'] {
-  return { oidOf: () => undefined, nameOf: () => undefined };
+class QueryResult implements StatementResult {
+  readonly #run: QueryRun;
+  readonly #batches: AsyncIterableIterator<Value[]>;
+  readonly #verb: string;
+
+  constructor(run: QueryRun, verb: string) {
+    this.#run = run;
+    this.#batches = run.batches();
+    this.#verb = verb;
+  }
+
+  async next(): Promise<readonly SqlRow[] | undefined> {
+    return (await this.#batches.next()).value as SqlRow[] | undefined;
+  }
+
+  close(): void {
+    if (this.#run.state !== 'running') return;
+    // An error while a query is abandoned concerns nobody.
+    this.#batches.return!()
+      .then(() => this.#run.close())
+      .catch(() => undefined);
+  }
+
+  get commandTag(): string {
+    const { stats, modifies } = this.#run;
+    return `${this.#verb} ${modifies ? stats.writesExecuted : stats.rowsReturned}`;
+  }
+
+  get commitTimestamp(): Timestamp | undefined {
+    return this.#run.commitTimestamp;
+  }
+}
+
+async function prepareExplain(
+  scope: SqlScope,
+  statement: ParsedStatement,
+  { query: tree, options }: pg.ExplainStmt,
+  parameterTypes: readonly (SqlType | undefined)[],
+  transaction: Transaction | undefined,
+): Promise<PreparedStatement> {
+  const given = optionsOf(options);
+  const isRun = isOn(given.get('analyze'));
+  const query = await prepareStatement(
+    scope,
+    { ...statement, tree: tree! },
+    parameterTypes,
+    transaction,
+  );
+  if (!(query instanceof Query))
+    throw unsupported('EXPLAIN of this statement', 'Explain a SELECT, INSERT, UPDATE or DELETE.');
+  if ((given.get('format') ?? 'text') !== 'text')
+    throw unsupported(`the format ${given.get('format')} of EXPLAIN`, 'Use FORMAT TEXT.');
+  const { queries } = scope.session.database;
+  const planText = async (request: QueryRequest): Promise<string> => {
+    if (!isRun) return queries.explain(request).planText;
+    const run = await queries.execute({ ...request, options: { profile: true } });
+    for await (const _ of run.batches());
+    return run.profile!.planText;
+  };
+  return {
+    kind: isRun ? query.kind : 'read',
+    parameterTypes: query.parameterTypes,
+    columns: [{ name: 'QUERY PLAN', type: types.text, typmod: -1, tableOid: 0, columnNumber: 0 }],
+    execute: async (params, each) =>
+      resultOf(
+        (await planText(query.request(params, each))).split('\n').map((line) => [line]),
+        'EXPLAIN',
+      ),
+  };
+}
+
+/** The statements that are refused, by a pattern for the type of their node, each with its way out. */
+const refusals: readonly (readonly [RegExp, string, string])[] = [
+  [
+    /Function|^DoStmt|^CallStmt|Trig|^RuleStmt|^DefineStmt|Cast|PLang/,
+    'a user-defined function, procedure, trigger or rule',
+    'Put the logic into the application, or follow the change feed.',
+  ],
+  [
+    /Enum|Domain|CompositeType|Range/,
+    'a user-defined type',
+    'Use text with a CHECK constraint, or jsonb.',
+  ],
+  [
+    /Grant|Role|Policy|Privileges|Owned/,
+    'managing roles and privileges in SQL',
+    'Use themisdb user and themisdb role.',
+  ],
+  [/Listen|Unlisten|Notify/, 'LISTEN or NOTIFY', 'Follow the change feed.'],
+  [/^MergeStmt/, 'MERGE', 'Use INSERT … ON CONFLICT.'],
+  [/^CopyStmt/, 'COPY', 'Use INSERT with many rows, or themisdb import and themisdb export.'],
+  [
+    /^LockStmt/,
+    'LOCK',
+    'Transactions take no locks. Use SERIALIZABLE, and retry after SQLSTATE 40001.',
+  ],
+  [
+    /Schema/,
+    'a schema other than public',
+    'Use another database, or a prefix in the names of the tables.',
+  ],
+  [/Extension/, 'this extension', 'The type vector and its operators are built in.'],
+];
+
+function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
+  const done = (tag: string): PreparedStatement =>
+    withoutRows('utility', () => Promise.resolve(tag));
+  if ('VacuumStmt' in tree)
+    return withoutRows('utility', () => {
+      const { database, caller } = scope.session;
+      mustBeAllowed(caller, 'collection:manage', database.isAllowed);
+      database.queries.forgetStatistics();
+      return Promise.resolve(tree.VacuumStmt.is_vacuumcmd === true ? 'VACUUM' : 'ANALYZE');
+    });
+  if ('CheckPointStmt' in tree) return done('CHECKPOINT');
+  if (sqlTree.nodeAs(tree, 'CreateExtensionStmt')?.extname === 'vector')
+    return done('CREATE EXTENSION');
+  const schema = sqlTree.nodeAs(tree, 'CreateSchemaStmt');
+  if (schema?.schemaname === 'public' && schema.if_not_exists === true)
+    return done('CREATE SCHEMA');
+  const type = sqlTree.typeOfNode(tree);
+  const [, feature, wayOut] = refusals.find(([pattern]) => pattern.test(type)) ?? [];
+  const words =
+    'DropStmt' in tree
+      ? `DROP ${tree.DropStmt.removeType!.slice(7)}`
+      : type
+          .replace(/Stmt$/, '')
+          .replace(/\B[A-Z]/g, ' $&')
+          .toUpperCase();
+  throw unsupported(
+    feature ?? words,
+    wayOut ?? 'See the differences from PostgreSQL in the documentation.',
+  );
 }

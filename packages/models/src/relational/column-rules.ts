@@ -17,6 +17,7 @@ import {
 import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
+import { sqlRules } from './sql-rules.ts';
 
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 
@@ -36,11 +37,16 @@ export function columnRules(
     const text = column.generated ?? column.defaultExpression;
     const evaluate = text === undefined ? undefined : compile(text, columns);
     if (evaluate !== undefined)
-      computed.set(column, (row, spent) => convertValue(evaluate(row, spent), column));
+      computed.set(
+        column,
+        column.sql ? evaluate : (row, spent) => convertValue(evaluate(row, spent), column),
+      );
   }
   const generated = columns.filter((column) => column.generated !== undefined);
+  const more = collection.sql && sqlRules(collection, compile);
   return {
-    prepare(document, { operation, before }) {
+    prepare(document, context) {
+      const { operation, before } = context;
       const unknown = Object.keys(document).find((name) => !known.has(name));
       if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
       // The row has all declared columns, in declared order after the system attributes.
@@ -68,13 +74,15 @@ export function columnRules(
         row[column.name] = stored(collection, column, computed.get(column)!(row, spent));
         mustNotOverride(collection, column, document, [row, before]);
       }
-      return row;
+      return more === undefined ? row : more.prepare!(row, context);
     },
   };
 }
 
 function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): Value {
-  if (value === null && column.notNull) throw columnError(collection, column, 'must not be null');
+  // `sqlRules` checks NOT NULL in the tables of SQL.
+  if (value === null && column.notNull && collection.sql === undefined)
+    throw columnError(collection, column, 'must not be null');
   const form = tryStored(value, column);
   if (form !== undefined) return form;
   const requirement = `must be ${columnTypes[column.type].requirement(column)}`;

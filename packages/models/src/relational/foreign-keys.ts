@@ -1,6 +1,7 @@
 import { attribute, equalValues, makeObject, type Value } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
+  columnPairsOf,
   isPersistent,
   type Catalog,
   type CollectionInfo,
@@ -14,6 +15,8 @@ import {
 import { uuidOfKey } from '@themisdb/sharding';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
+import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
+import { shownValues, sqlNameOf, sqlViolation } from './sql-rules.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;
@@ -38,12 +41,12 @@ export function foreignKeyRules(
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
-    async afterWrite(transaction, { before, after }) {
+    async afterWrite(transaction, { before, after, isDeferred = false }) {
       for (const key of outgoing) {
-        if (after !== undefined) await checkTarget(transaction, key, before, after);
+        if (after !== undefined) await checkTarget(transaction, key, before, after, isDeferred);
       }
       for (const key of incoming) {
-        if (before !== undefined) await releaseTarget(transaction, key, before, after);
+        if (before !== undefined) await releaseTarget(transaction, key, before, after, isDeferred);
       }
     },
   };
@@ -60,7 +63,7 @@ export async function checkReferences(
   row: StoredRecord,
 ): Promise<void> {
   for (const key of keysOf(from, transaction.catalog))
-    await checkTarget(transaction, key, undefined, row);
+    await checkTarget(transaction, key, undefined, row, false);
 }
 
 function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
@@ -75,17 +78,32 @@ function referencedColumn(spec: ForeignKeySpec): string {
   return spec.references.column ?? '_key';
 }
 
+type End = 'from' | 'to';
+
+function columnsAt({ spec }: ForeignKey, end: End): string[] {
+  return columnPairsOf(spec).map((pair) => (end === 'from' ? pair.column : pair.references));
+}
+
+function valuesAt(key: ForeignKey, end: End, record: StoredRecord): Value[] {
+  return columnsAt(key, end).map((column) => attribute(record.document(), column));
+}
+
 async function checkTarget(
   transaction: Transaction,
   key: ForeignKey,
   before: StoredRecord | undefined,
   after: StoredRecord,
+  isDeferred: boolean,
 ): Promise<void> {
-  const value = attribute(after.document(), key.spec.column);
-  if (value === null) return;
-  if (before !== undefined && equalValues(attribute(before.document(), key.spec.column), value))
-    return;
+  const values = valuesAt(key, 'from', after);
+  if (values.includes(null)) return;
+  if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return;
   if (await targetExists(transaction, key, matchOf(key, 'from', after))) return;
+  if (isDeferred) {
+    const now = await transaction.get(key.from, after.uuid);
+    if (now === undefined || !equalValues(valuesAt(key, 'from', now), values)) return;
+  }
+  if (key.spec.name !== undefined) throw namedViolation(key, 'from', after);
   const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
   throw violation(
     key,
@@ -98,7 +116,7 @@ async function targetExists(
   key: ForeignKey,
   match: Match,
 ): Promise<boolean> {
-  const value = match.get('_key');
+  const value = match.get('_key') ?? keyFrom(key.to, match);
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
@@ -106,6 +124,13 @@ async function targetExists(
   // removing the referenced entity later would not find this row, because that search compares keys
   // exactly.
   return target !== undefined && matches(target, match);
+}
+
+/** Returns the `_key` that follows from a match on all columns of the primary key. */
+function keyFrom(collection: CollectionInfo, match: Match): Value | undefined {
+  const values = collection.sql?.primaryKey?.columns.map((column) => match.get(column));
+  if (values === undefined || values.includes(undefined)) return undefined;
+  return keyOfPrimaryKey(values as Value[], shardKeyPosition(collection));
 }
 
 /** The values that entities must have, by column. */
@@ -116,7 +141,7 @@ type Match = ReadonlyMap<string, Value>;
  * related to `record`.
  */
 function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: StoredRecord): Match {
-  const pairs = [{ from: spec.column, to: referencedColumn(spec) }];
+  const pairs = columnPairsOf(spec).map((pair) => ({ from: pair.column, to: pair.references }));
   if (spec.includesShardKey === true) pairs.unshift({ from: from.shardKey!, to: to.shardKey! });
   const other = end === 'from' ? 'to' : 'from';
   const tables = { from, to };
@@ -142,27 +167,43 @@ function matches(record: StoredRecord, match: Match): boolean {
   );
 }
 
-/** Handles the removal of a referenced entity, or a change of its referenced column. */
+/** Handles the removal of a referenced entity, or a change of its referenced columns. */
 async function releaseTarget(
   transaction: Transaction,
   key: ForeignKey,
   before: StoredRecord,
   after: StoredRecord | undefined,
+  isDeferred: boolean,
 ): Promise<void> {
-  const column = referencedColumn(key.spec);
-  const value = attribute(before.document(), column);
-  if (value === null) return;
-  if (after !== undefined && equalValues(attribute(after.document(), column), value)) return;
-  const action = after === undefined ? (key.spec.onDelete ?? 'restrict') : 'restrict';
+  const { from, spec } = key;
+  const values = valuesAt(key, 'to', before);
+  if (values.includes(null)) return;
+  if (after !== undefined && equalValues(valuesAt(key, 'to', after), values)) return;
+  const declared = after === undefined ? spec.onDelete : spec.onUpdate;
+  const action = declared ?? 'restrict';
   const limit = action === 'restrict' ? 1 : undefined;
-  const referring = await findMatching(transaction, key.from, matchOf(key, 'to', before), limit);
+  const referring = await findMatching(transaction, from, matchOf(key, 'to', before), limit);
   if (referring.length === 0) return;
-  if (action === 'restrict') {
-    throw violation(key, `entities of ${key.from.name} still refer to it by ${key.spec.column}`);
+  const successor = after && matchOf(key, 'to', after);
+  const patch = makeObject();
+  for (const name of columnsAt(key, 'from')) {
+    const preset = from.columns?.find((column) => column.name === name)?.default;
+    patch[name] =
+      (action === 'cascade' ? successor?.get(name) : action === 'set default' ? preset : null) ??
+      null;
+  }
+  const isUnchanged = equalValues(Object.values(patch), values);
+  if (action === 'restrict' || isUnchanged) {
+    // Unless RESTRICT was declared, another row of the statement may take over the value.
+    const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
+    if (isDeferred && declared !== 'restrict' && (await targetExists(transaction, key, own)))
+      return;
+    if (spec.name !== undefined) throw namedViolation(key, 'to', before);
+    throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }
   for (const uuid of referring) {
-    if (action === 'cascade') await removeIfPresent(transaction, key.from, uuid);
-    else await transaction.update(key.from, uuid, nullColumn(key.spec.column));
+    if (action === 'cascade' && after === undefined) await removeIfPresent(transaction, from, uuid);
+    else await transaction.update(from, uuid, patch, { mergeObjects: false });
   }
 }
 
@@ -174,12 +215,6 @@ async function removeIfPresent(
 ): Promise<void> {
   if ((await transaction.get(collection, uuid)) !== undefined)
     await transaction.remove(collection, uuid);
-}
-
-function nullColumn(column: string): Record<string, Value> {
-  const patch = makeObject();
-  patch[column] = null;
-  return patch;
 }
 
 async function findMatching(
@@ -234,4 +269,23 @@ function violation(key: ForeignKey, why: string): Error {
       references: { collection: key.to.name, column: referencedColumn(key.spec) },
     },
   });
+}
+
+/** The violation of a foreign key that SQL has declared, by the row at one of its ends. */
+function namedViolation(key: ForeignKey, end: End, record: StoredRecord): Error {
+  const [from, to, constraint] = [sqlNameOf(key.from), sqlNameOf(key.to), key.spec.name!];
+  const columns = columnsAt(key, end);
+  const shown = `Key (${columns.join(', ')})=(${shownValues(key[end], columns, record.document())})`;
+  const [message, detail] =
+    end === 'from'
+      ? [
+          `insert or update on table "${from}" violates foreign key constraint "${constraint}"`,
+          `${shown} is not present in table "${to}".`,
+        ]
+      : [
+          `update or delete on table "${to}" violates foreign key constraint "${constraint}" on table "${from}"`,
+          `${shown} is still referenced from table "${from}".`,
+        ];
+  const facts = { sqlstate: '23503', constraint, detail, references: key.spec.references };
+  return sqlViolation('FOREIGN_KEY_VIOLATION', key.from, message, facts);
 }

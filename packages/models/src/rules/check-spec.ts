@@ -2,8 +2,8 @@ import { suggest } from '@themisdb/base';
 import { isModel, models, mustName, otherAttributes, themisError } from '@themisdb/protocol';
 import {
   encryptionOf,
-  isPersistent,
   isRetention,
+  isUniqueOn,
   type Catalog,
   type CollectionSpec,
   type ColumnSpec,
@@ -150,7 +150,7 @@ const keysMax = 100;
 
 function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catalog): void {
   const columns = spec.columns ?? [];
-  if (spec.columns?.length === 0)
+  if (spec.columns?.length === 0 && spec.sql === undefined)
     throw invalid('columns', 'a relational collection declares at least one column');
   if (columns.length > columnsMax)
     throw invalid('columns', `a collection may have ${columnsMax} columns, not ${columns.length}`);
@@ -167,11 +167,13 @@ function checkRelational(namespace: string, spec: CollectionSpec, catalog: Catal
     names.add(column.name);
     checkColumn(column);
   }
-  for (const key of spec.foreignKeys ?? []) checkForeignKey(namespace, spec, key, names, catalog);
+  // SQL has checked the foreign keys that have a name.
+  for (const key of spec.foreignKeys ?? [])
+    if (key.name === undefined) checkForeignKey(namespace, spec, key, names, catalog);
 }
 
 function checkColumn(column: ColumnSpec): void {
-  if (!/^[A-Za-z][A-Za-z0-9_]{0,127}$/.test(column.name)) {
+  if (column.sql === undefined && !/^[A-Za-z][A-Za-z0-9_]{0,127}$/.test(column.name)) {
     throw invalid(
       'columns',
       `column name ${JSON.stringify(column.name.slice(0, 80))} is not allowed: a letter, then up to 127 letters, digits and _`,
@@ -278,13 +280,7 @@ function checkForeignKey(
     throw invalid('foreignKeys', `${target}.${column} is encrypted, so it cannot be referenced`);
   const isUnique =
     (isSelf && spec.columns?.some((c) => c.name === column && c.unique)) ||
-    other?.indexes.some(
-      (i) =>
-        isPersistent(i) &&
-        i.unique &&
-        i.fields.every((field) => field === column || field === shardKey) &&
-        i.fields.includes(column),
-    );
+    (other !== undefined && isUniqueOn(other, [column], shardKey));
   if (!isUnique)
     throw invalid('foreignKeys', `${target}.${column} must be _key or have a unique index`);
 }

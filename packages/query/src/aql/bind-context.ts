@@ -188,6 +188,8 @@ export class BindContext {
 
   mustCollection(name: string, span: Span): CollectionInfo {
     const found = this.findCollection(name);
+    if (found?.sql?.view !== undefined)
+      throw this.notImplemented(span, `Using the SQL view ${name} in AQL`);
     if (found !== undefined) return found;
     const near = suggest(name, this.collectionNames());
     const hint = near === undefined ? '' : ` Did you mean ${near}?`;

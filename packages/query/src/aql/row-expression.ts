@@ -2,17 +2,25 @@
 // columns. They are written in AQL, but a bare name refers to an attribute of the row, as in
 // `LOWER(email)`.
 
-import { parseExpression, printExpression, type Expression } from '@themisdb/aql';
+import {
+  parseExpression,
+  printExpression,
+  type Expression,
+  type FunctionCall,
+} from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ColumnSpec } from '@themisdb/storage';
 import { mustFindFunction } from '../expression/call.ts';
 import { foldConstants } from '../expression/index.ts';
 import { mapOperands } from '../expression/map-node.ts';
+import { isPureTypedCall, isTypedCall, mustHaveRoutine } from '../expression/typed-call.ts';
 import { reference } from '../plan/build.ts';
 import { rowType, StaticTypes } from './static-types.ts';
 
 const textLengthMax = 1_000;
+/** The typed calls to which SQL is compiled are much longer than their source. */
+const compiledLengthMax = 50_000;
 /** The nondeterministic functions that a default may call. */
 const functionsAllowedInDefaults: ReadonlySet<string> = new Set([
   'NOW',
@@ -42,7 +50,12 @@ function transform(
       mapOperands(node, (each) => visit(each, each === node.source ? inline : inner)),
     );
   };
-  return visit(parseExpression(text, { textLengthMax }), []);
+  return visit(
+    parseExpression(text, {
+      textLengthMax: /\bPG\w*\(/.test(text) ? compiledLengthMax : textLengthMax,
+    }),
+    [],
+  );
 }
 
 /**
@@ -62,6 +75,10 @@ export function checkRowExpression(
   const check = (node: Expression): Expression => {
     if (/^(Subquery|BoundMember|.*Parameter)$/.test(node.type) || hasBoundProperty(node))
       throw new Refusal('it must not contain subqueries or bind parameters');
+    if (isTypedCall(node) && (use === 'default' || isPureTypedCall(node as FunctionCall))) {
+      mustHaveRoutine(node);
+      return node;
+    }
     if (node.type !== 'FunctionCall' || mustFindFunction(node).deterministic) return node;
     if (use === 'default' && functionsAllowedInDefaults.has(node.name)) return node;
     throw new Refusal(`the result of ${node.name}() does not depend on its arguments alone`);

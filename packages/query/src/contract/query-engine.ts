@@ -12,6 +12,7 @@ import type {
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
+import type { SqlContext } from '@themisdb/sql';
 import type {
   Catalog,
   Consistency,
@@ -20,6 +21,8 @@ import type {
   Timestamp,
   Transaction,
 } from '@themisdb/storage';
+import type { Plan } from '../plan/node.ts';
+import type { Strategy } from '../plan/strategy.ts';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.
@@ -70,6 +73,8 @@ export interface QueryEngine {
   access(request: Pick<QueryRequest, 'text' | 'params'>): QueryAccess;
   /** Equivalent to `access(…).modifies`, but cached per query text. */
   modifies(text: string): boolean;
+  /** Discards the optimizer's samples and plans, so that the next queries see the current distribution of the data. */
+  forgetStatistics(): void;
   /** Lists the running queries, oldest first. */
   running(): readonly RunningQuery[];
   /**
@@ -141,8 +146,8 @@ export interface QueryEngineOptions {
 
 /** A query that has ended. It refers to the plan and the parameters, so it must not be retained. */
 export interface FinishedQuery {
-  readonly request: Pick<QueryRequest, 'namespace' | 'text' | 'user'>;
-  /** The syntax tree. Queries with the same text share it while it is cached. */
+  readonly request: Pick<QueryRequest, 'namespace' | 'text' | 'user' | 'sql'>;
+  /** The syntax tree. Queries with the same text share it while it is cached. It has no clauses for SQL. */
   readonly ast: Query;
   /** The version of the catalog for which the query was planned. */
   readonly catalogVersion: number;
@@ -205,6 +210,30 @@ export interface QueryRequest {
   readonly authorize?: ((transaction: Transaction) => Transaction) | undefined;
   /** Filters the catalog down to the collections that the caller may see. */
   readonly visibleCatalog?: ((catalog: Catalog) => Catalog) | undefined;
+  /** Set if `text` is an SQL statement, which the caller has parsed. */
+  readonly sql?: SqlSource | undefined;
+}
+
+/** An SQL statement, as the planner sees it. Its results are arrays of column values. */
+export interface SqlSource {
+  /** Identifies everything besides the text, the namespace, the catalog and the parameters that `bind` depends on. */
+  readonly variant: string;
+  /** Called unless a plan is cached. See `bindStatement`. */
+  bind(catalog: Catalog): BoundPlan;
+  readonly context: SqlContext;
+}
+
+/** An unoptimized plan, as a front end hands it to the planner. */
+export interface BoundPlan {
+  readonly plan: Plan;
+  /** Returns a node id that the plan does not use. */
+  id(): number;
+  /** Long literals, which the plan references like parameters. */
+  readonly literals: ReadonlyMap<string, Value>;
+  /** The parameters whose values are embedded in the plan, and those that it reads at run time. */
+  readonly structuralParams: ReadonlySet<string>;
+  readonly runtimeParams: ReadonlySet<string>;
+  warn(code: string, message: string): void;
 }
 
 export interface QueryOptions {
@@ -306,6 +335,7 @@ export interface RunningQuery {
   readonly id: string;
   readonly namespace: string;
   readonly text: string;
+  readonly isSql: boolean;
   /** Wall clock, milliseconds since 1970. */
   readonly startedMs: number;
   readonly runtimeMs: number;
@@ -355,16 +385,7 @@ export interface Explanation {
   readonly strategy?: Strategy;
 }
 
-/** How a query is distributed over the shards. */
-export type Strategy =
-  /** Reads one entity by key, or the entities of one shard key value. */
-  | 'single shard'
-  /** Reads only the shards that own the keys and shard key values that the query looks up. */
-  | 'routed'
-  /** Scans all shards and merges their rows. */
-  | 'scatter-gather'
-  /** Rows from one shard lead to reads on other shards. */
-  | 'cross-shard join';
+export type { Strategy };
 
 export interface ExplainedNode {
   readonly id: number;

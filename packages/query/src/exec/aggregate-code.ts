@@ -1,10 +1,11 @@
 import { assert } from '@themisdb/base';
 import { decimalAggregates } from '../functions/decimal.ts';
+import { parseSqlAggregate, sqlAggregate } from '../functions/sql-aggregates.ts';
 import { aggregateTable, type AggregateFunction } from '../functions/index.ts';
 
 /** Looks up an aggregate function that the binder has already validated. */
 export function mustAggregate(name: string): AggregateFunction {
-  const found = aggregateTable.get(name) ?? decimalAggregates.get(name);
+  const found = aggregateTable.get(name) ?? decimalAggregates.get(name) ?? sqlAggregate(name);
   assert(found !== undefined, () => `the binder lets only known aggregates pass, not ${name}`);
   return found;
 }
@@ -14,7 +15,11 @@ export function growthOf(name: string): Record<'grows' | 'collects' | 'countsDis
   const collects = /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name);
   const countsDistinct = /^COUNT_(DISTINCT|UNIQUE)$/.test(name);
   return {
-    grows: collects || countsDistinct || /^(MIN|MAX)$/.test(name),
+    grows:
+      collects ||
+      countsDistinct ||
+      /^(MIN|MAX)$/.test(name) ||
+      parseSqlAggregate(name) !== undefined,
     collects,
     countsDistinct,
   };

@@ -11,8 +11,12 @@ export interface Chain {
 
 /** Runs a chain of operators on one input row, and takes ownership of that row. */
 export function openChain(chain: Chain, row: Row, run: Run): Batches {
-  const origin: Origin = { row };
-  let stream: Batches = new SingleRow(row);
+  return openChainOn(chain, [row], run, { row });
+}
+
+/** Runs a chain of operators on a batch of input rows, and takes ownership of them. */
+export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin): Batches {
+  let stream: Batches = new SingleBatch(rows);
   for (const operator of chain.operators) {
     stream = operator.open(stream, run, origin);
     if (run.profiler !== undefined) stream = run.profiler.measure(operator.nodeId, stream);
@@ -36,11 +40,11 @@ const ended = Promise.resolve({ done: true, value: undefined } as const);
 /**
  * The input stream of every query and subquery. It is hand-written because a generator would allocate several promises.
  */
-class SingleRow implements Batches {
+class SingleBatch implements Batches {
   #next: Promise<IteratorResult<Row[]>>;
 
-  constructor(row: Row) {
-    this.#next = Promise.resolve({ done: false, value: [row] });
+  constructor(rows: Row[]) {
+    this.#next = Promise.resolve({ done: false, value: rows });
   }
 
   next(): Promise<IteratorResult<Row[]>> {

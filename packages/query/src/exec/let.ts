@@ -30,3 +30,19 @@ async function* computeRows(input: Batches, register: number, value: Evaluate, r
     held.release();
   }
 }
+
+/** LET with a value that is computed asynchronously, for one row after another. */
+export function makeAwaitingLet(nodeId: number, register: number, value: Evaluate): Operator {
+  return {
+    nodeId,
+    async *open(input, run) {
+      for await (const batch of input) {
+        for (const row of batch) {
+          row[register] = await Promise.resolve(value(row, run.context));
+          if (run.checkpoint()) await run.pause();
+        }
+        yield batch;
+      }
+    },
+  };
+}

@@ -1,6 +1,6 @@
 import { assert, type Value } from '@themisdb/base';
 import type { Catalog } from '@themisdb/storage';
-import type { Expression } from '../plan/expression.ts';
+import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
 import { truthy } from '../runtime/convert.ts';
 import type { Evaluate } from '../runtime/contract.ts';
@@ -8,6 +8,7 @@ import { growthOf, mustAggregate } from './aggregate-code.ts';
 import type {
   CollectNode,
   CountNode,
+  DerivedNode,
   GatherNode,
   Pipeline,
   Plan,
@@ -25,7 +26,13 @@ import { pipelineValue, type Fragment, type FragmentProgram } from './fragment.t
 import { makeGather, readerOf } from './gather.ts';
 import type { CollectDeps } from './group.ts';
 import { Layout } from './layout.ts';
-import { makeLet } from './let.ts';
+import { makeLet, makeAwaitingLet } from './let.ts';
+import { makeAnalytic } from './analytic.ts';
+import { derivedSource, functionSource, recursiveSource, valueReader } from './derived.ts';
+import { makeHashJoin } from './hash-join.ts';
+import { makeJoin } from './join.ts';
+import { makeScan } from './scan.ts';
+import { compileSetCall } from '../expression/typed-call.ts';
 import { makeLimit } from './limit.ts';
 import { makeLookup } from './lookup.ts';
 import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
@@ -178,7 +185,31 @@ class Lowering implements LoweringTools {
         return makeFilter(node.id, this.#testOf(node.condition));
       case 'let': {
         const value = this.compile(node.value);
-        return makeLet(node.id, layout.declare(node.variable), value);
+        const make = node.awaits === true ? makeAwaitingLet : makeLet;
+        return make(node.id, layout.declare(node.variable), value);
+      }
+      case 'derived':
+        return this.#lowerDerived(node);
+      case 'join': {
+        const chain = this.chain(node.body);
+        const registers = { register: layout.declare(node.variable), position: layout.allocate() };
+        return makeJoin({ nodeId: node.id, kind: node.kind, chain, ...registers });
+      }
+      case 'function-scan': {
+        const compile = (operand: Expression): Evaluate => this.compile(operand);
+        const calls = node.calls.map((call) => compileSetCall(call as FunctionCall, compile));
+        const reader = valueReader(layout.declare(node.variable));
+        return makeScan(node.id, {
+          source: functionSource(calls),
+          reader,
+          test: undefined,
+          limit: undefined,
+        });
+      }
+      case 'analytic': {
+        const inputs = node.inputs.map((input) => this.compile(input));
+        const registers = node.functions.map(({ variable }) => layout.declare(variable));
+        return makeAnalytic({ ...node, nodeId: node.id, inputs, registers });
       }
       case 'subquery': {
         const chain = this.chain(node.body);
@@ -261,6 +292,27 @@ class Lowering implements LoweringTools {
         });
       }
     }
+  }
+
+  #lowerDerived({ id: nodeId, variable, bodies, keys, recursion }: DerivedNode): Operator {
+    const register = this.layout.declare(variable);
+    const working = recursion && this.layout.declare(recursion.working);
+    const chains = bodies.map((body) => this.chain(body));
+    const [initial, step] = chains as [Chain, Chain];
+    const source =
+      working === undefined
+        ? derivedSource(chains)
+        : recursiveSource({ initial, step, working, register, key: this.maybe(recursion!.key) });
+    const reading = { source, reader: valueReader(register), test: undefined };
+    if (keys === undefined) return makeScan(nodeId, { ...reading, limit: undefined });
+    return makeHashJoin({
+      ...reading,
+      nodeId,
+      registers: [register],
+      buildTest: undefined,
+      innerKeys: keys.map(({ inner }) => this.compile(inner)),
+      outerKeys: keys.map(({ outer }) => this.compile(outer)),
+    });
   }
 
   #lowerGather(node: GatherNode): Operator {

@@ -6,6 +6,7 @@ import type { ModifyOptions } from '../plan/node.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
+import { asSqlViolation, asStatement } from './statement-writes.ts';
 import { changesOf, documentOf, ifVersionOf, mustTarget, type Target } from './write-target.ts';
 
 export interface ModifyDeps {
@@ -25,12 +26,20 @@ export interface ModifyDeps {
  * another (the Halloween problem). With `ignoreErrors`, rows whose write is rejected are skipped and counted.
  */
 export function makeModify(deps: ModifyDeps): Operator {
-  return { nodeId: deps.nodeId, open: (input, run) => modifyRows(input, deps, run) };
+  const { nodeId, collection, options } = deps;
+  if (options.isStatement !== true)
+    return { nodeId, open: (input, run) => modifyRows(input, deps, run) };
+  return {
+    nodeId,
+    open: (input, run) => asStatement(modifyRows(input, deps, run), collection, run),
+  };
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
+  // A join can match a row several times, but an SQL statement writes it once.
+  const written = deps.options.isStatement === true ? new Set<string>() : undefined;
   for await (const batch of readFirst(input, run, deps.nodeId)) {
-    const out = await writeBatch(batch, deps, run);
+    const out = await writeBatch(batch, deps, run, written);
     if (out.length > 0) yield out;
   }
 }
@@ -40,7 +49,12 @@ export type Outcome =
   | Pick<WriteResult, 'before' | 'after' | 'isMerged'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
-async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+async function writeBatch(
+  batch: Batch,
+  deps: ModifyDeps,
+  run: Run,
+  written: Set<string> | undefined,
+): Promise<Batch> {
   const { operation, options } = deps;
   if (operation === 'insert' && options.overwriteMode === 'conflict') {
     return insertBatch(batch, deps, run);
@@ -49,6 +63,11 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Bat
     return removePoints(batch, deps, run);
   const out: Batch = [];
   for (const row of batch) {
+    if (
+      written !== undefined &&
+      written.size === written.add(deps.key!(row, run.context) as string).size
+    )
+      continue;
     const outcome = await ignoring(options, run, () => writeRow(row, deps, run));
     if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
     if (run.checkpoint()) await run.pause();
@@ -72,7 +91,10 @@ async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Ba
     documents.length === 1
       ? [await run.transaction.insert(collection, documents[0]!).catch(asError)]
       : await run.transaction.insertMany(collection, documents);
-  return finishRows(rows, results, deps, run);
+  const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
+  if (failed < 0) return finishRows(rows, results, deps, run);
+  const { error } = results[failed] as { readonly error: unknown };
+  throw await asSqlViolation(error, { collection, written: documents[failed]! }, run);
 }
 
 async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
@@ -162,13 +184,17 @@ export async function writeChange(
       return { skipped: true, before: current };
     }
   }
-  if (operation === 'replace') {
-    return run.transaction.replace(collection, target.uuid, change, writeOptions);
-  }
-  return run.transaction.update(collection, target.uuid, change, {
-    ...writeOptions,
-    removeNulls: !options.keepNull,
-    mergeObjects: options.mergeObjects,
+  const writing =
+    operation === 'replace'
+      ? run.transaction.replace(collection, target.uuid, change, writeOptions)
+      : run.transaction.update(collection, target.uuid, change, {
+          ...writeOptions,
+          removeNulls: !options.keepNull,
+          mergeObjects: options.mergeObjects,
+        });
+  if (options.isStatement !== true) return writing;
+  return writing.catch(async (error: unknown) => {
+    throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
   });
 }
 

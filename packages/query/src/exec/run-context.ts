@@ -7,6 +7,7 @@ export interface RunServices extends Pick<
   | 'nowMs'
   | 'namespace'
   | 'user'
+  | 'session'
   | 'random'
   | 'randomBytes'
   | 'warn'
@@ -27,6 +28,7 @@ export class RunContext implements EvaluationContext {
   readonly nowMs: number;
   readonly namespace: string;
   readonly user: string | null;
+  readonly session: EvaluationContext['session'];
   readonly canPause: boolean;
   readonly listIndexes: EvaluationContext['listIndexes'];
   readonly invariantLists: EvaluationContext['invariantLists'];
@@ -41,6 +43,7 @@ export class RunContext implements EvaluationContext {
     this.nowMs = services.nowMs;
     this.namespace = services.namespace;
     this.user = services.user ?? null;
+    this.session = services.session;
     this.canPause = canPause;
     this.listIndexes = services.listIndexes;
     this.invariantLists = services.invariantLists;

@@ -23,6 +23,7 @@ export interface ExecutionOptions {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
+  readonly session?: EvaluationContext['session'];
   readonly memoryLimit: number;
   readonly pool: Quota;
   readonly spill: SpillFolder | undefined;
@@ -88,6 +89,7 @@ export class Execution implements Run {
       nowMs: options.nowMs ?? env.clock.nowMs(),
       namespace: options.namespace,
       user: options.user,
+      session: options.session,
       random: () => env.random.float(),
       randomBytes: (length: number) => env.random.bytes(length),
       warn: (code: string, message: string) => this.warn(code, message),

@@ -7,6 +7,7 @@ import { openChain, type Chain } from './chain.ts';
 import { finishRow, ignoring, valueOf, writeChange, type Outcome } from './modify.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
+import { affectedTwice, asSqlViolation, asStatement } from './statement-writes.ts';
 import { changesOf, documentOf } from './write-target.ts';
 
 export interface UpsertDeps {
@@ -28,37 +29,66 @@ export interface UpsertDeps {
 
 /** UPSERT. It runs row by row, so that each row sees the inserts of earlier rows. */
 export function makeUpsert(deps: UpsertDeps): Operator {
-  return { nodeId: deps.nodeId, open: (input, run) => upsertRows(input, deps, run) };
+  const { nodeId, collection, options } = deps;
+  if (options.isStatement !== true)
+    return { nodeId, open: (input, run) => upsertRows(input, deps, run) };
+  return {
+    nodeId,
+    open: (input, run) => asStatement(upsertRows(input, deps, run), collection, run),
+  };
 }
 
 async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
+  const written = deps.options.isStatement === true ? new Set<Value>() : undefined;
   for await (const batch of readFirst(input, run, deps.nodeId)) {
     const out: Batch = [];
     for (const row of batch) {
-      const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
+      const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run, written));
       if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
+      if (outcome !== undefined && 'after' in outcome)
+        written?.add(outcome.after!.read({ steps: ['_key'] }));
       if (run.checkpoint()) await run.pause();
     }
     if (out.length > 0) yield out;
   }
 }
 
-async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome> {
+/** @param written For an SQL statement, the keys that it has written. */
+async function upsertRow(
+  row: Row,
+  deps: UpsertDeps,
+  run: Run,
+  written: ReadonlySet<Value> | undefined,
+): Promise<Outcome | undefined> {
   const { collection, options } = deps;
-  const found = await firstResult(deps.search, row, run);
+  const found = (await firstResult(deps.search, row, run)) ?? null;
   row[deps.old] = found;
   if (!isObject(found)) {
     const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT');
-    return run.transaction.insert(collection, document);
+    const inserting = run.transaction.insert(collection, document);
+    if (written === undefined) return inserting;
+    return inserting.catch(async (error: unknown) => {
+      throw await asSqlViolation(error, { collection, written: document }, run);
+    });
   }
-  const uuid = uuidOfKey(collection, found['_key'] as string);
-  const change = changesOf(await firstResult(deps.modify, row, run), 'UPSERT');
-  return writeChange(deps.modifyKind, { uuid }, change, {}, { collection, options }, run);
+  const key = found['_key'] as string;
+  const result = await firstResult(deps.modify, row, run);
+  if (result === undefined) return undefined;
+  if (written?.has(key) === true) throw affectedTwice();
+  const target = { uuid: uuidOfKey(collection, key), key };
+  return writeChange(
+    deps.modifyKind,
+    target,
+    changesOf(result, 'UPSERT'),
+    {},
+    { collection, options },
+    run,
+  );
 }
 
-async function firstResult(chain: Chain, row: Row, run: Run): Promise<Value> {
+async function firstResult(chain: Chain, row: Row, run: Run): Promise<Value | undefined> {
   for await (const batch of openChain(chain, row.slice(), run)) {
     return batch[0]![chain.result!]!;
   }
-  return null;
+  return undefined;
 }

@@ -61,7 +61,8 @@ class NotFoldable extends Error {
 const foldedBytesMax = 65_536;
 const foldedUnitsMax = 10_000;
 
-function makeFoldingContext(): EvaluationContext {
+/** A context for evaluation during planning, which refuses side effects and more work than `unitsMax`. */
+export function makeFoldingContext(unitsMax: number = foldedUnitsMax): EvaluationContext {
   let bytes = 0;
   let units = 0;
   const refuse = (): never => {
@@ -85,7 +86,7 @@ function makeFoldingContext(): EvaluationContext {
     },
     work: (amount) => {
       units += amount;
-      return units > foldedUnitsMax && refuse();
+      return units > unitsMax && refuse();
     },
     nextTimeSlice: refuse,
     canPause: false,

@@ -25,6 +25,7 @@ import { compileArrayComparison, compileSatisfies } from './quantifier.ts';
 import { evaluateRange } from '../runtime/range.ts';
 import { compileInvariantList } from './invariant-list.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
+import { compileTypedCall, isTypedCall } from './typed-call.ts';
 
 /**
  * Compiles an expression for repeated evaluation. Names, bind parameters and constant parts are resolved
@@ -152,7 +153,7 @@ function compileNode(node: Expression, compiler: Compiler): Code {
     case 'Range':
       return compileRange(node, compiler);
     case 'FunctionCall':
-      return compileCall(node, compiler);
+      return isTypedCall(node) ? compileTypedCall(node, compiler) : compileCall(node, compiler);
     case 'Satisfies':
       return compileSatisfies(node, compiler);
     case 'Subquery':

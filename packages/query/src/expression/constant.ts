@@ -5,6 +5,7 @@ import { tryEvaluateConstant } from './code.ts';
 import { compileCode } from './compile.ts';
 import { subtract } from '../runtime/exact.ts';
 import type { CompileScope } from '../runtime/contract.ts';
+import { isPureTypedCall } from './typed-call.ts';
 import { mapOperands } from './map-node.ts';
 
 /** The part of the scope that constant expressions can use, which is only the bind parameters. */
@@ -41,7 +42,7 @@ function findFreeNames(node: Expression): ReadonlySet<string> | undefined {
     case 'CollectionParameter':
       return undefined;
     case 'FunctionCall':
-      return findFunction(node.name)?.deterministic === true
+      return (findFunction(node.name)?.deterministic ?? isPureTypedCall(node))
         ? namesOfOperands(node, none)
         : undefined;
     case 'Expansion':

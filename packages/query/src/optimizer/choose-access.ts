@@ -5,6 +5,8 @@ import {
   type AttributePath,
   type IndexInfo,
 } from '@themisdb/storage';
+import { shardKeyPosition } from '@themisdb/models';
+import { typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
 import { sameSteps } from '../plan/attribute-access.ts';
 import { excludesNull, type Condition } from './condition.ts';
@@ -40,7 +42,11 @@ export function accessChoices(
   context: RuleContext,
 ): AccessChoice[] {
   const conditions = filters.flatMap((filter) => scanConditions(filter, scan));
-  const choices: AccessChoice[] = primaryChoices(scan, conditions, context);
+  const choices = primaryChoices(
+    scan,
+    [...conditions, ...keyConditions(scan, conditions)],
+    context,
+  );
   if (!context.indexesReadable || scan.hint?.disable === true) return choices;
   for (const index of usableIndexes(scan)) {
     const match = matchIndex(scan, index, conditions, context);
@@ -62,6 +68,31 @@ export function cheapest(choices: readonly AccessChoice[]): AccessChoice | undef
 
 function usableIndexes(scan: ScanNode): readonly IndexInfo[] {
   return scan.collection.indexes.filter((index) => index.state === 'ready' && isPersistent(index));
+}
+
+/** Derives a condition on `_key` from conditions on all columns of the primary key. */
+function keyConditions({ collection }: ScanNode, conditions: readonly Condition[]): Condition[] {
+  const columns = collection.sql?.primaryKey?.columns ?? [];
+  const on = (name: string, kind: Condition['kind']): Condition | undefined =>
+    conditions.find((each) => each.kind === kind && sameSteps(each.steps, [name]));
+  const bound = columns.map(
+    (name) => on(name, 'equal') ?? (columns.length === 1 ? on(name, 'in') : undefined),
+  );
+  const [first] = bound;
+  if (first === undefined || bound.includes(undefined)) return [];
+  const { span } = first.value;
+  const operands: Expression[] = [
+    { type: 'String', span, value: first.kind === 'in' ? 'keys' : 'key' },
+    { type: 'Number', span, value: shardKeyPosition(collection) },
+    ...bound.map((each) => each!.value),
+  ];
+  const value: Expression = {
+    type: 'FunctionCall',
+    span,
+    name: typedCallNames.immutable,
+    arguments: operands,
+  };
+  return [{ ...first, steps: ['_key'], value }];
 }
 
 function primaryChoices(
@@ -132,13 +163,15 @@ function matchIndex(
       continue;
     }
     if (path.expandAfter !== undefined || path.search === 'equality') break;
-    lower = on.find(({ kind }) => kind === 'lower');
+    // `!= null` is the weakest lower bound.
+    const lowers = on.filter(({ kind }) => kind === 'lower');
+    lower = lowers.find(({ value }) => value.type !== 'Null') ?? lowers[0];
     upper = on.find(({ kind }) => kind === 'upper');
     break;
   }
   if (lower !== undefined) used.push(lower);
   if (upper !== undefined) used.push(upper);
-  if (used.length === 0 || !holdsAllRows(index, paths, equal.length, conditions, context))
+  if (used.length === 0 || !holdsAllRows(scan, index, paths, equal.length, conditions, context))
     return undefined;
   return {
     range: { index, equal, lower: boundOf(lower), upper: boundOf(upper) },
@@ -167,6 +200,7 @@ function boundOf(condition: Condition | undefined): RangeBound | undefined {
  * in any field, and an array index omits rows without that array.
  */
 function holdsAllRows(
+  { collection }: ScanNode,
   { sparse }: IndexInfo,
   paths: readonly IndexedPath[],
   equalFields: number,
@@ -175,11 +209,16 @@ function holdsAllRows(
 ): boolean {
   return paths.every((path, i) => {
     if (path.expandAfter !== undefined && i >= equalFields) return false;
-    if (!sparse) return true;
+    if (!sparse || isNotNull(collection, path)) return true;
     return conditions.some(
       (condition) => isAbout(condition, path) && excludesNull(condition, (n) => context.param(n)),
     );
   });
+}
+
+/** Whether a path names a column that is declared NOT NULL. */
+export function isNotNull({ columns }: ScanNode['collection'], { steps }: AttributePath): boolean {
+  return steps.length === 1 && columns?.find(({ name }) => name === steps[0])?.notNull === true;
 }
 
 /**

@@ -27,5 +27,6 @@ export const shares = {
   equality: 0.1,
   rangeOpen: 0.33,
   rangeClosed: 0.11,
+  notNull: 0.95,
   other: 0.5,
 } as const;

@@ -1,5 +1,6 @@
 import { asAccess } from '../plan/attribute-access.ts';
-import type { Expression } from '../plan/expression.ts';
+import { isTypedCall } from '../expression/typed-call.ts';
+import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { costs, shares, type Estimate } from './cost-factors.ts';
 import { estimateWalk } from './graph/cost.ts';
 import type {
@@ -14,6 +15,8 @@ import type { Statistics } from './rule.ts';
 
 /** The assumed length of an unknown array. */
 const listLength = 10;
+/** The assumed number of rows of a set-returning function. */
+const functionRows = 100;
 
 /** Estimates every node of a pipeline, in order, for one input row. */
 export function estimatePipeline(pipeline: Pipeline, statistics: Statistics): Estimate[] {
@@ -50,6 +53,25 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
       const inner = estimatePipeline(node.body, statistics).at(-1)!;
       return plus(rows, inner.cost * (node.once ? 1 : rows));
     }
+    case 'derived': {
+      const parts = node.bodies.map((body) => estimatePipeline(body, statistics).at(-1)!);
+      const rounds = node.recursion === undefined ? 1 : listLength;
+      const found = rounds * parts.reduce((sum, part) => sum + part.rows, 0);
+      const work = rounds * parts.reduce((sum, part) => sum + part.cost, 0);
+      if (node.keys === undefined) return plus(rows * found, rows * work);
+      const out = node.keys.length === 0 ? rows * found : Math.max(rows, found);
+      return plus(out, work + (found + out) * costs.hash);
+    }
+    case 'join': {
+      const inner = node.body.reduce(
+        (before, each) => estimateNode(each, before, statistics),
+        input,
+      );
+      const out = node.kind === 'left' ? Math.max(rows, inner.rows) : rows * shares.other;
+      return { rows: out, cost: inner.cost };
+    }
+    case 'function-scan':
+      return plus(rows * functionRows, rows * functionRows * costs.row);
     case 'lookup':
       return plus(rows, rows * costs.fetch);
     case 'count': {
@@ -76,6 +98,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
     case 'let':
     case 'materialize':
     case 'window':
+    case 'analytic':
       return plus(rows, rows * costs.row);
   }
 }
@@ -99,7 +122,9 @@ function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): 
 /** Whether a filter only rechecks the condition that a primary key access was derived from. */
 function isImplied(filter: Expression, { access }: ScanNode): boolean {
   if (access.type !== 'primary' || filter.type !== 'Binary') return false;
-  return filter.left === access.value || filter.right === access.value;
+  const { value } = access;
+  const values = isTypedCall(value) ? (value as FunctionCall).arguments : [value];
+  return values.includes(filter.left) || values.includes(filter.right);
 }
 
 /** Estimates the cost and the item count of an access path for one outer row, before the scan's filters. */
@@ -155,12 +180,25 @@ export function estimateAccess(
   }
 }
 
-/** Whether the keys of a join include `_key`, or all fields of a unique index. */
-function isUniqueKey({ keys }: HashAccess, { indexes }: ScanNode['collection']): boolean {
-  const bound = keys.map(({ inner }) => asAccess(inner)?.steps.join('.'));
+function isUniqueKey({ keys }: HashAccess, collection: ScanNode['collection']): boolean {
+  return isUniqueOnFields(
+    collection,
+    keys.map(({ inner }) => asAccess(inner)?.steps.join('.')),
+  );
+}
+
+/** Whether these attributes include `_key`, the primary key, or all fields of a unique index. */
+export function isUniqueOnFields(
+  { indexes, sql }: ScanNode['collection'],
+  bound: readonly (string | undefined)[],
+): boolean {
+  const areBound = (fields: readonly string[]): boolean =>
+    fields.every((field) => bound.includes(field));
   return (
     bound.includes('_key') ||
-    indexes.some(({ unique, fields }) => unique && fields.every((field) => bound.includes(field)))
+    bound.includes('_id') ||
+    (sql?.primaryKey !== undefined && areBound(sql.primaryKey.columns)) ||
+    indexes.some(({ unique, fields }) => unique && areBound(fields))
   );
 }
 
@@ -184,8 +222,9 @@ function rangeRows(range: IndexRangePlan, statistics: Statistics): number {
   const distinct = Math.pow(entries / perKey, given / fields.length);
   let rows = entries / Math.max(1, distinct);
   const bounds = Number(range.lower !== undefined) + Number(range.upper !== undefined);
-  if (bounds === 1) rows *= shares.rangeOpen;
-  if (bounds === 2) rows *= shares.rangeClosed;
+  if (bounds > Number(range.lower?.value.type === 'Null'))
+    rows *=
+      bounds === 2 && range.lower!.value.type !== 'Null' ? shares.rangeClosed : shares.rangeOpen;
   return Math.min(entries, Math.max(1, rows) * rangeCount(range, statistics));
 }
 
@@ -215,6 +254,8 @@ export function selectivityOf(condition: Expression): number {
   switch (condition.operator) {
     case '==':
       return shares.equality;
+    case '!=':
+      return condition.right.type === 'Null' ? shares.notNull : shares.other;
     case '<':
     case '<=':
     case '>':

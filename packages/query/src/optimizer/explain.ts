@@ -17,7 +17,8 @@ import {
   type Route,
 } from '../plan/node.ts';
 import type { Statistics } from './rule.ts';
-import { show } from '../plan/show.ts';
+import { parseSqlAggregate } from '../functions/sql-aggregates.ts';
+import { routineName, show } from '../plan/show.ts';
 import { strategyOf } from '../plan/strategy.ts';
 import { type Strategy } from '../contract/query-engine.ts';
 import { nestedOf } from '../plan/variables.ts';
@@ -140,6 +141,32 @@ function nodeText(node: PlanNode): string {
       return `LET ${node.variable} = (subquery)${node.once ? ' once' : ''}${node.when === undefined ? '' : ` where ${show(node.when)}`}`;
     case 'lookup':
       return `LET ${node.variable} = DOCUMENT(${[node.collection, node.ids].flatMap((part) => (part === undefined ? [] : [show(part)])).join(', ')})`;
+    case 'derived': {
+      const what = node.recursion
+        ? 'recursive query'
+        : node.bodies.length > 1
+          ? 'union'
+          : 'subquery';
+      const keys = node.keys?.map(({ inner, outer }) => `${show(inner)} == ${show(outer)}`);
+      const how =
+        keys === undefined
+          ? ''
+          : keys.length === 0
+            ? ' once'
+            : ` hash join on ${keys.join(' && ')}`;
+      return `FOR ${node.variable} IN (${what})${how}`;
+    }
+    case 'join':
+      return node.kind === 'left' ? `left join as ${node.variable}` : `${node.kind} join`;
+    case 'function-scan':
+      return `FOR ${node.variable} IN ${node.calls.map(show).join(', ')}`;
+    case 'analytic': {
+      const calls = node.functions.map(
+        ({ variable, name, argument }) =>
+          `${variable} = ${aggregateName(name)}(${show(node.inputs[argument]!)})`,
+      );
+      return `WINDOW ${calls.join(', ')}`;
+    }
     case 'materialize':
       return `decode ${node.variable}`;
     case 'count':
@@ -199,9 +226,13 @@ function collectText(node: Extract<PlanNode, { type: 'collect' }>): string {
 function aggregatesText(aggregates: Extract<PlanNode, { type: 'collect' }>['aggregates']): string {
   if (aggregates.length === 0) return '';
   const parts = aggregates.map(
-    (entry) => `${entry.variable} = ${entry.function}(${show(entry.argument)})`,
+    (entry) => `${entry.variable} = ${aggregateName(entry.function)}(${show(entry.argument)})`,
   );
   return ` AGGREGATE ${parts.join(', ')}`;
+}
+
+function aggregateName(name: string): string {
+  return routineName(parseSqlAggregate(name)?.id ?? name);
 }
 
 function scanText(node: ScanNode): string {

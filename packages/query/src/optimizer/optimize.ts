@@ -1,7 +1,8 @@
 import { suggest } from '@themisdb/base';
 import type { Estimate } from './cost-factors.ts';
 import { estimatePipeline } from './cost.ts';
-import type { Pipeline, Plan } from '../plan/node.ts';
+import type { Pipeline, Plan, PlanNode } from '../plan/node.ts';
+import { isUncorrelated } from '../plan/variables.ts';
 import { mapNested, type Rule, type RuleContext } from './rule.ts';
 
 export interface OptimizedPlan {
@@ -39,13 +40,27 @@ function applyDeep(rule: Rule, pipeline: Pipeline, context: RuleContext): Pipeli
     const node = pipeline[i]!;
     estimates ??= estimatePipeline(pipeline, context.statistics);
     const before = estimates[i - 1]?.rows ?? 1;
-    // An UPSERT's search must see the effects of earlier rows, so its results cannot be reused.
-    const isSingle = node.type === 'upsert' || (node.type === 'subquery' && node.once);
-    const repeats = isSingle ? 1 : before * context.repeats;
-    return applyDeep(rule, nested, { ...context, repeats });
+    return applyDeep(rule, nested, {
+      ...context,
+      repeats: repeatsIn(node, nested, before * context.repeats),
+    });
   });
   return rule.apply(inner, context);
 }
+
+/** Estimates for how many rows a nested pipeline runs, if its node receives `rows` rows. */
+function repeatsIn(node: PlanNode, nested: Pipeline, rows: number): number {
+  // An UPSERT's search must see the effects of earlier rows, so its results cannot be reused.
+  if (node.type === 'upsert' || (node.type === 'subquery' && node.once)) return 1;
+  // The body of a join receives batches of rows, so no rule may assume that it has a single input row.
+  if (node.type === 'join') return Math.max(rows, 1.5);
+  if (node.type !== 'derived') return rows;
+  if (node.recursion !== undefined && nested === node.bodies[1])
+    return Math.max(rows, assumedRounds);
+  return isUncorrelated(node) ? 1 : rows;
+}
+
+const assumedRounds = 10;
 
 function ruleSwitch(
   rules: readonly Rule[],

@@ -37,6 +37,8 @@ export interface Statistics {
   estimateSearch(index: IndexInfo, query: Value): number | undefined;
   /** The length of a bind parameter (without @), if it is an array of known length. */
   listLength(name: string): number | undefined;
+  /** A random sample of a collection's entities. If it is undefined, the planner may read one and plan again. */
+  sample?(collection: CollectionInfo): readonly Value[] | undefined;
 }
 
 /** The pipeline with `change` applied to the pipelines inside its nodes. */
@@ -46,7 +48,13 @@ export function mapNested(
 ): Pipeline {
   let changed = false;
   const out = pipeline.map((node, i): PlanNode => {
-    if (node.type === 'subquery') {
+    if (node.type === 'derived') {
+      const bodies = node.bodies.map((body) => change(body, i));
+      if (bodies.every((body, n) => body === node.bodies[n])) return node;
+      changed = true;
+      return { ...node, bodies };
+    }
+    if (node.type === 'subquery' || node.type === 'join') {
       const body = change(node.body, i);
       if (body === node.body) return node;
       changed = true;

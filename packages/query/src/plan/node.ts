@@ -4,6 +4,7 @@ import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
 import type { Expression, Span } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
+import type * as relational from './relational.ts';
 
 /**
  * A node of the logical plan. Each query or subquery is a pipeline of nodes in execution order. The binder builds the
@@ -32,11 +33,18 @@ export type PlanNode =
   | LimitNode
   | CollectNode
   | WindowNode
+  | DerivedNode
+  | JoinNode
+  | relational.FunctionScanNode
+  | relational.AnalyticNode
   | ModifyNode
   | UpsertNode
   | ReturnNode;
 
 export type Pipeline = readonly PlanNode[];
+
+export interface DerivedNode extends relational.DerivedNode<Pipeline> {}
+export interface JoinNode extends relational.JoinNode<Pipeline> {}
 
 interface NodeBase {
   /** Unique in the plan; kept by rewrites that keep the node's meaning. */
@@ -238,6 +246,8 @@ export interface LetNode extends NodeBase {
   readonly type: 'let';
   readonly variable: string;
   readonly value: Expression;
+  /** Whether the value is a volatile typed call that returns a promise, such as `nextval`. */
+  readonly awaits?: boolean;
 }
 
 /** The array of a subquery's results. */
@@ -372,6 +382,8 @@ export interface ModifyOptions {
   readonly versionAttribute: string | undefined;
   /** The number of documents per transaction, if the query commits in batches. */
   readonly commitEvery: number | undefined;
+  /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.beginStatement`. */
+  readonly isStatement?: boolean;
 }
 
 export interface UpsertNode extends NodeBase {
@@ -380,7 +392,7 @@ export interface UpsertNode extends NodeBase {
   /** Finds the matching documents. Only the first one is used. */
   readonly search: Pipeline;
   readonly insert: Expression;
-  /** Computes the update for the matched document, which it sees as `old`. */
+  /** Computes the update for the matched document, which it sees as `old`. If it returns nothing, the row is dropped. */
   readonly modify: Pipeline;
   readonly modifyKind: 'update' | 'replace';
   readonly options: ModifyOptions;

@@ -51,6 +51,7 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
     case 'subquery':
       return { ...node, when: maybe(node.when) };
     case 'materialize':
+    case 'join':
     // A gather node is created by the last optimizer rule, so it is never rewritten.
     case 'gather':
       return node;
@@ -92,6 +93,20 @@ export function mapExpressions(node: PlanNode, change: Change): PlanNode {
       return { ...node, key: maybe(node.key), document: maybe(node.document) };
     case 'upsert':
       return { ...node, insert: change(node.insert) };
+    case 'derived':
+      return {
+        ...node,
+        keys: node.keys?.map(({ inner, outer }) => ({
+          inner: change(inner),
+          outer: change(outer),
+        })),
+        recursion: node.recursion && { ...node.recursion, key: maybe(node.recursion.key) },
+      };
+    case 'function-scan':
+      // The calls themselves must stay, even if their arguments are constant.
+      return { ...node, calls: node.calls.map((call) => mapOperands(call, change)) };
+    case 'analytic':
+      return { ...node, inputs: node.inputs.map(change) };
   }
 }
 
@@ -158,7 +173,10 @@ function mapRange(range: IndexRangePlan, change: Change): IndexRangePlan {
 export function mapPipeline(pipeline: Pipeline, change: Change): Pipeline {
   return pipeline.map((node) => {
     const mapped = mapExpressions(node, change);
-    if (mapped.type === 'subquery') return { ...mapped, body: mapPipeline(mapped.body, change) };
+    if (mapped.type === 'subquery' || mapped.type === 'join')
+      return { ...mapped, body: mapPipeline(mapped.body, change) };
+    if (mapped.type === 'derived')
+      return { ...mapped, bodies: mapped.bodies.map((body) => mapPipeline(body, change)) };
     if (mapped.type !== 'upsert') return mapped;
     const { search, modify } = mapped;
     return {

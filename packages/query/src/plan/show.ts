@@ -1,9 +1,25 @@
 import { printExpression } from '@themisdb/aql';
+import { mapOperands } from '../expression/map-node.ts';
+import { routineOf, typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from './expression.ts';
 
 /** Prints an expression, without quoting the planner's internal names. */
 export function show(node: Expression): string {
-  return printExpression(node).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
+  return printExpression(withRoutineNames(node)).replace(/`([@#][\w.]+|[^`]+~\d+)`/g, '$1');
+}
+
+/** Shortens the id of a routine to its name. */
+export function routineName(id: string): string {
+  return /^\??call \["(.+?)\(/.exec(id)?.[1] ?? id.replace(/ \[.*/s, '');
+}
+
+/** Turns each typed call into a call of its routine. */
+function withRoutineNames(node: Expression): Expression {
+  const mapped = mapOperands(node, withRoutineNames);
+  const id = routineOf(mapped);
+  if (id === undefined || mapped.type !== 'FunctionCall') return mapped;
+  const operands = mapped.arguments.slice(mapped.name === typedCallNames.immutable ? 1 : 2);
+  return { ...mapped, name: routineName(id), arguments: operands };
 }
 
 export function sameExpression(a: Expression, b: Expression): boolean {

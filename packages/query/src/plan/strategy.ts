@@ -1,9 +1,19 @@
 import { determinesPrefix } from '@themisdb/storage';
 import { printExpression } from '@themisdb/aql';
-import type { Strategy } from '../contract/query-engine.ts';
 import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
 import { isFixed, routeOf } from './route.ts';
+
+/** How a query is distributed over the shards. */
+export type Strategy =
+  /** Reads one entity by key, or the entities of one shard key value. */
+  | 'single shard'
+  /** Reads only the shards that own the keys and shard key values that the query looks up. */
+  | 'routed'
+  /** Scans all shards and merges their rows. */
+  | 'scatter-gather'
+  /** Rows from one shard lead to reads on other shards. */
+  | 'cross-shard join';
 
 /**
  * Classifies how a plan is distributed over the shards. Returns undefined if the query reads no

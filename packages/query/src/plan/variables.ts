@@ -60,6 +60,7 @@ export function expressionsOf(node: PlanNode): readonly Expression[] {
       return node.when === undefined ? [] : [node.when];
     case 'materialize':
     case 'gather':
+    case 'join':
       return [];
     case 'count':
       return node.words.map(({ pattern }) => pattern);
@@ -89,6 +90,15 @@ export function expressionsOf(node: PlanNode): readonly Expression[] {
       return [node.key, node.document].filter((part) => part !== undefined);
     case 'upsert':
       return [node.insert];
+    case 'derived':
+      return [
+        ...(node.keys ?? []).flatMap((key) => [key.inner, key.outer]),
+        ...(node.recursion?.key === undefined ? [] : [node.recursion.key]),
+      ];
+    case 'function-scan':
+      return node.calls;
+    case 'analytic':
+      return node.inputs;
   }
 }
 
@@ -132,7 +142,9 @@ function accessExpressions(access: Access): readonly Expression[] {
 
 /** The pipelines inside a node. */
 export function nestedOf(node: PlanNode): readonly Pipeline[] {
-  if (node.type === 'subquery' || node.type === 'gather') return [node.body];
+  if (node.type === 'subquery' || node.type === 'gather' || node.type === 'join')
+    return [node.body];
+  if (node.type === 'derived') return node.bodies;
   return node.type === 'upsert' ? [node.search, node.modify] : [];
 }
 
@@ -149,7 +161,15 @@ export function definitionsOf(node: PlanNode): readonly string[] {
     case 'subquery':
     case 'lookup':
     case 'count':
+    case 'join':
+    case 'function-scan':
       return [node.variable];
+    case 'derived':
+      return node.recursion === undefined
+        ? [node.variable]
+        : [node.variable, node.recursion.working];
+    case 'analytic':
+      return node.functions.map(({ variable }) => variable);
     case 'traversal':
     case 'path-search': {
       const prune = node.type === 'traversal' ? node.prune?.variable : undefined;
@@ -208,4 +228,9 @@ export function variablesOfPipeline(pipeline: Pipeline): ReadonlySet<string> {
     for (const name of definitionsOf(node)) made.add(name);
   }
   return found;
+}
+
+/** Whether a node reads nothing from its input rows except parameters. */
+export function isUncorrelated(node: PlanNode): boolean {
+  return [...variablesOfNode(node)].every((name) => name.startsWith('@'));
 }

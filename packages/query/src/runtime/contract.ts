@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { ErrorCode } from '@themisdb/protocol';
 import type { Expression } from '@themisdb/aql';
+import type { SqlContext } from '@themisdb/sql';
 import type { KeyTable } from './key-table.ts';
 import type { QueryLocalCache } from './query-local-cache.ts';
 import type { ReplayLog } from './steps.ts';
@@ -47,6 +48,8 @@ export interface EvaluationContext {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
+  /** Set while an SQL statement runs on the node of its session. */
+  readonly session?: SqlContext | undefined;
 }
 
 /** An array and the register values that it was computed from. */

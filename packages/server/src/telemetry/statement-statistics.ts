@@ -10,6 +10,7 @@ import {
 import { allNamespaces, systemNamespace } from '@themisdb/database';
 import type { QueryAdvice, SlowQueryBody } from '@themisdb/protocol';
 import type { FinishedQuery } from '@themisdb/query';
+import { normalizeSql } from '@themisdb/sql';
 import { z } from 'zod';
 import {
   bucketOf,
@@ -93,8 +94,10 @@ export class StatementStatistics {
     // After NOT_LEADER the request is forwarded, and counted by the node that runs it.
     if (errorCode === 'NOT_LEADER' || request.namespace === systemNamespace) return;
     let statement = this.#normalized.get(ast);
-    if (statement === undefined)
-      this.#normalized.set(ast, (statement = normalizeStatement(request.text)));
+    if (statement === undefined) {
+      statement = (request.sql === undefined ? normalizeStatement : normalizeSql)(request.text);
+      this.#normalized.set(ast, statement);
+    }
     const entry =
       this.#entries.get(request.namespace)?.get(statement) ??
       this.#add(emptyTotals(request.namespace, statement));

@@ -35,6 +35,7 @@ export function encodeEntry({
   if (info.encryption) stored['encryption'] = plain(info.encryption);
   if (info.shardKey !== undefined) stored['shardKey'] = info.shardKey;
   if (info.disjoint === true) stored['disjoint'] = true;
+  if (info.sql) stored['sql'] = plain(info.sql);
   if (info.colocatedIn !== undefined) stored['colocated'] = true;
   return sealValue(objectFrom(stored));
 }
@@ -61,6 +62,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     foreignKeys: stored['foreignKeys'] as unknown as readonly ForeignKeySpec[] | undefined,
     retention: stored['retention'] as string | undefined,
     encryption: stored['encryption'] as unknown as EncryptionSpec | undefined,
+    sql: stored['sql'] as unknown as CollectionInfo['sql'],
     indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
       indexFromValue(id, each, { ...placement, columns }),
     ),

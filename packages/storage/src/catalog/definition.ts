@@ -2,9 +2,11 @@ import { equalValues, objectFrom } from '@themisdb/base';
 import {
   collectionUuidNamespace,
   isModel,
+  isName,
   models,
   mustName,
   themisError,
+  uuidV5,
 } from '@themisdb/protocol';
 import type {
   CollectionInfo,
@@ -15,9 +17,11 @@ import type {
 } from '../contract/catalog.ts';
 import type { IdSource } from '../contract/id-source.ts';
 import type { IndexDefinition } from '../contract/index-kind.ts';
+import type { SqlIndex } from '../contract/sql-definition.ts';
 import { parseAttributePath } from './attribute-path.ts';
 import { indexInfo, type IndexedCollection } from './index-info.ts';
 import type { IndexKinds } from './index-kinds.ts';
+import { columnPairsOf, fieldOfColumn } from './keys.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
@@ -52,6 +56,7 @@ export async function defineCollection(
     encryption: spec.encryption,
     shardKey: spec.shardKey,
     disjoint: spec.disjoint === true ? true : undefined,
+    sql: spec.sql,
     colocatedIn,
     indexes: indexes.map((index, i) => ({
       ...defineIndex(
@@ -81,7 +86,7 @@ export function checkColumns(
 
 /** Returns the indexes that a declaration implies. */
 export function indexesOfCollection(
-  spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector' | 'shardKey'>,
+  spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector' | 'shardKey' | 'sql'>,
 ): IndexSpec[] {
   const edge = spec.type === 'edge' ? [edgeIndex('_from', '_to'), edgeIndex('_to', '_from')] : [];
   const vector = spec.vector === undefined ? [] : [vectorIndexOf(spec.vector)];
@@ -119,11 +124,11 @@ function edgeIndex(end: string, otherEnd: string): IndexSpec {
 }
 
 /**
- * Returns the indexes for unique columns, and for foreign keys, which are looked up when a referenced
- * row is removed.
+ * Returns the indexes for unique columns, for those that SQL has declared, and for foreign keys, which are looked
+ * up when a referenced row is removed.
  */
 export function columnIndexes(
-  spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey'>,
+  spec: Pick<CollectionSpec, 'columns' | 'foreignKeys' | 'shardKey' | 'sql'>,
 ): IndexSpec[] {
   const unique = (spec.columns ?? [])
     .filter((column) => column.unique && column.name !== '_key')
@@ -134,12 +139,29 @@ export function columnIndexes(
       unique: true,
       sparse: true,
     }));
-  const foreign = (spec.foreignKeys ?? []).map(({ column, includesShardKey }): IndexSpec => {
-    const fields = includesShardKey === true ? [spec.shardKey!, column] : [column];
+  const foreign = (spec.foreignKeys ?? []).map((key): IndexSpec => {
+    const columns = columnPairsOf(key).map(({ column }) => fieldOfColumn(column));
+    const fields = key.includesShardKey === true ? [spec.shardKey!, ...columns] : columns;
     return { name: indexName('foreign', fields.join('_')), type: 'persistent', fields };
   });
-  const names = new Set<string>();
-  return [...unique, ...foreign].filter(({ name }) => !names.has(name!) && names.add(name!));
+  const declared = (spec.sql?.indexes ?? []).map(indexOfSql);
+  const seen = new Set<string>();
+  return [...unique, ...declared, ...foreign].filter(({ name, fields, unique, sparse, global }) => {
+    const definition = JSON.stringify([fields, unique, sparse, global]);
+    return !seen.has(name!) && !seen.has(definition) && seen.add(name!).add(definition);
+  });
+}
+
+/** Returns the index that implements one declared in SQL. */
+export function indexOfSql(index: SqlIndex): IndexSpec {
+  const { name, fields, isEnforcing, isGlobal, nullsNotDistinct } = index;
+  return {
+    name: isName(name) ? name : indexName('sql', uuidV5(new Uint8Array(16), name)),
+    type: 'persistent',
+    fields,
+    ...(isEnforcing && { unique: true, ...(nullsNotDistinct !== true && { sparse: true }) }),
+    ...(isGlobal === true && !isEnforcing && { global: true }),
+  };
 }
 
 /** Validates the declaration of an index and fills in the defaults. @throws INVALID_INDEX */

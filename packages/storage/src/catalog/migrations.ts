@@ -31,6 +31,7 @@ import type { IdSource } from '../contract/id-source.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
 import { checkIndexCount, defineCollection, defineIndex, isSameIndex } from './definition.ts';
 import type { IndexKinds } from './index-kinds.ts';
+import { columnPairsOf } from './keys.ts';
 import { dependency, mustHaveTargets, referencesTo } from './references.ts';
 import { catalogAfter, entriesOfStep, type SchemaStep } from './schema-step.ts';
 import { afterChange, afterInternalStep, publicVersionOf } from './schema-version.ts';
@@ -164,13 +165,14 @@ export class Migrations {
       spec.name === collection.name,
       'the ids of entities depend on the name of their collection',
     );
-    const { schema, columns, foreignKeys, retention } = spec;
+    const { schema, columns, foreignKeys, retention, sql } = spec;
     return {
       ...collection,
       schema,
       columns,
       foreignKeys,
       retention,
+      sql,
       indexes: await this.#indexesOf({ ...collection, columns }, indexes),
     };
   }
@@ -190,7 +192,13 @@ export class Migrations {
           { id: await ids.take('index', 1), collectionId: collection.id },
           collection,
         );
-      if (indexes.some(({ name }) => name === index.name))
+      // A migration by SQL finds indexes by their fields. It can have renamed one, and reused the old name.
+      const isTaken = indexes.some(({ name }) => name === index.name);
+      if (isTaken && collection.sql !== undefined) {
+        indexes.push({ ...index, name: `idx_${index.id}` });
+        continue;
+      }
+      if (isTaken)
         throw themisError('INDEX_EXISTS', {
           message: `collection "${collection.name}" has an index "${index.name}" with another definition; drop it first`,
         });
@@ -221,8 +229,10 @@ export class Migrations {
         related.set(parent.id, this.#next(parent, { state: undefined }, afterChange));
     for (const reference of rewrites ? referencesTo(catalog, old) : []) {
       const { from, key } = reference;
-      const { column = '_key' } = key.references;
-      if (changedColumns.has(column))
+      const column = columnPairsOf(key)
+        .map(({ references }) => references)
+        .find((name) => changedColumns.has(name));
+      if (column !== undefined)
         throw dependency(reference, `depends on the values of the column ${old.name}.${column}`);
       const foreignKeys = from.foreignKeys!.map((each) =>
         withRenamedTarget(each, old.name, target.name, keptColumns),
@@ -302,8 +312,9 @@ export function isKnownToHold(
   const isKnown = old.foreignKeys?.some((each) => JSON.stringify(each) === JSON.stringify(key));
   return (
     isKnown === true &&
-    keptColumns.get(key.column) === key.column &&
-    !changedColumns.has(key.column)
+    columnPairsOf(key).every(
+      ({ column }) => keptColumns.get(column) === column && !changedColumns.has(column),
+    )
   );
 }
 
@@ -322,6 +333,12 @@ export function withRenamedTarget(
       collection: to,
       ...(column !== undefined && { column: keptColumns.get(column) ?? column }),
     },
+    ...(key.moreColumns && {
+      moreColumns: key.moreColumns.map((pair) => ({
+        ...pair,
+        references: keptColumns.get(pair.references) ?? pair.references,
+      })),
+    }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo, ForeignKeySpec } from '../contract/catalog.ts';
-import { isPersistent } from './persistent-index.ts';
+import { columnPairsOf, isUniqueOn } from './keys.ts';
 
 /** A foreign key and the collection that declares it. */
 export interface Reference {
@@ -27,14 +27,8 @@ export function hasTarget(catalog: Catalog, { from, key }: Reference): boolean {
   const to = catalog.find(from.namespace, collection);
   if (to === undefined || column === '_key') return to !== undefined;
   const scope = key.includesShardKey === true ? to.shardKey : undefined;
-  return to.indexes.some(
-    (index) =>
-      index.state === 'ready' &&
-      index.unique &&
-      isPersistent(index) &&
-      index.fields.includes(column) &&
-      index.fields.every((field) => field === column || field === scope),
-  );
+  const columns = columnPairsOf(key).map(({ references }) => references);
+  return isUniqueOn(to, columns, scope);
 }
 
 /** @throws FOREIGN_KEY_VIOLATION if a foreign key of the namespace lacks its target. */

@@ -21,6 +21,7 @@ import {
   columnIndexes,
   defineCollection,
   defineIndex,
+  indexOfSql,
   isSameIndex,
 } from './definition.ts';
 import { defineGraph, isSameGraph } from './graphs.ts';
@@ -312,6 +313,13 @@ export class SchemaChanges {
       index.collectionId,
       (entry) => {
         mustHave(entry, index);
+        const declared = entry.info.sql?.indexes?.find((each) =>
+          isSameIndex(this.#deps.indexKinds, index, indexOfSql(each)),
+        );
+        if (declared !== undefined)
+          throw themisError('INVALID_INDEX', {
+            message: `index "${index.name}" was declared in SQL as "${declared.name}"; drop it with DROP INDEX or ALTER TABLE … DROP CONSTRAINT`,
+          });
         const implied = columnIndexes(entry.info).find(
           (spec) => spec.unique && isSameIndex(this.#deps.indexKinds, index, spec),
         );

@@ -1,6 +1,7 @@
 import type { columnTypeNames, EncryptionBody, Model, Uuid } from '@themisdb/protocol';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { IndexDefinition } from './index-kind.ts';
+import type { SqlColumn, SqlDefinition } from './sql-definition.ts';
 
 /** The declaration of a collection. */
 export interface CollectionSpec {
@@ -32,6 +33,8 @@ export interface CollectionSpec {
    * always must.
    */
   readonly disjoint?: boolean | undefined;
+  /** Set if the collection is a table, view or sequence that SQL has defined or altered. */
+  readonly sql?: SqlDefinition | undefined;
 }
 
 export interface EncryptionSpec extends EncryptionBody {
@@ -59,7 +62,7 @@ export interface Keyring {
 /** The properties of a collection that can be altered. */
 export type AlterableSpec = Pick<
   CollectionSpec,
-  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption'
+  'schema' | 'columns' | 'foreignKeys' | 'retention' | 'encryption' | 'sql'
 >;
 
 /** A change of a collection's definition that may depend on its rows. See `Migrations`. */
@@ -121,7 +124,10 @@ export interface ColumnSpec {
   readonly defaultExpression?: string | undefined;
   /** An AQL expression that computes the value from other columns at every write. */
   readonly generated?: string | undefined;
+  readonly sql?: SqlColumn | undefined;
 }
+
+export type ReferentialAction = 'restrict' | 'cascade' | 'set null' | 'set default';
 
 export interface ForeignKeySpec {
   /**
@@ -130,7 +136,12 @@ export interface ForeignKeySpec {
    */
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string | undefined };
-  readonly onDelete?: 'restrict' | 'cascade' | 'set null' | undefined;
+  /** The further columns of a composite foreign key. Only SQL declares these, `name` and `onUpdate`. */
+  readonly moreColumns?: readonly { readonly column: string; readonly references: string }[];
+  readonly name?: string | undefined;
+  /** Default `restrict`. */
+  readonly onDelete?: ReferentialAction | undefined;
+  readonly onUpdate?: ReferentialAction | undefined;
   /**
    * Whether the foreign key also requires both rows to have the same shard key value, so that it can be
    * checked on a single shard.
@@ -152,6 +163,7 @@ export interface CollectionInfo {
   readonly encryption?: EncryptionSpec | undefined;
   readonly shardKey?: string | undefined;
   readonly disjoint?: boolean | undefined;
+  readonly sql?: SqlDefinition | undefined;
   /**
    * The name of the namespace if it is co-located, and otherwise undefined; see `EntityPlacement`. The
    * value never changes.

@@ -237,6 +237,8 @@ export interface CollectionRules {
     context: {
       readonly operation: 'insert' | 'replace' | 'update';
       readonly before?: ValueObject | undefined;
+      /** Whether an SQL statement writes, whose values have their columns' types. See `Transaction.beginStatement`. */
+      readonly isStatement?: boolean | undefined;
     },
   ): ValueObject;
   /**
@@ -253,6 +255,8 @@ export interface CollectionRules {
       readonly operation: 'insert' | 'replace' | 'update' | 'remove';
       readonly before?: StoredRecord | undefined;
       readonly after?: StoredRecord | undefined;
+      /** Set at the end of an SQL statement, whose later writes may have changed the entity again. */
+      readonly isDeferred?: boolean | undefined;
     },
   ): Promise<void>;
 }

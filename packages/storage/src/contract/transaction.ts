@@ -394,6 +394,13 @@ export interface Transaction {
   /** Switches to this node's newest catalog, provided that no collection used so far has changed in it. */
   refreshCatalog(): void;
 
+  /**
+   * Begins the writes of an SQL statement to a collection. Until it ends, foreign keys and their actions are
+   * deferred, and an update may change the primary key, which moves the row to another `_key`. A write that fails
+   * can leave part of its effect, so the transaction must then be rolled back.
+   */
+  beginStatement(collection: CollectionInfo): WriteStatement;
+
   /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */
   commit(): Promise<Timestamp>;
   rollback(): void;
@@ -403,6 +410,13 @@ export interface Transaction {
    * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
    */
   chargeTo?(memory: Lease): void;
+}
+
+export interface WriteStatement {
+  /** Runs the deferred checks and actions. */
+  finish(): Promise<void>;
+  /** Must be called in any case. */
+  close(): void;
 }
 
 export interface RefusedRow {

@@ -27,6 +27,8 @@ export class TransactionState {
   reads: ReadSet | undefined;
   /** The reads of constraint checks at snapshot isolation, which the commit validates. */
   constraintReads: ReadSet | undefined;
+  /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
+  deferred: (() => Promise<void>)[] | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
   awaitedLock: number | undefined;
   /** The writes to time series points, if any. */

@@ -31,6 +31,7 @@ import type {
   TransactionOptions,
   WriteOptions,
   WriteResult,
+  WriteStatement,
 } from '../contract/transaction.ts';
 import { checkIdempotencyKeys, findIdempotencyRecord } from './commit.ts';
 import type { TransactionContext } from './context.ts';
@@ -229,6 +230,10 @@ export class StoreTransaction implements Transaction {
 
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult> {
     return this.#writer().remove(collection, uuid, options);
+  }
+
+  beginStatement(): WriteStatement {
+    return this.#writer().beginStatement();
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {

@@ -21,6 +21,7 @@ import type {
   Transaction,
   WriteOptions,
   WriteResult,
+  WriteStatement,
 } from '../contract/transaction.ts';
 import { decodeValue } from '../format/codec/decode.ts';
 import { keyText, ownerBytes, type KeyText } from '../format/keys.ts';
@@ -188,6 +189,27 @@ export class TransactionWriter {
     return drafts;
   }
 
+  /** See `Transaction.beginStatement`. */
+  beginStatement(): WriteStatement {
+    const state = this.#state;
+    state.deferred = [];
+    const finish = async (): Promise<void> => {
+      const { reads } = state;
+      state.reads ??= state.constraintReads ??= new ReadSet();
+      try {
+        // An action can write, and so defer further checks.
+        while (state.deferred!.length > 0)
+          for (const check of state.deferred!.splice(0)) {
+            await check();
+            if (state.isSliceOver()) await state.pause();
+          }
+      } finally {
+        state.reads = reads;
+      }
+    };
+    return { finish, close: () => void (state.deferred = undefined) };
+  }
+
   readonly #createSeries: CreateSeries = (collection, documents) =>
     this.insertMany(collection, documents, { isSeries: true });
 
@@ -288,12 +310,37 @@ export class TransactionWriter {
     const old = storedDocument(before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known) ?? known;
-    const prepared = (change && rules?.prepare?.(wanted, { operation, before: known })) ?? wanted;
+    const isStatement = this.#state.deferred !== undefined;
+    const prepared =
+      (change && rules?.prepare?.(wanted, { operation, before: known, isStatement })) ?? wanted;
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
+    if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
+      return this.#move({ collection, uuid, before }, prepared, rules!);
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
     return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
+  }
+
+  /** Stores a row under the `_key` of its new primary key. The rules see one update. */
+  async #move(
+    { collection, uuid, before }: Found,
+    document: ValueObject,
+    rules: CollectionRules,
+  ): Promise<WriteResult> {
+    const parts = { uuid, key: before.key, before, old: storedDocument(before) };
+    const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
+    this.#buffer(removal, await this.#readStored([removal]));
+    const insertion = await this.#draftInsert(collection, rules, document, {});
+    const { after } = this.#buffer(insertion, await this.#readStored([insertion]));
+    const result = { uuid: insertion.uuid, key: insertion.key, before, after };
+    return this.#defer(rules, 'update', result);
+  }
+
+  #defer({ afterWrite }: CollectionRules, operation: Operation, result: WriteResult): WriteResult {
+    const write = { operation, before: result.before, after: result.after, isDeferred: true };
+    if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
+    return result;
   }
 
   /** Performs the reads that a draft's index entries require, and then buffers the draft. */
@@ -364,7 +411,8 @@ export class TransactionWriter {
     given: ValueObject,
     options: DraftOptions,
   ): Awaitable<Draft> {
-    const prepared = rules?.prepare?.(given, { operation: 'insert' }) ?? given;
+    const isStatement = this.#state.deferred !== undefined;
+    const prepared = rules?.prepare?.(given, { operation: 'insert', isStatement }) ?? given;
     const { key, isMade } = keyOfNew(
       () => generateKey(this.#state, collection),
       collection,
@@ -473,6 +521,8 @@ export class TransactionWriter {
     rules: CollectionRules,
   ): Promise<WriteResult> {
     const state = this.#state;
+    if (state.deferred !== undefined)
+      return this.#defer(rules, draft.operation, this.#buffer(draft, stored));
     const mark = state.writeBuffer.mark();
     const counts = new Map(state.counts);
     const { writes, reads } = state;

@@ -1,6 +1,6 @@
 import { hasServerKeys } from '@themisdb/storage';
 import type { Expression } from '../../plan/expression.ts';
-import { isMovable } from '../../expression/movable.ts';
+import { isMovable, needsSession } from '../../expression/movable.ts';
 import type { CollectNode, GatherNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { estimateAccess, estimatePipeline } from '../cost.ts';
 import { reference } from '../../plan/build.ts';
@@ -133,9 +133,9 @@ function scansOf(nodes: Pipeline): readonly ScanNode[] {
   return nodes.filter((node) => node.type === 'scan');
 }
 
-/** Whether a node turns a single input row into a single output row. */
+/** Whether a node turns a single input row into at most one output row. */
 function givesOneRow(node: PlanNode): boolean {
-  return ['let', 'count', 'lookup', 'subquery'].includes(node.type);
+  return ['let', 'count', 'lookup', 'subquery', 'filter'].includes(node.type);
 }
 
 function canRunOnShard(scan: ScanNode): boolean {
@@ -153,7 +153,7 @@ function isForEachRow(node: PlanNode | undefined): boolean {
 }
 
 function isEachMovable(node: PlanNode): boolean {
-  return expressionsOf(node).every(isMovable);
+  return expressionsOf(node).every((each) => isMovable(each) && !needsSession(each));
 }
 
 function canBeSplit(node: CollectNode, { access }: ScanNode): boolean {

@@ -74,7 +74,7 @@ function joinOf(
 }
 
 /** Matches `inner == outer`, where one side uses only the scanned variable and the other uses outer variables. */
-function keyOf(
+export function keyOf(
   filter: Expression,
   variable: string,
 ): { inner: Expression; outer: Expression } | undefined {

@@ -6,6 +6,7 @@ import { evaluateSubqueriesOnce } from './evaluate-subqueries-once.ts';
 import { foldConstantParts } from './fold-constants.ts';
 import { fuseFilters } from './fuse-filters.ts';
 import { gatherFromShards } from './gather-from-shards.ts';
+import { hashDerived } from './hash-derived.ts';
 import { hashJoin } from './hash-join.ts';
 import { inlineLets } from './inline-lets.ts';
 import { inlineObjectAttributes } from './inline-object-attributes.ts';
@@ -15,6 +16,7 @@ import { limitIntoScan } from './limit-into-scan.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
+import { orderJoins } from './order-joins.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
@@ -43,6 +45,7 @@ export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule
     splitFilters,
     moveFiltersUp,
     replaceOrWithIn,
+    orderJoins,
     routeByShardKey,
     evaluateSubqueriesOnce,
     collectCount,
@@ -53,6 +56,7 @@ export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule
     useTimeSeries,
     useIndexes,
     hashJoin,
+    hashDerived,
     ...indexKinds.flatMap(sortRules),
     useVectorIndex,
     useIndexForSort,

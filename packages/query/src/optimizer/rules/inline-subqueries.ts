@@ -35,7 +35,7 @@ function isInlinable(subquery: SubqueryNode, pipeline: Pipeline, at: number, use
   const last = subquery.body.at(-1);
   if (subquery.modifies || subquery.when !== undefined || last?.type !== 'return' || last.distinct)
     return false;
-  if (usesOf(subquery.variable, pipeline) !== 1) return false;
+  if (subquery.once || usesOf(subquery.variable, pipeline) !== 1) return false;
   const runsOnce = pipeline.slice(0, use).every((node, i) => i === at || keepsOneRow(node));
   return runsOnce || subquery.body.every((node) => isRowByRow(node));
 }

@@ -45,6 +45,9 @@ function isCrossable(node: PlanNode): boolean {
     case 'path-search':
     case 'count':
     case 'lookup':
+    case 'derived':
+    case 'function-scan':
+    case 'join':
       return true;
     case 'let':
       return isMovable(node.value);

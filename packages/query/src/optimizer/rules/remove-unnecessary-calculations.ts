@@ -1,7 +1,7 @@
 import type { PlanNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Rule } from '../rule.ts';
-import { expressionsOf, variablesOfNode } from '../../plan/variables.ts';
+import { expressionsOf, nestedOf, variablesOfNode } from '../../plan/variables.ts';
 
 /** Dead code elimination: removes computations whose results are unused and that have no side effects. */
 export const removeUnnecessaryCalculations: Rule = {
@@ -62,5 +62,6 @@ function isPure(node: Extract<PlanNode, { type: 'subquery' }>): boolean {
 }
 
 function isPureNode(node: PlanNode): boolean {
-  return node.type === 'subquery' ? isPure(node) : expressionsOf(node).every(isMovable);
+  if (node.type === 'subquery') return isPure(node);
+  return expressionsOf(node).every(isMovable) && nestedOf(node).flat().every(isPureNode);
 }

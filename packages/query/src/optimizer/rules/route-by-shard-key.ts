@@ -55,7 +55,16 @@ function allowsFilterPushdown(node: PlanNode): boolean {
   if (node.type === 'subquery') return !node.modifies;
   if (node.type === 'let') return isMovable(node.value);
   if (node.type === 'filter') return isMovable(node.condition);
-  return ['scan', 'enumerate', 'lookup', 'traversal', 'path-search', 'count'].includes(node.type);
+  return [
+    'scan',
+    'enumerate',
+    'lookup',
+    'traversal',
+    'path-search',
+    'count',
+    'derived',
+    'join',
+  ].includes(node.type);
 }
 
 function factsOf(node: PlanNode): Fact[] {

@@ -19,6 +19,8 @@ const examples: Readonly<Record<string, string>> = {
   'split-filters': 'FOR d IN docs FILTER d.n > 1 && d.t == "a" RETURN d.n',
   'move-filters-up': 'FOR d IN docs FOR i IN 1..2 FILTER d.n == 1 RETURN [d.n, i]',
   'replace-or-with-in': 'FOR d IN docs FILTER d.t == "a" || d.t == "b" RETURN d.n',
+  'order-joins':
+    'FOR a IN docs FOR b IN docs FOR e IN docs FOR c IN docs FILTER a.n == c.n && b.n == c.n && e.n == c.n && c._key == "k3" RETURN [a.t, b.t]',
   'evaluate-subqueries-once':
     'FOR d IN docs LET s = (FOR e IN docs RETURN e.n) RETURN [d.n, SUM(s)]',
   'optimize-count': 'FOR d IN docs COLLECT WITH COUNT INTO n RETURN n',
@@ -61,7 +63,9 @@ const documents = Array.from({ length: 12 }, (_, n) => ({
 
 describe('every rule', () => {
   test('has an example', () => {
-    expect(Object.keys(examples).sort()).toEqual(rules.map((rule) => rule.name).sort());
+    // Only SQL has derived tables. Its plans are tested in the package `database`.
+    const names = [...Object.keys(examples), 'hash-derived-tables'];
+    expect(names.sort()).toEqual(rules.map((rule) => rule.name).sort());
   });
 
   test.each(Object.entries(examples))(

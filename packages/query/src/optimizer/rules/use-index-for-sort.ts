@@ -1,5 +1,6 @@
 import { isPersistent, type IndexInfo } from '@themisdb/storage';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
+import { isNotNull } from '../choose-access.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess, selectivityOf } from '../cost.ts';
 import { indexedAttributes, plannedPaths } from '../indexed-expressions.ts';
@@ -38,6 +39,8 @@ export const useIndexForSort: Rule = {
 };
 
 const loops: readonly PlanNode['type'][] = [
+  'derived',
+  'function-scan',
   'scan',
   'enumerate',
   'analysis',
@@ -51,6 +54,9 @@ function keepsOrder(node: PlanNode): boolean {
 }
 
 const orderKeepers: readonly PlanNode['type'][] = [
+  'derived',
+  'function-scan',
+  'join',
   'scan',
   'enumerate',
   'analysis',
@@ -83,7 +89,7 @@ function orderedAccess(
   }
   if (scan.access.type !== 'full' || scan.hint?.disable === true) return undefined;
   const index = scan.collection.indexes.find(
-    (each) => isWholeIndex(each) && isOrdered(whole(each), steps),
+    (each) => isWholeIndex(scan, each) && isOrdered(whole(each), steps),
   );
   if (index === undefined) return undefined;
   const access: IndexAccess = {
@@ -97,9 +103,10 @@ function orderedAccess(
 }
 
 /** Whether the index has exactly one entry for every entity. */
-function isWholeIndex(index: IndexInfo): boolean {
+function isWholeIndex({ collection }: ScanNode, index: IndexInfo): boolean {
   const expands = index.paths.some((path) => path.expandAfter !== undefined);
-  return isPersistent(index) && index.state === 'ready' && !index.sparse && !expands;
+  const omits = index.sparse && !index.paths.every((path) => isNotNull(collection, path));
+  return isPersistent(index) && index.state === 'ready' && !omits && !expands;
 }
 
 function whole(index: IndexInfo): IndexRangePlan {

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { hideLiterals } from '@themisdb/aql';
 import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import { normalizeSql } from '@themisdb/sql';
 import { hasServerKeys } from '@themisdb/storage';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -257,7 +258,7 @@ function listQueries(ctx: RequestContext): HttpResponse {
     queries: own.map((query) => ({
       id: query.id,
       namespace: query.namespace,
-      query: isSecret ? hideLiterals(query.text) : query.text,
+      query: isSecret ? (query.isSql ? normalizeSql : hideLiterals)(query.text) : query.text,
       started: new Date(query.startedMs).toISOString(),
       runtime_ms: query.runtimeMs,
       memory_bytes: query.memoryBytes,

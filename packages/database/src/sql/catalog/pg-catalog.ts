@@ -1,0 +1,503 @@
+// The rows of the tables in `pg_catalog`. A table that is not listed here is empty.
+
+import { crc32c, utf8Encode, type Value } from '@themisdb/base';
+import { allTypes, builtInRoutines, typeByName, types, type SqlType } from '@themisdb/sql';
+import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themisdb/storage';
+import {
+  defaultText,
+  indexDefinition,
+  ownerOid,
+  schemaOids,
+  type Relation,
+  type Relations,
+} from './relations.ts';
+import { asInteger } from './sequences.ts';
+import { namedRoutines, type SessionCatalog } from './session-catalog.ts';
+import { systemTables } from './system-tables.ts';
+
+/** A row by column name. A column that is left out gets the neutral value of its type. */
+export type SystemRow = Readonly<Record<string, Value | undefined>>;
+export type RowSource = (catalog: SessionCatalog) => readonly SystemRow[];
+
+const methodOids: Readonly<Record<string, number>> = {
+  heap: 2,
+  btree: 403,
+  hash: 405,
+  gist: 783,
+  gin: 2742,
+  hnsw: 9100,
+};
+const classOids = { pg_class: 1259, pg_constraint: 2606 };
+const tablespaceOid = 1663;
+const firstOperatorClassOid = 1_000_000_000;
+const actionCodes: Readonly<Record<ReferentialAction, string>> = {
+  restrict: 'r',
+  cascade: 'c',
+  'set null': 'n',
+  'set default': 'd',
+};
+
+function collationOf(type: SqlType): number {
+  const base = type.element ?? type;
+  return base === types.name
+    ? 950
+    : [types.text, types.varchar, types.bpchar].includes(base)
+      ? 100
+      : 0;
+}
+
+function layoutOf({ length }: SqlType): { byValue: boolean; align: string; storage: string } {
+  const byValue = [1, 2, 4, 8].includes(length);
+  return {
+    byValue,
+    align: length === 8 ? 'd' : length === 2 ? 's' : length === 1 ? 'c' : 'i',
+    storage: length === -1 ? 'x' : 'p',
+  };
+}
+
+function attribute(
+  attrelid: number,
+  position: number,
+  attname: string,
+  type: SqlType,
+  more?: SystemRow,
+): SystemRow {
+  const { byValue, align, storage } = layoutOf(type);
+  return {
+    attrelid,
+    attname,
+    atttypid: type.oid,
+    attlen: type.length,
+    attnum: position + 1,
+    attndims: Number(type.category === 'A'),
+    attstattarget: -1,
+    attcacheoff: -1,
+    atttypmod: -1,
+    attbyval: byValue,
+    attalign: align,
+    attstorage: storage,
+    attislocal: true,
+    attcollation: collationOf(type),
+    ...more,
+  };
+}
+
+function numberOf({ columns }: Relation, name: string | undefined): number {
+  return columns.findIndex((column) => column.name === name) + 1;
+}
+
+function keyTypes(table: Relation, keys: Relation['indexes'][number]['keys']): SqlType[] {
+  return keys.map(({ column }) => table.columns[numberOf(table, column) - 1]?.type ?? types.text);
+}
+
+function sequencesIn({ all }: Relations): (Relation & { readonly sequence: SqlSequence })[] {
+  return all.flatMap((each) =>
+    each.collection.sql?.sequence ? [{ ...each, sequence: each.collection.sql.sequence }] : [],
+  );
+}
+
+function integer(text: string): Value {
+  return asInteger(BigInt(text));
+}
+
+export function databaseOid(name: string): number {
+  return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
+}
+
+function classRows({ relations, session }: SessionCatalog): SystemRow[] {
+  const common = {
+    relowner: ownerOid,
+    relpersistence: 'p',
+    relispopulated: true,
+    relreplident: 'n',
+    reltuples: -1,
+  };
+  const own = { ...common, relnamespace: schemaOids.public };
+  return [
+    ...[...systemTables().values()].map(({ oid, name, schema, isView, columns }) => ({
+      ...common,
+      oid,
+      relname: name,
+      relnamespace: schemaOids[schema as keyof typeof schemaOids],
+      relkind: isView ? 'v' : 'r',
+      relnatts: columns.length,
+    })),
+    ...relations.all.flatMap(({ oid, name, kind, collection, columns, indexes, constraints }) => [
+      {
+        ...own,
+        oid,
+        relname: name,
+        relkind: kind,
+        relnatts: columns.length,
+        relhasindex: indexes.length > 0,
+        relhasrules: kind === 'v',
+        relchecks: constraints.filter((each) => each.kind === 'c').length,
+        // psql looks for foreign keys only in tables with triggers, by which PostgreSQL implements them.
+        relhastriggers: relations.all.some((other) =>
+          other.collection.foreignKeys?.some(
+            (key) => other.oid === oid || key.references.collection === collection.name,
+          ),
+        ),
+        reloptions: collection.shardKey === undefined ? null : [`shard_key=${collection.shardKey}`],
+        ...(kind === 'r' && {
+          relam: methodOids['heap'],
+          relreplident: 'd',
+          reltuples: Math.fround(session.database.store.approximateCount(collection)),
+        }),
+      },
+      ...indexes.map((index) => ({
+        ...own,
+        oid: index.oid,
+        relname: index.name,
+        relkind: 'i',
+        relam: methodOids[index.method],
+        relnatts: index.keys.length,
+      })),
+    ]),
+  ];
+}
+
+function attributeRows({ relations }: SessionCatalog): SystemRow[] {
+  return [
+    ...[...systemTables().values()].flatMap(({ oid, columns }) =>
+      columns.map(({ name, type }, i) => attribute(oid, i, name, type)),
+    ),
+    ...relations.all.flatMap((table) => [
+      ...table.columns.map((column, i) => {
+        const { name, type, typmod, isNotNull, spec } = column;
+        return attribute(table.oid, i, name, type, {
+          atttypmod: typmod,
+          attnotnull: isNotNull,
+          atthasdef: defaultText(column) !== undefined,
+          attidentity: { always: 'a', 'by default': 'd', none: '' }[spec?.sql?.identity ?? 'none'],
+          attgenerated: spec?.generated === undefined ? '' : 's',
+        });
+      }),
+      ...table.indexes.flatMap(({ oid, keys }) =>
+        keyTypes(table, keys).map((type, i) => attribute(oid, i, keys[i]!.column ?? 'expr', type)),
+      ),
+    ]),
+  ];
+}
+
+function constraintRows({ relations }: SessionCatalog): SystemRow[] {
+  return relations.all.flatMap((table) =>
+    table.constraints.map(({ oid, name, kind, columns, index, check, foreignKey: key }) => {
+      const target = key && relations.ofCollection(key.references.collection)!;
+      const referenced = key && columnPairsOf(key).map(({ references }) => references);
+      const unique = target?.indexes.find(
+        ({ isUnique, keys }) =>
+          isUnique &&
+          keys.length === columns.length &&
+          keys.every(({ column }) => referenced!.includes(column!)),
+      );
+      const code = (action: ReferentialAction | undefined): string =>
+        key === undefined ? ' ' : action === undefined ? 'a' : actionCodes[action];
+      return {
+        oid,
+        conname: name,
+        connamespace: schemaOids.public,
+        contype: kind,
+        convalidated: true,
+        conislocal: true,
+        connoinherit: kind !== 'c',
+        conrelid: table.oid,
+        conindid: (index ?? unique)?.oid,
+        conkey: columns.map((column) => numberOf(table, column)),
+        conbin: check,
+        confrelid: target?.oid,
+        confkey: referenced?.map((column) => numberOf(target!, column)),
+        confupdtype: code(key?.onUpdate),
+        confdeltype: code(key?.onDelete),
+        confmatchtype: key === undefined ? ' ' : 's',
+      };
+    }),
+  );
+}
+
+export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
+  pg_class: classRows,
+  pg_attribute: attributeRows,
+  pg_constraint: constraintRows,
+  pg_namespace: () =>
+    Object.entries(schemaOids).map(([nspname, oid]) => ({ oid, nspname, nspowner: ownerOid })),
+  pg_attrdef: ({ relations }) =>
+    relations.all.flatMap(({ oid, columns }) =>
+      columns
+        .map((column, i) => ({
+          oid: oid + i,
+          adrelid: oid,
+          adnum: i + 1,
+          adbin: defaultText(column),
+        }))
+        .filter(({ adbin }) => adbin !== undefined),
+    ),
+  pg_index: ({ relations }) =>
+    relations.all.flatMap((table) =>
+      table.indexes.map(
+        ({ oid, keys, isUnique, nullsNotDistinct, constraint, predicate, stored }) => ({
+          indexrelid: oid,
+          indrelid: table.oid,
+          indnatts: keys.length,
+          indnkeyatts: keys.length,
+          indisunique: isUnique,
+          indnullsnotdistinct: nullsNotDistinct,
+          indisprimary: constraint === 'primary',
+          indimmediate: true,
+          indisvalid: stored?.state !== 'building',
+          indisready: true,
+          indislive: true,
+          indkey: keys.map(({ column }) => numberOf(table, column)),
+          indcollation: keyTypes(table, keys).map(collationOf),
+          indclass: keyTypes(table, keys).map((type) => firstOperatorClassOid + type.oid),
+          indoption: keys.map(
+            ({ isDescending = false, nullsFirst = isDescending }) =>
+              Number(isDescending) + 2 * Number(nullsFirst),
+          ),
+          indexprs:
+            keys
+              .filter(({ column }) => column === undefined)
+              .map(({ text }) => text)
+              .join(', ') || null,
+          indpred: predicate,
+        }),
+      ),
+    ),
+  pg_type: () =>
+    allTypes.map((type) => {
+      const { byValue, align, storage } = layoutOf(type);
+      const [typinput, typreceive, typsubscript] =
+        type.element?.array === type ? namedRoutines.keys() : [];
+      return {
+        oid: type.oid,
+        typname: type.name,
+        typnamespace: schemaOids.pg_catalog,
+        typowner: ownerOid,
+        typlen: type.length,
+        typbyval: byValue,
+        typtype: 'PX'.includes(type.category) ? 'p' : 'b',
+        typcategory: type.category,
+        typispreferred: type.isPreferred,
+        typisdefined: true,
+        typdelim: ',',
+        typelem: type.element?.oid,
+        typarray: type.array?.oid,
+        typinput,
+        typreceive,
+        typsubscript,
+        typalign: align,
+        typstorage: storage,
+        typtypmod: -1,
+        typcollation: collationOf(type),
+      };
+    }),
+  pg_depend: ({ relations }) =>
+    sequencesIn(relations).flatMap(({ oid, name }) => {
+      const owner = relations.ownerOf(name);
+      if (owner === undefined) return [];
+      const { table, column } = owner;
+      const deptype = column.spec!.sql!.identity === undefined ? 'a' : 'i';
+      return {
+        classid: classOids.pg_class,
+        objid: oid,
+        refclassid: classOids.pg_class,
+        refobjid: table.oid,
+        refobjsubid: numberOf(table, column.name),
+        deptype,
+      };
+    }),
+  pg_description: ({ relations }) =>
+    relations.all.flatMap(({ oid, collection, columns }) =>
+      [collection.sql?.comment, ...columns.map(({ spec }) => spec?.sql?.comment)]
+        .map((description, objsubid) => ({
+          objoid: oid,
+          classoid: classOids.pg_class,
+          objsubid,
+          description,
+        }))
+        .filter(({ description }) => description !== undefined),
+    ),
+  pg_sequence: ({ relations }) =>
+    sequencesIn(relations).map(
+      ({ oid, sequence: { type, start, increment, min, max, cycles } }) => ({
+        seqrelid: oid,
+        seqtypid: typeByName(type)!.oid,
+        seqstart: integer(start),
+        seqincrement: integer(increment),
+        seqmax: integer(max),
+        seqmin: integer(min),
+        seqcache: 1,
+        seqcycle: cycles,
+      }),
+    ),
+  pg_sequences: ({ relations, userName }) =>
+    sequencesIn(relations).map(
+      ({ name, sequence: { type, start, increment, min, max, cycles } }) => ({
+        schemaname: 'public',
+        sequencename: name,
+        sequenceowner: userName,
+        data_type: typeByName(type)!.oid,
+        start_value: integer(start),
+        min_value: integer(min),
+        max_value: integer(max),
+        increment_by: integer(increment),
+        cycle: cycles,
+        cache_size: 1,
+      }),
+    ),
+  pg_am: () =>
+    Object.entries(methodOids).map(([amname, oid]) => ({
+      oid,
+      amname,
+      amtype: amname === 'heap' ? 't' : 'i',
+    })),
+  pg_opclass: () =>
+    allTypes
+      .filter(({ isComparable }) => isComparable)
+      .map(({ oid, name }) => ({
+        oid: firstOperatorClassOid + oid,
+        opcmethod: methodOids['btree'],
+        opcname: `${name}_ops`,
+        opcnamespace: schemaOids.pg_catalog,
+        opcowner: ownerOid,
+        opcintype: oid,
+        opcdefault: true,
+      })),
+  pg_collation: () =>
+    (
+      [
+        [100, 'default'],
+        [950, 'C'],
+        [951, 'POSIX'],
+      ] as const
+    ).map(([oid, collname]) => ({
+      oid,
+      collname,
+      collnamespace: schemaOids.pg_catalog,
+      collowner: ownerOid,
+      collprovider: oid === 100 ? 'd' : 'c',
+      collisdeterministic: true,
+      collencoding: -1,
+    })),
+  pg_tablespace: () => [{ oid: tablespaceOid, spcname: 'pg_default', spcowner: ownerOid }],
+  pg_database({ session }) {
+    const { database, caller, namespace: own } = session;
+    const maySee = (namespace: string): boolean =>
+      !namespace.startsWith('_') &&
+      database.isAllowed(caller.principal, { permission: 'collection:read', namespace });
+    return [...new Set([own, ...database.store.catalog().namespaces().filter(maySee)])].map(
+      (datname) => ({
+        oid: databaseOid(datname),
+        datname,
+        datdba: ownerOid,
+        encoding: 6,
+        datlocprovider: 'c',
+        datallowconn: true,
+        datconnlimit: -1,
+        dattablespace: tablespaceOid,
+        datcollate: 'C',
+        datctype: 'C',
+      }),
+    );
+  },
+  pg_roles: ({ userName }) => [
+    {
+      oid: ownerOid,
+      rolname: userName,
+      rolsuper: false,
+      rolinherit: true,
+      rolcreaterole: false,
+      rolcreatedb: false,
+      rolcanlogin: true,
+      rolreplication: false,
+      rolconnlimit: -1,
+      rolpassword: '********',
+      rolbypassrls: false,
+    },
+  ],
+  pg_user: ({ userName }) => [
+    {
+      usename: userName,
+      usesysid: ownerOid,
+      usecreatedb: false,
+      usesuper: false,
+      userepl: false,
+      usebypassrls: false,
+      passwd: '********',
+    },
+  ],
+  pg_proc: () =>
+    [...builtInRoutines()]
+      .filter(({ name }) => /^\w/.test(name))
+      .map(({ name, kind, parameters, result, isStrict, volatility }, i) => {
+        const oidOf = (type: typeof result): number =>
+          (typeof type === 'string' ? types.unknown : type).oid;
+        return {
+          oid: 7000 + i,
+          proname: name,
+          pronamespace: schemaOids.pg_catalog,
+          proowner: ownerOid,
+          prolang: 12,
+          prokind: kind === 'aggregate' ? 'a' : 'f',
+          proisstrict: isStrict,
+          proretset: kind === 'set',
+          provolatile: volatility[0],
+          proparallel: 's',
+          pronargs: parameters.length,
+          prorettype: oidOf(result),
+          proargtypes: parameters.map(oidOf),
+          prosrc: name,
+        };
+      }),
+  pg_settings: ({ statement }) =>
+    [...statement!.scope.settings()].map(([name, setting]) => ({
+      name,
+      setting,
+      context: 'user',
+      vartype: 'string',
+      source: 'session',
+      pending_restart: false,
+    })),
+  pg_stat_activity: ({ session: { namespace }, statement, userName }) => [
+    {
+      datid: databaseOid(namespace),
+      datname: namespace,
+      pid: statement!.scope.backendPid,
+      usesysid: ownerOid,
+      usename: userName,
+      application_name: statement!.scope.setting('application_name'),
+      state: 'active',
+      backend_type: 'client backend',
+    },
+  ],
+  pg_tables: ({ relations, userName }) =>
+    relations.all
+      .filter(({ kind }) => kind === 'r')
+      .map(({ name, indexes }) => ({
+        schemaname: 'public',
+        tablename: name,
+        tableowner: userName,
+        hasindexes: indexes.length > 0,
+        hasrules: false,
+        hastriggers: false,
+        rowsecurity: false,
+      })),
+  pg_views: ({ relations, userName }) =>
+    relations.all
+      .filter(({ kind }) => kind === 'v')
+      .map(({ name, collection }) => ({
+        schemaname: 'public',
+        viewname: name,
+        viewowner: userName,
+        definition: ` ${collection.sql!.view!.text};`,
+      })),
+  pg_indexes: ({ relations }) =>
+    relations.all.flatMap(({ name, indexes }) =>
+      indexes.map((index) => ({
+        schemaname: 'public',
+        tablename: name,
+        indexname: index.name,
+        indexdef: indexDefinition(index, true),
+      })),
+    ),
+};

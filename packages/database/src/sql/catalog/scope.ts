@@ -1,0 +1,14 @@
+import type { SqlContext } from '@themisdb/sql';
+import type { Session } from '../../session/session.ts';
+
+/** The part of an SQL session that its statements can see. One object serves all statements of a connection. */
+export interface SqlScope {
+  readonly session: Session;
+  setting(name: string): string | undefined;
+  setSetting(name: string, value: string, isLocal: boolean): void;
+  settings(): Iterable<[string, string]>;
+  readonly backendPid: number;
+  notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
+  /** Has the time zone and the start of the transaction. */
+  readonly context: SqlContext;
+}

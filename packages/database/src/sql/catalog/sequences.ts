@@ -1,0 +1,150 @@
+// Sequences. The state of each is the only entity of its collection, and is written outside the caller's transaction.
+// A process leases a block of values at a time. Blocks grow with demand, so that a quiet sequence has no gaps.
+
+import { objectFrom, Serial, type Numeric, type Value } from '@themisdb/base';
+import { sqlNameOf } from '@themisdb/models';
+import { uuidOfKey } from '@themisdb/sharding';
+import { sqlError } from '@themisdb/sql';
+import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import type { OpenDatabase } from '../../session/open-database.ts';
+
+const stateKey = 'state';
+const blockMax = 1024n;
+/** A block that is used up within this time is followed by one of twice the size. */
+const busyMs = 100;
+/** A lease is checked against `setval` in other processes this often. */
+const trustedMs = 1000;
+
+interface State {
+  /** The first value that no process has leased. */
+  readonly next: bigint;
+  /** Counts the calls of `setval`. */
+  readonly epoch: number;
+}
+
+interface Lease {
+  next: bigint;
+  left: bigint;
+  readonly size: bigint;
+  readonly epoch: number;
+  readonly takenMs: number;
+  checkedMs: number;
+}
+
+const instances = new WeakMap<OpenDatabase, Sequences>();
+
+export function sequencesOf(database: OpenDatabase): Sequences {
+  if (!instances.has(database)) instances.set(database, new Sequences(database));
+  return instances.get(database)!;
+}
+
+export function asInteger(value: bigint): Numeric {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+}
+
+class Sequences {
+  readonly #database: OpenDatabase;
+  /** By definition, so that ALTER SEQUENCE and DROP end a lease. */
+  readonly #entries = new WeakMap<object, { readonly turns: Serial; lease?: Lease | undefined }>();
+
+  constructor(database: OpenDatabase) {
+    this.#database = database;
+  }
+
+  /** @throws 2200H at the end of a sequence that does not cycle. */
+  next(sequence: CollectionInfo): Promise<Numeric> {
+    const entry = this.#entryOf(sequence);
+    const { clock } = this.#database.env;
+    return entry.turns.run(async () => {
+      let { lease } = entry;
+      if (
+        lease !== undefined &&
+        lease.left > 0n &&
+        clock.monotonicMs() - lease.checkedMs > trustedMs
+      ) {
+        const { result } = await runTransaction(this.#database.store, { readOnly: true }, (each) =>
+          read(each, sequence),
+        );
+        if (result.epoch === lease.epoch) lease.checkedMs = clock.monotonicMs();
+        else lease = undefined;
+      }
+      if (lease === undefined || lease.left === 0n) {
+        const isBusy = lease !== undefined && clock.monotonicMs() - lease.takenMs < busyMs;
+        lease = entry.lease = await this.#lease(
+          sequence,
+          isBusy ? min(2n * lease!.size, blockMax) : 1n,
+        );
+      }
+      const value = lease.next;
+      lease.next += BigInt(sequence.sql!.sequence!.increment);
+      lease.left--;
+      return asInteger(value);
+    });
+  }
+
+  /** Makes `next` the next value. */
+  set(sequence: CollectionInfo, next: bigint): Promise<void> {
+    const entry = this.#entryOf(sequence);
+    return entry.turns.run(async () => {
+      entry.lease = undefined;
+      await runTransaction(this.#database.store, {}, async (transaction) => {
+        await write(transaction, sequence, {
+          next,
+          epoch: (await read(transaction, sequence)).epoch + 1,
+        });
+      });
+    });
+  }
+
+  #entryOf({ sql }: CollectionInfo): { readonly turns: Serial; lease?: Lease | undefined } {
+    if (!this.#entries.has(sql!.sequence!))
+      this.#entries.set(sql!.sequence!, { turns: new Serial() });
+    return this.#entries.get(sql!.sequence!)!;
+  }
+
+  async #lease(sequence: CollectionInfo, wanted: bigint): Promise<Lease> {
+    const definition = sequence.sql!.sequence!;
+    const [increment, low, high] = [definition.increment, definition.min, definition.max].map(
+      BigInt,
+    ) as [bigint, bigint, bigint];
+    const [first, last] = increment > 0n ? [low, high] : [high, low];
+    const { result } = await runTransaction(this.#database.store, {}, async (transaction) => {
+      const state = await read(transaction, sequence);
+      const isOver = state.next < low || state.next > high;
+      if (isOver && !definition.cycles)
+        throw sqlError(
+          '2200H',
+          `nextval: reached ${increment > 0n ? 'maximum' : 'minimum'} value of sequence "${sqlNameOf(sequence)}" (${last})`,
+        );
+      const next = isOver ? first : state.next;
+      const size = min(wanted, (last - next) / increment + 1n);
+      await write(transaction, sequence, { next: next + size * increment, epoch: state.epoch });
+      return { next, size, epoch: state.epoch };
+    });
+    const nowMs = this.#database.env.clock.monotonicMs();
+    return { ...result, left: result.size, takenMs: nowMs, checkedMs: nowMs };
+  }
+}
+
+function min(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
+}
+
+async function read(transaction: Transaction, sequence: CollectionInfo): Promise<State> {
+  const stored: Record<string, Value> =
+    (await transaction.get(sequence, uuidOfKey(sequence, stateKey)))?.document() ?? {};
+  const { next = sequence.sql!.sequence!.start, epoch = 0 } = stored;
+  if (typeof next === 'string' && /^-?\d{1,30}$/.test(next))
+    return { next: BigInt(next), epoch: Number(epoch) };
+  throw sqlError('55000', `the state of sequence "${sqlNameOf(sequence)}" was overwritten`, {
+    hint: 'Remove the entity "state" of its collection, and call setval().',
+  });
+}
+
+async function write(
+  transaction: Transaction,
+  sequence: CollectionInfo,
+  { next, epoch }: State,
+): Promise<void> {
+  await transaction.put(sequence, objectFrom({ _key: stateKey, next: String(next), epoch }));
+}

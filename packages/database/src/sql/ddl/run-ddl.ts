@@ -1,0 +1,96 @@
+import { isName } from '@themisdb/protocol';
+import { sqlTree } from '@themisdb/query';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { embeddedCaller } from '../../access/caller.ts';
+import { everyCollection, mustBeAllowed } from '../../access/permission.ts';
+import { Collections } from '../../collections/collections.ts';
+import { Session } from '../../session/session.ts';
+import { alterTable, comment, createIndex, dropIndexes, rename } from './alter.ts';
+import { createTable, createTableAs, createView } from './create.ts';
+import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
+import { dropRelations, ignoringEmpty, relationKinds, truncate } from './drop.ts';
+import { alterSequence, createSequence } from './sequence-statements.ts';
+
+/** A schema change. `run` returns the command tag if it differs from `tag`. */
+export interface SchemaChange {
+  readonly tag: string;
+  run(ddl: Ddl): Promise<string | void>;
+}
+
+function objectWord(type: pg.ObjectType | undefined): string {
+  return type!.replace('OBJECT_', '').replaceAll('_', ' ');
+}
+
+/** Returns undefined unless the statement is a schema change that is supported. */
+export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
+  if ('CreateStmt' in tree)
+    return { tag: 'CREATE TABLE', run: (ddl) => createTable(tree.CreateStmt, ddl) };
+  if ('CreateTableAsStmt' in tree)
+    return { tag: 'CREATE TABLE AS', run: (ddl) => createTableAs(tree.CreateTableAsStmt, ddl) };
+  if ('SelectStmt' in tree && tree.SelectStmt.intoClause !== undefined) {
+    const { intoClause: into, ...select } = tree.SelectStmt;
+    return {
+      tag: 'SELECT INTO',
+      run: (ddl) => createTableAs({ query: { SelectStmt: select }, into }, ddl),
+    };
+  }
+  if ('ViewStmt' in tree)
+    return { tag: 'CREATE VIEW', run: (ddl) => createView(tree.ViewStmt, ddl) };
+  if ('IndexStmt' in tree)
+    return { tag: 'CREATE INDEX', run: (ddl) => createIndex(tree.IndexStmt, ddl) };
+  if ('CreateSeqStmt' in tree)
+    return { tag: 'CREATE SEQUENCE', run: (ddl) => createSequence(tree.CreateSeqStmt, ddl) };
+  if ('AlterSeqStmt' in tree)
+    return { tag: 'ALTER SEQUENCE', run: (ddl) => alterSequence(tree.AlterSeqStmt, ddl) };
+  if ('AlterTableStmt' in tree)
+    return {
+      tag: `ALTER ${objectWord(tree.AlterTableStmt.objtype)}`,
+      run: (ddl) => alterTable(tree.AlterTableStmt, ddl),
+    };
+  if ('RenameStmt' in tree) {
+    const word = objectWord(tree.RenameStmt.renameType).replace(/COLUMN|TABCONSTRAINT/, 'TABLE');
+    return { tag: `ALTER ${word}`, run: (ddl) => rename(tree.RenameStmt, ddl) };
+  }
+  if ('TruncateStmt' in tree)
+    return { tag: 'TRUNCATE TABLE', run: (ddl) => truncate(tree.TruncateStmt, ddl) };
+  if ('CommentStmt' in tree)
+    return { tag: 'COMMENT', run: (ddl) => comment(tree.CommentStmt, ddl) };
+  if ('CreatedbStmt' in tree)
+    return { tag: 'CREATE DATABASE', run: (ddl) => createDatabase(tree.CreatedbStmt, ddl) };
+  if ('DropdbStmt' in tree)
+    return { tag: 'DROP DATABASE', run: (ddl) => dropDatabase(tree.DropdbStmt, ddl) };
+  const drop = sqlTree.nodeAs(tree, 'DropStmt');
+  if (drop?.removeType === 'OBJECT_INDEX')
+    return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
+  if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
+  return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
+}
+
+/** Returns the collections of another namespace, if the caller may manage all of them. */
+function collectionsIn(namespace: string, { session: { database, caller } }: Ddl): Collections {
+  if (!isName(namespace) || namespace.startsWith('_'))
+    throw sqlError('42602', `invalid database name "${namespace}"`, {
+      hint: 'A name begins with a letter, and has letters, digits, _ and -.',
+    });
+  const other = embeddedCaller(namespace, caller.principal, caller.signal);
+  mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
+  return new Collections(new Session(database, other));
+}
+
+/** A namespace exists as soon as it has a collection, so there is nothing to store unless it is co-located. */
+async function createDatabase({ dbname, options }: pg.CreatedbStmt, ddl: Ddl): Promise<void> {
+  const collections = collectionsIn(dbname!, ddl);
+  const given = optionsOf(options);
+  if (collections.list().length > 0) throw sqlError('42P04', `database "${dbname}" already exists`);
+  if (!/^(template[01]|true)$/.test(given.get('template') ?? 'true'))
+    throw unsupported('a template database', 'Restore a backup under another name instead.');
+  if (!/^(utf-?8|unicode|6|true)$/i.test(given.get('encoding') ?? 'true'))
+    throw unsupported('an encoding other than UTF8', 'Leave the option out.');
+  if (isOn(given.get('colocation'))) await collections.setColocated(true);
+}
+
+async function dropDatabase({ dbname }: pg.DropdbStmt, ddl: Ddl): Promise<void> {
+  if (dbname === ddl.session.namespace)
+    throw sqlError('55006', 'cannot drop the currently open database');
+  await ignoringEmpty(collectionsIn(dbname!, ddl).dropAll());
+}

@@ -1,0 +1,87 @@
+import { sqlTree } from '@themisdb/query';
+import { sqlError, typeByName, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import type { SqlSequence } from '@themisdb/storage';
+import { sequencesOf } from '../catalog/sequences.ts';
+import { optionsOf, type Ddl } from './ddl-context.ts';
+
+/** Applies the options of CREATE SEQUENCE, or those of ALTER SEQUENCE to `before`. @throws 22023 */
+export function defineSequence(
+  nodes: readonly pg.Node[] | undefined,
+  defaultType: SqlType = types.int8,
+  before?: SqlSequence,
+): SqlSequence {
+  const options = optionsOf(nodes);
+  const invalid = (message: string): Error => sqlError('22023', message);
+  const type = typeByName(options.get('as') ?? before?.type ?? defaultType.name);
+  if (type === undefined || !/^int\d$/.test(type.name))
+    throw invalid('sequence type must be smallint, integer, or bigint');
+  const limit = 2n ** BigInt(8 * type.length - 1);
+  const number = (name: string, kept: string | undefined, otherwise: bigint): bigint => {
+    const text = options.get(name) ?? kept;
+    // NO MINVALUE and NO MAXVALUE have no value.
+    return text === undefined || text === 'true'
+      ? otherwise
+      : BigInt(types.int8.input(text, undefined as never) as number);
+  };
+  const increment = number('increment', before?.increment, 1n);
+  const kept = before?.type === type.name ? before : undefined;
+  const min = number('minvalue', kept?.min, increment > 0n ? 1n : -limit);
+  const max = number('maxvalue', kept?.max, increment > 0n ? limit - 1n : -1n);
+  const start = number('start', before?.start, increment > 0n ? min : max);
+  if (increment === 0n) throw invalid('INCREMENT must not be zero');
+  if (min < -limit || max >= limit)
+    throw invalid(
+      `MINVALUE or MAXVALUE is out of range for sequence data type ${type.displayName}`,
+    );
+  if (min >= max) throw invalid(`MINVALUE (${min}) must be less than MAXVALUE (${max})`);
+  if (start < min || start > max)
+    throw invalid(`START value (${start}) must be between MINVALUE (${min}) and MAXVALUE (${max})`);
+  const cycles = options.has('cycle') ? options.get('cycle') === 'true' : (before?.cycles ?? false);
+  return {
+    type: type.name,
+    start: String(start),
+    increment: String(increment),
+    min: String(min),
+    max: String(max),
+    cycles,
+  };
+}
+
+function refuseOwner(nodes: readonly pg.Node[] | undefined): void {
+  const owner = sqlTree.nodesAs(nodes, 'DefElem').find(({ defname }) => defname === 'owned_by');
+  if (sqlTree.itemsOf(owner?.arg).length > 1)
+    throw unsupported(
+      'OWNED BY',
+      'Declare the column as serial or as an identity column.',
+      owner!.location,
+    );
+}
+
+export async function createSequence(
+  { sequence, options, if_not_exists }: pg.CreateSeqStmt,
+  ddl: Ddl,
+): Promise<void> {
+  ddl.mustManage(sequence!.relname!);
+  refuseOwner(options);
+  if (ddl.isNew(sequence!, if_not_exists))
+    await ddl.create(sequence!.relname!, { sql: { sequence: defineSequence(options) } });
+}
+
+export async function alterSequence(
+  { sequence, options, missing_ok }: pg.AlterSeqStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const old = ddl.target(sequence!, ['sequence'], missing_ok);
+  if (old === undefined) return;
+  refuseOwner(options);
+  const definition = defineSequence(options, types.int8, old.sql!.sequence);
+  const restart = optionsOf(options).get('restart');
+  const { start } =
+    restart === undefined || restart === 'true'
+      ? definition
+      : defineSequence(undefined, types.int8, { ...definition, start: restart });
+  const changed = await ddl.collections.alter(old.name, {
+    sql: { definition: { ...old.sql, sequence: definition } },
+  });
+  if (restart !== undefined) await sequencesOf(ddl.session.database).set(changed, BigInt(start));
+}

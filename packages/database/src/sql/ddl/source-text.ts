@@ -1,0 +1,135 @@
+// The catalog stores expressions as SQL text, but the parser gives only the position at which a node begins.
+
+import { isThemisError, utf8Encode } from '@themisdb/base';
+import { parseSqlExpression, sqlTree, type SqlSchema } from '@themisdb/query';
+import {
+  quoteIdentifier,
+  sqlTokens,
+  unsupported,
+  type ParsedStatement,
+  type pg,
+  type SqlToken,
+} from '@themisdb/sql';
+
+/** An expression can end this many tokens after the start of its last node, as in `x IS NOT DISTINCT FROM y::char(2)[]`. */
+const trailingTokensMax = 40;
+
+/** The tokens of a text, by the byte offsets that the parser gives. */
+function tokensByOffset(text: string, offset: number): Map<number, SqlToken> {
+  const tokens = new Map<number, SqlToken>();
+  let previous = 0;
+  for (const token of sqlTokens(text)) {
+    offset += utf8Encode(text.slice(previous, token.start)).length;
+    previous = token.start;
+    tokens.set(offset, token);
+  }
+  return tokens;
+}
+
+function shapeOf(tree: unknown, locations: number[] = []): string {
+  return JSON.stringify(tree, (name, value: unknown) => {
+    if (name === 'location' && (value as number) >= 0) locations.push(value as number);
+    return /location$|list_(start|end)$/.test(name) ? undefined : value;
+  });
+}
+
+/** Finds the text of the parts of one statement. */
+export class SourceText {
+  readonly #statement: ParsedStatement;
+  readonly #schema: SqlSchema;
+  readonly #offsets: readonly number[];
+  readonly #tokens: readonly SqlToken[];
+
+  constructor(statement: ParsedStatement, schema: SqlSchema) {
+    const tokens = tokensByOffset(statement.text, statement.offset);
+    this.#statement = statement;
+    this.#schema = schema;
+    this.#offsets = [...tokens.keys()];
+    this.#tokens = [...tokens.values()];
+  }
+
+  /** Returns the shortest text around the nodes of an expression that parses to the same tree. */
+  of(expression: pg.Node): string {
+    const locations: number[] = [];
+    const shape = shapeOf(expression, locations);
+    const [low, high] = locations.reduce(([a, b], each) => [Math.min(a, each), Math.max(b, each)], [
+      Infinity,
+      -1,
+    ] as [number, number]);
+    const first = this.#offsets.findLastIndex((offset) => offset <= low);
+    const last = this.#offsets.findLastIndex((offset) => offset <= high);
+    for (let end = last; end < Math.min(this.#tokens.length, last + trailingTokensMax); end++) {
+      const text = this.#balanced(first, end);
+      if (text !== undefined && this.#tryShape(text) === shape) return text;
+    }
+    throw unsupported(
+      'this form of expression in a definition',
+      'Put the expression in parentheses, or simplify it.',
+      low,
+    );
+  }
+
+  /** The query of CREATE VIEW. */
+  get afterAs(): string {
+    let depth = 0;
+    const at = this.#tokens.findIndex(
+      ({ text }) =>
+        (depth += Number(text === '(') - Number(text === ')')) === 0 && /^as$/i.test(text),
+    );
+    return this.#between(at + 1, this.#tokens.length - 1);
+  }
+
+  /** Includes the opening parentheses that the tokens close. Returns undefined if they leave one open. */
+  #balanced(first: number, last: number): string | undefined {
+    let [depth, lowest] = [0, 0];
+    for (const { text } of this.#tokens.slice(first, last + 1))
+      lowest = Math.min(lowest, (depth += Number(text === '(') - Number(text === ')')));
+    return depth === lowest && first + lowest >= 0
+      ? this.#between(first + lowest, last)
+      : undefined;
+  }
+
+  #between(first: number, last: number): string {
+    const { start, text } = this.#tokens[last]!;
+    return this.#statement.text.slice(this.#tokens[first]!.start, start + text.length);
+  }
+
+  #tryShape(text: string): string | undefined {
+    try {
+      return shapeOf(parseSqlExpression(text, { schema: this.#schema }));
+    } catch (error) {
+      if (isThemisError(error)) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Rewrites the references to a column in an expression. They lose the name of their table, which can also change. */
+export function withRenamedColumn(
+  text: string,
+  from: string | undefined,
+  to: string | undefined,
+  schema: SqlSchema,
+): string {
+  const byOffset = tokensByOffset(text, 'SELECT '.length);
+  const tokens = [...byOffset.values()];
+  const edits: { start: number; end: number; name: string }[] = [];
+  sqlTree.walk(parseSqlExpression(text, { schema }), (node) => {
+    if (!('ColumnRef' in node)) return;
+    const parts = sqlTree.namesOf(node.ColumnRef.fields);
+    if (parts.length === 1 && parts[0] !== from) return;
+    const first = byOffset.get(node.ColumnRef.location!)!;
+    const last = tokens[tokens.indexOf(first) + 2 * (parts.length - 1)]!;
+    edits.push({
+      start: first.start,
+      end: last.start + last.text.length,
+      name: parts.at(-1) === from ? to! : parts.at(-1)!,
+    });
+  });
+  return edits
+    .sort((a, b) => b.start - a.start)
+    .reduce(
+      (out, { start, end, name }) => out.slice(0, start) + quoteIdentifier(name) + out.slice(end),
+      text,
+    );
+}

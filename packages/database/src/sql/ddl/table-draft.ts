@@ -1,0 +1,658 @@
+import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import {
+  compileRowExpression,
+  mustBePlainCollation,
+  mustRelation,
+  nextvalText,
+  parseSqlExpression,
+  sqlTree,
+  tableColumns,
+  type CompiledExpression,
+  type ExpressionUse,
+} from '@themisdb/query';
+import {
+  columnStorage,
+  formatType,
+  quoteIdentifier,
+  sqlError,
+  types,
+  unsupported,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import {
+  columnPairsOf,
+  fieldOfColumn,
+  isUniqueOn,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type ReferentialAction,
+  type SqlColumn,
+  type SqlDefinition,
+  type SqlIndex,
+  type SqlIndexKey,
+  type SqlSequence,
+} from '@themisdb/storage';
+import { foreignKeyName } from '../catalog/relations.ts';
+import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
+import { defineSequence } from './sequence-statements.ts';
+import { withRenamedColumn } from './source-text.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+type DraftIndex = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
+
+const serialTypes: Readonly<Record<string, SqlType>> = {
+  smallserial: types.int2,
+  serial2: types.int2,
+  serial: types.int4,
+  serial4: types.int4,
+  bigserial: types.int8,
+  serial8: types.int8,
+};
+const actions: Readonly<Record<string, ReferentialAction>> = {
+  r: 'restrict',
+  c: 'cascade',
+  n: 'set null',
+  d: 'set default',
+};
+const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
+const columnsMax = 1600;
+
+/** The declaration of a column that holds a type. */
+export function columnOfType(name: string, { type, typmod }: sqlTree.ModifiedType): ColumnSpec {
+  if (systemAttributes.includes(name))
+    throw sqlError('42701', `column name "${name}" conflicts with a system column name`);
+  return {
+    name,
+    ...columnStorage(type, typmod).column,
+    sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod },
+  };
+}
+
+/**
+ * The definition of a table while CREATE TABLE or ALTER TABLE changes it. It holds expressions as SQL text, and
+ * `finish` compiles them all for the final columns.
+ */
+export class TableDraft {
+  name: string;
+  columns: ColumnSpec[];
+  foreignKeys: ForeignKeySpec[];
+  checks: { readonly name: string; readonly text: string }[];
+  indexes: DraftIndex[];
+  comment: string | undefined;
+  shardKey: string | undefined;
+  /** The sequences that new columns need. */
+  readonly sequences: Map<string, SqlSequence> = new Map();
+  readonly ddl: Ddl;
+  readonly old: CollectionInfo | undefined;
+  /** Foreign keys wait for the end of the statement, because they can refer to keys that it declares later. */
+  readonly #pendingKeys: {
+    readonly constraint: pg.Constraint;
+    readonly columns: readonly string[];
+  }[] = [];
+
+  constructor(ddl: Ddl, name: string, old?: CollectionInfo) {
+    this.ddl = ddl;
+    this.old = old;
+    this.name = name;
+    this.columns = [...(old?.columns ?? [])];
+    this.foreignKeys = [...(old?.foreignKeys ?? [])];
+    this.checks = [...(old?.sql?.checks ?? [])];
+    this.indexes = [...(old?.sql?.indexes ?? [])];
+    this.comment = old?.sql?.comment;
+    this.shardKey = old?.shardKey;
+  }
+
+  get primaryKey(): SqlDefinition['primaryKey'] {
+    const index = this.indexes.find(({ constraint }) => constraint === 'primary');
+    return index && { name: index.name, columns: index.keys.map(({ column }) => column!) };
+  }
+
+  column(name: string): ColumnSpec {
+    const found = this.columns.find((column) => column.name === name);
+    if (found === undefined)
+      throw sqlError('42703', `column "${name}" of relation "${this.name}" does not exist`);
+    return found;
+  }
+
+  /** Changes a column. One that was declared over HTTP keeps the SQL type that it was seen as. */
+  change(name: string, patch: Partial<ColumnSpec>, sql?: Partial<SqlColumn>): void {
+    const column = this.column(name);
+    const { type, typmod } = sqlColumnType(column);
+    const declared = sql && {
+      sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, ...column.sql, ...sql },
+    };
+    this.columns[this.columns.indexOf(column)] = { ...column, ...patch, ...declared };
+  }
+
+  compile(
+    text: string | pg.Node,
+    use: ExpressionUse,
+    columns: readonly ColumnSpec[] = this.columns,
+  ): CompiledExpression {
+    const { schema } = this.ddl;
+    const node = typeof text === 'string' ? parseSqlExpression(text, { schema }) : text;
+    return compileRowExpression(node, use, { name: this.name, columns }, schema);
+  }
+
+  /** Adds a column, and returns the constraints of its definition that may name other columns. */
+  addColumn({ colname, typeName, collClause, constraints }: pg.ColumnDef): pg.Constraint[] {
+    const name = colname!;
+    if (this.columns.some((column) => column.name === name))
+      throw sqlError(
+        '42701',
+        this.old
+          ? `column "${name}" of relation "${this.name}" already exists`
+          : `column "${name}" specified more than once`,
+      );
+    if (this.columns.length >= columnsMax)
+      throw sqlError('54011', `tables can have at most ${columnsMax} columns`);
+    if (collClause !== undefined) mustBePlainCollation(collClause);
+    const typeText = namesOf(typeName!.names).join('.');
+    const serial = Object.hasOwn(serialTypes, typeText) ? serialTypes[typeText] : undefined;
+    this.columns.push(
+      columnOfType(
+        name,
+        serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!),
+      ),
+    );
+    if (serial !== undefined) {
+      const sequence = this.#addSequence(name, undefined);
+      this.change(name, { notNull: true }, { sequence, expression: nextvalText(sequence) });
+    }
+    return nodesAs(constraints, 'Constraint').filter(
+      (constraint) => !this.#addColumnConstraint(name, constraint),
+    );
+  }
+
+  #addSequence(column: string, options: readonly pg.Node[] | undefined): string {
+    const name = this.ddl.freeName([this.name, column], 'seq', (each) => this.sequences.has(each));
+    this.sequences.set(name, defineSequence(options, sqlColumnType(this.column(column)).type));
+    return name;
+  }
+
+  /** Returns false for a constraint that belongs to the table. */
+  #addColumnConstraint(name: string, constraint: pg.Constraint): boolean {
+    const { contype, raw_expr, location } = constraint;
+    const { sql } = this.column(name);
+    if (
+      /DEFAULT|IDENTITY|GENERATED/.test(contype!) &&
+      (sql!.expression ?? sql!.identity) !== undefined
+    )
+      throw sqlError(
+        '42601',
+        `multiple default values specified for column "${name}" of table "${this.name}"`,
+        { location },
+      );
+    if (contype === 'CONSTR_NOTNULL') this.change(name, { notNull: true });
+    else if (contype === 'CONSTR_DEFAULT') this.setDefault(name, raw_expr);
+    else if (contype === 'CONSTR_IDENTITY') this.addIdentity(name, constraint);
+    else if (contype === 'CONSTR_GENERATED') {
+      if (constraint.generated_kind !== 's')
+        throw sqlError('42601', 'generated columns must be STORED', { location });
+      this.change(name, { generated: '' }, { expression: this.ddl.source.of(raw_expr!) });
+    } else return contype === 'CONSTR_NULL';
+    return true;
+  }
+
+  addIdentity(name: string, { generated_when, options }: pg.Constraint): void {
+    if (!/^int\d$/.test(sqlColumnType(this.column(name)).type.name))
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    this.change(
+      name,
+      { notNull: true },
+      {
+        identity: generated_when === 'a' ? 'always' : 'by default',
+        sequence: this.#addSequence(name, options),
+      },
+    );
+  }
+
+  setDefault(name: string, expression: pg.Node | undefined): void {
+    const column = this.column(name);
+    if (column.generated !== undefined || column.sql?.identity !== undefined)
+      throw sqlError(
+        '42601',
+        `column "${name}" of relation "${this.name}" is ${column.sql?.identity ? 'an identity' : 'a generated'} column`,
+      );
+    const literal = nodeAs(expression, 'A_Const');
+    const text =
+      expression && literal?.isnull !== true ? this.ddl.source.of(expression) : undefined;
+    const { type } = sqlColumnType(column);
+    // PostgreSQL shows the type of a string, and that of the sequence in `nextval`.
+    const shown = literal?.sval
+      ? `${text}::${formatType(type, -1)}`
+      : text?.replace(/^nextval\(('[^']*')\)$/, 'nextval($1::regclass)');
+    if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
+    this.change(name, { default: undefined, defaultExpression: undefined }, { expression: shown });
+  }
+
+  hasConstraint(name: string): boolean {
+    return (
+      [...this.checks, ...this.indexes].some((each) => each.name === name) ||
+      this.foreignKeys.some((key) => foreignKeyName(this.name, key) === name)
+    );
+  }
+
+  #constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
+    if (conname === undefined)
+      return this.ddl.freeName([this.name, ...parts], label, (name) => this.hasConstraint(name));
+    if (this.hasConstraint(conname))
+      throw sqlError('42710', `constraint "${conname}" for relation "${this.name}" already exists`);
+    return conname;
+  }
+
+  /** @param column The column in whose definition the constraint stands. */
+  addConstraint(constraint: pg.Constraint, column?: string): void {
+    const { contype, deferrable, skip_validation, raw_expr, location } = constraint;
+    if (
+      deferrable === true ||
+      contype === 'CONSTR_ATTR_DEFERRABLE' ||
+      contype === 'CONSTR_ATTR_DEFERRED'
+    )
+      throw unsupported(
+        'a deferrable constraint',
+        'Foreign keys are checked at the end of each statement. Order the statements accordingly.',
+        location,
+      );
+    if (skip_validation === true && this.old !== undefined)
+      throw unsupported(
+        'NOT VALID',
+        'Add the constraint without it, which checks the existing rows.',
+        location,
+      );
+    const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
+      column === undefined ? namesOf(nodes) : [column];
+    if (contype === 'CONSTR_FOREIGN')
+      this.#pendingKeys.push({ constraint, columns: listed(constraint.fk_attrs) });
+    else if (contype === 'CONSTR_PRIMARY' || contype === 'CONSTR_UNIQUE')
+      this.#addKey(constraint, listed(constraint.keys));
+    else if (contype === 'CONSTR_CHECK') {
+      const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
+      this.checks.push({
+        name: this.#constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
+        text: this.ddl.source.of(raw_expr!),
+      });
+    } else if (contype !== 'CONSTR_ATTR_NOT_DEFERRABLE' && contype !== 'CONSTR_ATTR_IMMEDIATE')
+      throw unsupported(
+        contype === 'CONSTR_EXCLUSION' ? 'an exclusion constraint' : 'this kind of constraint',
+        'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
+        location,
+      );
+  }
+
+  #addKey(constraint: pg.Constraint, columns: readonly string[]): void {
+    const { contype, indexname, nulls_not_distinct, location } = constraint;
+    const isPrimary = contype === 'CONSTR_PRIMARY';
+    if (indexname !== undefined)
+      throw unsupported('USING INDEX', 'List the columns of the constraint.', location);
+    if (isPrimary && this.primaryKey !== undefined)
+      throw sqlError('42P16', `multiple primary keys for table "${this.name}" are not allowed`, {
+        location,
+      });
+    for (const [i, name] of columns.entries()) {
+      if (!this.columns.some((column) => column.name === name))
+        throw sqlError('42703', `column "${name}" named in key does not exist`, { location });
+      if (columns.indexOf(name) !== i)
+        throw sqlError(
+          '42701',
+          `column "${name}" appears twice in ${isPrimary ? 'primary key' : 'unique'} constraint`,
+          { location },
+        );
+      if (isPrimary) this.change(name, { notNull: true });
+    }
+    const name = this.#constraintName(
+      constraint,
+      isPrimary ? [] : columns,
+      isPrimary ? 'pkey' : 'key',
+    );
+    this.#mustBeFreeIndexName(name);
+    const keys = columns.map((each) => ({ column: each, text: quoteIdentifier(each) }));
+    this.indexes.push({
+      name,
+      keys,
+      isUnique: true,
+      nullsNotDistinct: nulls_not_distinct,
+      constraint: isPrimary ? 'primary' : 'unique',
+    });
+  }
+
+  #mustBeFreeIndexName(name: string): void {
+    const found = this.ddl.relations.named(name);
+    const isOwn =
+      found !== undefined && 'table' in found && found.table.collection.id === this.old?.id;
+    if (name === this.name || (found !== undefined && !isOwn))
+      throw sqlError('42P07', `relation "${name}" already exists`);
+  }
+
+  addIndex({
+    idxname,
+    indexParams,
+    unique = false,
+    whereClause,
+    nulls_not_distinct,
+    options,
+  }: pg.IndexStmt): void {
+    const { source } = this.ddl;
+    const keys = nodesAs(indexParams, 'IndexElem').map(
+      ({ name, expr, collation, ordering, nulls_ordering }): SqlIndexKey => {
+        if (collation !== undefined) mustBePlainCollation({ collname: collation });
+        const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
+        if (column !== undefined && !this.columns.some((each) => each.name === column))
+          throw sqlError('42703', `column "${column}" does not exist`);
+        const nullsFirst =
+          nulls_ordering === 'SORTBY_NULLS_DEFAULT'
+            ? undefined
+            : nulls_ordering === 'SORTBY_NULLS_FIRST';
+        return {
+          column,
+          text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
+          isDescending: ordering === 'SORTBY_DESC',
+          nullsFirst,
+        };
+      },
+    );
+    if (whereClause !== undefined && nulls_not_distinct === true)
+      throw unsupported(
+        'NULLS NOT DISTINCT in a partial index',
+        'Index coalesce(column, …) instead.',
+      );
+    const parts = nodesAs(indexParams, 'IndexElem').map(
+      ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
+    );
+    const name =
+      idxname ??
+      this.ddl.freeName([this.name, ...parts], 'idx', (each) => this.hasConstraint(each));
+    const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
+    this.indexes.push({
+      name,
+      keys,
+      predicate: whereClause && source.of(whereClause),
+      isUnique: unique,
+      nullsNotDistinct: nulls_not_distinct,
+      isGlobal,
+    });
+  }
+
+  #addForeignKey(
+    constraint: pg.Constraint,
+    columns: readonly string[],
+    own: Pick<CollectionInfo, 'sql' | 'columns' | 'indexes'>,
+  ): void {
+    const {
+      pktable,
+      pk_attrs,
+      fk_matchtype,
+      fk_upd_action,
+      fk_del_action,
+      fk_del_set_cols,
+      location,
+    } = constraint;
+    const invalid = (message: string): Error => sqlError('42830', message);
+    const other =
+      pktable!.relname === this.name ? undefined : mustRelation(pktable!, this.ddl.schema);
+    const target = other ?? own;
+    const targetName = pktable!.relname!;
+    if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
+      throw sqlError('42809', `referenced relation "${targetName}" is not a table`);
+    const available = other
+      ? tableColumns(other)
+      : this.columns.map((spec) => ({ ...sqlColumnType(spec), name: spec.name, isHidden: false }));
+    const hasKey = available.some(({ name, isHidden }) => name === '_key' && isHidden !== true);
+    const referenced = pk_attrs
+      ? namesOf(pk_attrs)
+      : (target.sql?.primaryKey?.columns ?? (hasKey ? ['_key'] : undefined));
+    if (referenced === undefined)
+      throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
+    if (referenced.length !== columns.length)
+      throw invalid('number of referencing and referenced columns for foreign key disagree');
+    if ((fk_matchtype === 'f' && columns.length > 1) || fk_del_set_cols !== undefined)
+      throw unsupported(
+        fk_del_set_cols ? 'a column list in SET NULL or SET DEFAULT' : 'MATCH FULL',
+        'Add a CHECK constraint, or leave the clause out.',
+        location,
+      );
+    const name = this.#constraintName(constraint, columns, 'fkey');
+    for (const [i, column] of columns.entries()) {
+      const from = this.columns.find((each) => each.name === column);
+      const to = available.find((each) => each.name === referenced[i]);
+      if (!from || !to)
+        throw sqlError(
+          '42703',
+          `column "${from ? referenced[i] : column}" referenced in foreign key constraint does not exist`,
+        );
+      mustBeStoredAlike(name, from, to);
+      if ([fk_upd_action, fk_del_action].includes('d') && from.defaultExpression !== undefined)
+        throw unsupported(
+          'SET DEFAULT with a computed default',
+          'Give the column a constant default.',
+          location,
+        );
+    }
+    if (referenced.join() !== '_key' && !isUniqueOn(target, referenced))
+      throw invalid(
+        `there is no unique constraint matching given keys for referenced table "${targetName}"`,
+      );
+    if (other?.encryption !== undefined && referenced.join() !== '_key')
+      throw unsupported(
+        'a foreign key to a column of an encrypted collection',
+        'Refer to its _key.',
+      );
+    const [first, ...more] = columns.map((column, i) => ({ column, references: referenced[i]! }));
+    this.foreignKeys.push({
+      name,
+      column: first!.column,
+      references: { collection: collectionNameOf(targetName), column: first!.references },
+      ...(more.length > 0 && { moreColumns: more }),
+      onUpdate: actions[fk_upd_action!],
+      onDelete: actions[fk_del_action!],
+    });
+  }
+
+  #reads(text: string | undefined, column: string): boolean {
+    return (
+      text !== undefined &&
+      withRenamedColumn(text, column, `${column} `, this.ddl.schema) !==
+        withRenamedColumn(text, undefined, undefined, this.ddl.schema)
+    );
+  }
+
+  /** Removes a column, with the constraints and indexes of this table that use it. */
+  dropColumn(name: string): void {
+    const column = this.column(name);
+    const dependent = this.columns.find(
+      (each) => each.generated !== undefined && this.#reads(each.sql?.expression, name),
+    );
+    if (dependent !== undefined)
+      throw sqlError(
+        '2BP01',
+        `cannot drop column ${name} of table ${this.name} because other objects depend on it`,
+        { detail: `Column ${dependent.name} is generated from it.` },
+      );
+    this.columns.splice(this.columns.indexOf(column), 1);
+    this.checks = this.checks.filter(({ text }) => !this.#reads(text, name));
+    this.indexes = this.indexes.filter(
+      ({ keys, predicate }) =>
+        ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
+    );
+    this.foreignKeys = this.foreignKeys.filter(
+      (key) => !columnPairsOf(key).some((pair) => pair.column === name),
+    );
+  }
+
+  /** Renames a column, or without arguments only removes the table's name from the expressions. */
+  renameColumn(from?: string, to?: string): void {
+    const { schema } = this.ddl;
+    const name = (each: string): string => (each === from ? to! : each);
+    const text = (each: string): string => withRenamedColumn(each, from, to, schema);
+    const own = this.old!.name;
+    this.columns = this.columns.map((column) => ({
+      ...column,
+      name: name(column.name),
+      ...(column.generated !== undefined &&
+        column.sql?.expression !== undefined && {
+          sql: { ...column.sql, expression: text(column.sql.expression) },
+        }),
+    }));
+    this.checks = this.checks.map((check) => ({ ...check, text: text(check.text) }));
+    this.indexes = this.indexes.map((index) => ({
+      ...index,
+      keys: index.keys.map((key) => ({
+        ...key,
+        column: key.column && name(key.column),
+        text: text(key.text),
+      })),
+      predicate: index.predicate && text(index.predicate),
+    }));
+    this.foreignKeys = this.foreignKeys.map((key) => {
+      const isOwn = key.references.collection === own;
+      const [first, ...more] = columnPairsOf(key).map((pair) => ({
+        column: name(pair.column),
+        references: isOwn ? name(pair.references) : pair.references,
+      }));
+      const references = isOwn
+        ? { collection: collectionNameOf(this.name), column: first!.references }
+        : key.references;
+      return {
+        ...key,
+        column: first!.column,
+        references,
+        ...(more.length > 0 && { moreColumns: more }),
+      };
+    });
+  }
+
+  /** Compiles the definition. The sequences of its columns must exist by now. */
+  finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
+    this.columns = this.columns.map((column) => this.#compileColumn(column));
+    const { primaryKey, shardKey, comment, name } = this;
+    if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
+      throw sqlError(
+        '0A000',
+        `the primary key of "${name}" must include its shard key "${shardKey}"`,
+      );
+    const indexes = this.indexes.map((index) => this.#compileIndex(index));
+    const checks = this.checks.map((check) => {
+      const { text } = this.compile(check.text, { kind: 'check constraint' });
+      if (text === undefined)
+        throw unsupported(
+          'a function of the session in a check constraint',
+          'Check the condition in the application.',
+        );
+      return { ...check, expression: text };
+    });
+    const sql = {
+      name: collectionNameOf(name) === name ? undefined : name,
+      primaryKey,
+      checks,
+      indexes,
+      comment,
+    };
+    const stored = indexes
+      .filter(({ isEnforcing }) => isEnforcing)
+      .map(({ fields }) => ({ fields, state: 'ready', unique: true, type: 'persistent' }));
+    const own = {
+      sql,
+      columns: this.columns,
+      indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
+    };
+    for (const { constraint, columns } of this.#pendingKeys.splice(0))
+      this.#addForeignKey(constraint, columns, own);
+    return { columns: this.columns, foreignKeys: this.foreignKeys, sql };
+  }
+
+  #compileColumn(column: ColumnSpec): ColumnSpec {
+    const text = column.sql?.expression;
+    if (text === undefined) return column;
+    if (column.generated === undefined) {
+      const { constant, text: computed } = this.compile(text, {
+        kind: 'DEFAULT expression',
+        column,
+      });
+      return {
+        ...column,
+        default: constant ?? undefined,
+        defaultExpression: constant === undefined ? computed : undefined,
+      };
+    }
+    const {
+      text: generated,
+      isImmutable,
+      columns,
+    } = this.compile(text, { kind: 'column generation expression', column });
+    if (!isImmutable) throw sqlError('42P17', 'generation expression is not immutable');
+    const other = columns.find((name) => this.column(name).generated !== undefined);
+    if (other !== undefined)
+      throw sqlError(
+        '42P17',
+        `cannot use generated column "${other}" in column generation expression`,
+      );
+    return { ...column, generated };
+  }
+
+  #compileIndex(index: DraftIndex): SqlIndex {
+    const { keys, isUnique, constraint } = index;
+    const { schema } = this.ddl;
+    const predicate =
+      index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
+    const fields = keys.map(({ column, text }) => {
+      const type = column === undefined ? undefined : sqlColumnType(this.column(column));
+      if (type?.type.isComparable === false)
+        throw sqlError(
+          '42704',
+          `data type ${type.type.displayName} has no default operator class for access method "btree"`,
+        );
+      const partial = this.compile(text, { kind: 'index expression', predicate });
+      if (!partial.isImmutable)
+        throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
+      // An index without uniqueness may hold more rows than its predicate asks for, and so serves more queries.
+      if (predicate !== undefined && isUnique) return `(${partial.text})`;
+      return type?.isOrdered === true
+        ? fieldOfColumn(column!)
+        : `(${this.compile(text, { kind: 'index expression' }).text})`;
+    });
+    // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
+    const isEnforcing =
+      isUnique &&
+      (constraint !== 'primary' ||
+        keys.some(({ column }) => !sqlColumnType(this.column(column!)).isOrdered));
+    return { ...index, fields: [...new Set(fields)], isEnforcing };
+  }
+}
+
+/** A foreign key compares stored values. @throws 42804 */
+function mustBeStoredAlike(
+  constraint: string,
+  from: ColumnSpec,
+  to: sqlTree.ModifiedType & { readonly name: string },
+): void {
+  const own = sqlColumnType(from);
+  const family = ({ type, typmod }: sqlTree.ModifiedType): string =>
+    /^int\d$/.test(type.name)
+      ? 'integer'
+      : type === types.varchar
+        ? 'text'
+        : type === types.bpchar
+          ? `${type.name}${typmod}`
+          : type === types.numeric
+            ? columnStorage(type, typmod).column.type
+            : type.name;
+  if (family(own) === family(to)) return;
+  const detail = `Key columns "${from.name}" and "${to.name}" are of incompatible types: ${formatType(own.type, own.typmod)} and ${formatType(to.type, to.typmod)}.`;
+  throw sqlError('42804', `foreign key constraint "${constraint}" cannot be implemented`, {
+    detail,
+  });
+}
+
+/** Opens the definition of an existing table for a change. */
+export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
+  const name = sqlNameOf(collection);
+  if (collection.columns === undefined || collection.encryption !== undefined)
+    throw unsupported(
+      `changing the definition of "${name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without columns`},`,
+      'Use themisdb alter, or PATCH /collections/{name}.',
+    );
+  return new TableDraft(ddl, name, collection);
+}

@@ -1,0 +1,165 @@
+-- Columns, defaults and checks.
+CREATE TABLE items (
+  id serial PRIMARY KEY,
+  sku varchar(5) NOT NULL UNIQUE,
+  price numeric(8,2) DEFAULT 1 CHECK (price >= 0),
+  qty smallint DEFAULT (1 + 1) * 2,
+  total numeric GENERATED ALWAYS AS (price * qty) STORED,
+  note text DEFAULT 'none',
+  made timestamptz DEFAULT now(),
+  CONSTRAINT small CHECK ((qty < 100 OR items.note IS NOT NULL) AND sku NOT IN ('x', 'y'))
+);
+CREATE TABLE items (a int);
+CREATE TABLE IF NOT EXISTS items (a int);
+CREATE TABLE bad (a int, a int);
+CREATE TABLE bad (a int PRIMARY KEY, b int PRIMARY KEY);
+CREATE TABLE bad (a int DEFAULT 'x');
+CREATE TABLE bad (a int DEFAULT true);
+CREATE TABLE bad (a int CHECK (b > 0));
+CREATE TABLE bad (a serial, b float8 GENERATED ALWAYS AS (random()) STORED);
+SELECT count(*) FROM pg_class WHERE relname LIKE 'bad%';
+INSERT INTO items (sku) VALUES ('a') RETURNING id, sku, price, qty, total, note, made IS NOT NULL;
+INSERT INTO items VALUES (DEFAULT, 'b', 2.555, 3), (DEFAULT, 'c', DEFAULT, NULL) RETURNING id, total;
+INSERT INTO items (id, sku, price) VALUES ($1, $2, $3) \bind ["10", "d", "9.99"];
+INSERT INTO items (id, sku) VALUES (1, 'e');
+INSERT INTO items (id, sku) VALUES (20, 'a');
+INSERT INTO items (id, sku) VALUES (20, 'f'), (21, 'f');
+INSERT INTO items (id, sku) VALUES (20, NULL);
+INSERT INTO items (id, sku) VALUES (20, 'toolong');
+INSERT INTO items (id, sku) VALUES (20, 'x');
+INSERT INTO items (id, sku, price) VALUES (20, 'g', -1);
+INSERT INTO items (id, sku, qty) VALUES (20, 'g', 40000);
+INSERT INTO items (id, sku, total) VALUES (20, 'g', 1);
+INSERT INTO items (id, nothing) VALUES (20, 'g');
+INSERT INTO items (id, sku) VALUES (20);
+INSERT INTO items (id, sku) VALUES (now(), 'g');
+SELECT id, sku, total FROM items ORDER BY id;
+UPDATE items SET qty = qty + 1, note = DEFAULT WHERE price > 1 RETURNING id, total;
+UPDATE items SET (price, note) = (SELECT 5, sku || '!') WHERE id = 1 RETURNING price, note;
+UPDATE items SET sku = 'a' WHERE id = 2;
+UPDATE items SET price = -price;
+UPDATE items SET id = id + 100 WHERE id < 3 RETURNING id;
+UPDATE items SET id = 10 WHERE id = 3;
+SELECT sku FROM items WHERE id = 101;
+UPDATE items SET qty = v.q FROM (VALUES (3, 7), (3, 7), (10, 8)) v (id, q) WHERE v.id = items.id RETURNING items.id, v.q;
+DELETE FROM items i USING generate_series(1, 5) g WHERE i.id = 3 RETURNING i.sku;
+DELETE FROM items WHERE false;
+SELECT setval('items_id_seq', 500), nextval('items_id_seq'), currval('items_id_seq'), lastval();
+INSERT INTO items (sku) SELECT 'n' || g FROM generate_series(1, 40) g;
+SELECT count(*), min(id), max(id) FROM items WHERE sku LIKE 'n%';
+-- ON CONFLICT.
+CREATE TABLE counts (word text PRIMARY KEY, n int NOT NULL DEFAULT 1, code int UNIQUE);
+INSERT INTO counts (word) VALUES ('a'), ('b'), ('a'), (''), ('~x'), ('urn:x'), (repeat('long', 100)) ON CONFLICT DO NOTHING RETURNING length(word);
+INSERT INTO counts VALUES ('a', 5, 1), ('c', 5, 2) ON CONFLICT (word) DO UPDATE SET n = counts.n + excluded.n, code = excluded.code RETURNING *;
+INSERT INTO counts VALUES ('a', 5) ON CONFLICT (word) DO UPDATE SET n = 0 WHERE counts.n < 3;
+INSERT INTO counts VALUES ('z', 1), ('z', 2) ON CONFLICT (word) DO UPDATE SET n = 0;
+INSERT INTO counts VALUES ('d', 1, 2) ON CONFLICT (word) DO NOTHING;
+INSERT INTO counts VALUES ('d', 1, 2) ON CONFLICT ON CONSTRAINT counts_code_key DO UPDATE SET word = excluded.word RETURNING *;
+INSERT INTO counts VALUES ('e') ON CONFLICT (n) DO NOTHING;
+INSERT INTO counts SELECT 'w' || g % 150 FROM generate_series(1, 300) g ON CONFLICT DO NOTHING;
+SELECT length(word), n FROM counts WHERE word IN ('', '~x', 'urn:x', repeat('long', 100), 'a');
+-- Keys of other types.
+CREATE TABLE pairs (a int, b text, u uuid UNIQUE, x numeric UNIQUE, c char(3), f real, i interval, PRIMARY KEY (a, b));
+INSERT INTO pairs VALUES (1, 'x', 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', 1.0, 'a', 0.1, '1 day'), (1, 'y', NULL, NULL, NULL, NULL, NULL), (2, 'x', NULL, NULL, 'b', 2, '24 hours');
+INSERT INTO pairs (a, b) VALUES (1, 'x');
+INSERT INTO pairs (a, b, x) VALUES (3, 'x', 1.00);
+SELECT * FROM pairs WHERE a = 1 AND b = 'x' AND x = 1 AND c = 'a' AND f = 0.1::real;
+SELECT a FROM pairs WHERE i = '1 day' AND f <> 0.1;
+CREATE UNIQUE INDEX ON pairs (upper(b), a);
+INSERT INTO pairs (a, b) VALUES (1, 'X');
+CREATE UNIQUE INDEX one_big ON pairs (b) WHERE a > 5;
+INSERT INTO pairs (a, b) VALUES (6, 'x');
+INSERT INTO pairs (a, b) VALUES (7, 'x');
+INSERT INTO pairs (a, b) VALUES (7, 'x') ON CONFLICT (b) WHERE a > 5 DO NOTHING;
+CREATE UNIQUE INDEX ON pairs (b);
+SELECT a FROM pairs WHERE upper(b) = 'X';
+DROP INDEX one_big;
+DROP INDEX pairs_pkey;
+DROP INDEX nothing;
+INSERT INTO pairs (a, b) VALUES (7, 'x');
+CREATE TABLE "Odd name" ("a.b" int PRIMARY KEY, "ü x" text UNIQUE, _y int GENERATED ALWAYS AS IDENTITY (START 5 INCREMENT 5));
+INSERT INTO "Odd name" VALUES (1, 'a'), (2, 'b') RETURNING *;
+INSERT INTO "Odd name" VALUES (3, 'a');
+INSERT INTO "Odd name" VALUES (3, 'c', 1);
+INSERT INTO "Odd name" OVERRIDING SYSTEM VALUE VALUES (3, 'c', 1);
+SELECT * FROM "Odd name" WHERE "a.b" > 1 ORDER BY "a.b";
+-- Foreign keys.
+CREATE TABLE parent (id int PRIMARY KEY, a int, b text, UNIQUE (a, b));
+CREATE TABLE child (id int PRIMARY KEY, p bigint REFERENCES parent ON DELETE CASCADE ON UPDATE CASCADE, a int, b varchar(9), FOREIGN KEY (b, a) REFERENCES parent (b, a) ON DELETE SET NULL);
+CREATE TABLE tree (id int PRIMARY KEY, up int REFERENCES tree);
+CREATE TABLE bad (p int REFERENCES parent (a));
+CREATE TABLE bad (p text REFERENCES parent);
+INSERT INTO parent VALUES (1, 1, 'x'), (2, 2, 'y'), (3, 3, 'z');
+INSERT INTO child VALUES (1, 1, 2, 'y'), (2, 3, 9, NULL);
+INSERT INTO child VALUES (3, 7);
+INSERT INTO child VALUES (3, 1, 1, 'y');
+UPDATE parent SET a = 5 WHERE id = 2;
+UPDATE parent SET id = 30 WHERE id = 3;
+DELETE FROM parent WHERE id = 2;
+SELECT * FROM child;
+DELETE FROM parent WHERE id = 1;
+SELECT * FROM child;
+INSERT INTO tree VALUES (3, 2), (2, 1), (1, NULL);
+DELETE FROM tree WHERE id = 2;
+UPDATE tree SET id = id + 10, up = up + 10;
+DELETE FROM tree;
+TRUNCATE parent;
+DROP TABLE parent;
+ALTER TABLE parent DROP CONSTRAINT parent_a_b_key;
+ALTER TABLE parent RENAME COLUMN a TO aa;
+ALTER TABLE parent RENAME TO mother;
+INSERT INTO child VALUES (5, 30, 3, 'z');
+INSERT INTO child VALUES (6, 30, 4, 'z');
+TRUNCATE mother CASCADE;
+SELECT count(*) FROM child;
+DROP TABLE mother CASCADE;
+INSERT INTO child VALUES (3, 7);
+-- ALTER TABLE.
+CREATE TABLE t (a int, b text);
+INSERT INTO t VALUES (1, '10'), (2, '20'), (2, NULL);
+ALTER TABLE t ADD PRIMARY KEY (a);
+ALTER TABLE t ALTER b SET NOT NULL;
+ALTER TABLE t ADD CHECK (a < 2);
+DELETE FROM t WHERE b IS NULL;
+ALTER TABLE t ADD PRIMARY KEY (a), ADD CONSTRAINT positive CHECK (a > 0), ALTER b SET NOT NULL;
+INSERT INTO t VALUES (1, 'x');
+ALTER TABLE t ALTER b TYPE int;
+ALTER TABLE t ALTER b TYPE int USING b::int + a;
+ALTER TABLE t ADD c bool NOT NULL;
+ALTER TABLE t ADD c bool NOT NULL DEFAULT false, ADD d bigserial, ADD e int GENERATED ALWAYS AS (a + b) STORED;
+SELECT a, b, c, e, sum(d) OVER () FROM t WHERE a = 2 OR b = 11;
+ALTER TABLE t RENAME a TO id;
+INSERT INTO t VALUES (0, 1);
+INSERT INTO t VALUES (3, 1) RETURNING *;
+ALTER TABLE t ALTER id TYPE numeric(5,1), ALTER c SET DEFAULT true, DROP d, DROP e;
+INSERT INTO t VALUES (3, 1) ON CONFLICT (id) DO UPDATE SET c = excluded.c RETURNING *;
+ALTER TABLE t DROP CONSTRAINT positive, DROP CONSTRAINT t_pkey;
+INSERT INTO t VALUES (0, 1), (0, 1);
+ALTER TABLE t DROP COLUMN nothing;
+ALTER TABLE nothing ADD a int;
+ALTER TABLE IF EXISTS nothing ADD a int;
+CREATE TABLE copy AS SELECT id, b::text AS b FROM t WHERE id > 1;
+SELECT * FROM copy;
+TRUNCATE items RESTART IDENTITY;
+INSERT INTO items (sku) VALUES ('a') RETURNING id;
+CREATE SEQUENCE s MAXVALUE 2;
+SELECT nextval('s') FROM generate_series(1, 2);
+SELECT nextval('s');
+ALTER SEQUENCE s RESTART;
+SELECT nextval('s');
+DROP SEQUENCE s;
+-- System tables.
+COMMENT ON TABLE items IS 'for sale';
+COMMENT ON COLUMN items.sku IS 'code';
+CREATE TABLE lines (item int REFERENCES items ON DELETE CASCADE, n int);
+CREATE INDEX ON lines (n DESC, item);
+SELECT relname, relkind FROM pg_class WHERE relnamespace = 'public'::regnamespace;
+SELECT attname, format_type(atttypid, atttypmod), attnotnull, atthasdef, attgenerated, col_description(attrelid, attnum) FROM pg_attribute WHERE attrelid = 'items'::regclass AND attnum > 0;
+SELECT conname, contype, conrelid::regclass, conkey, confdeltype, CASE WHEN contype <> 'c' THEN pg_get_constraintdef(oid) END FROM pg_constraint WHERE conrelid IN ('lines'::regclass, 'pairs'::regclass);
+SELECT indexname, indexdef FROM pg_indexes WHERE tablename IN ('lines', 'items', 'pairs');
+SELECT column_name, data_type, is_nullable, character_maximum_length, numeric_precision, numeric_scale, udt_name FROM information_schema.columns WHERE table_name = 'items';
+SELECT column_default FROM information_schema.columns WHERE table_name = 'items' AND column_name IN ('id', 'note', 'made');
+SELECT table_name, constraint_name, column_name FROM information_schema.key_column_usage WHERE table_schema = 'public' AND table_name IN ('lines', 'pairs');
+SELECT obj_description('items'::regclass, 'pg_class'), pg_get_serial_sequence('items', 'id'), to_regclass('nothing'), 'int'::regtype, pg_table_is_visible('items'::regclass);
+DROP TABLE items, lines;
+SELECT count(*) FROM pg_class WHERE relname LIKE 'items%';

@@ -1,0 +1,96 @@
+import { Cancellation, isThemisError, type Value } from '@themisdb/base';
+import { loadSqlParser, toSqlError } from '@themisdb/sql';
+import type { Transaction } from '@themisdb/storage';
+import { embeddedCaller } from '../access/caller.ts';
+import { unrestricted, type Principal } from '../access/principal.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
+import { Session } from '../session/session.ts';
+import { prepareStatement, sqlCatalogOf, type SqlScope } from '../sql/statement.ts';
+
+// Compiling WebAssembly takes real time, which simulated time does not wait for.
+const parser = await loadSqlParser();
+
+/** The result of a statement in text form, as a client receives it. */
+export interface SqlOutcome {
+  /** The name and type oid of each column. */
+  readonly columns?: readonly string[];
+  readonly rows?: readonly (readonly (string | null)[])[];
+  readonly tag?: string;
+  readonly sqlstate?: string;
+  readonly message?: string;
+}
+
+/** Runs statements one at a time, without a connection. */
+export class TestSql {
+  readonly scope: SqlScope;
+
+  constructor(
+    database: OpenDatabase,
+    principal: Principal = unrestricted,
+    namespace: string = 'default',
+  ) {
+    const session = new Session(database, embeddedCaller(namespace, principal));
+    const { clock, random } = database.env;
+    const settings = new Map([['timezone', 'UTC']]);
+    this.scope = {
+      session,
+      setting: (name) => settings.get(name.toLowerCase()),
+      setSetting: (name, value) => void settings.set(name.toLowerCase(), value),
+      settings: () => settings,
+      backendPid: 1,
+      notice() {},
+      context: {
+        timeZone: 'UTC',
+        nowMs: clock.nowMs(),
+        clockMs: () => clock.nowMs(),
+        random: () => random.float(),
+        charge() {},
+        catalog: sqlCatalogOf(session),
+      },
+    };
+  }
+
+  /** @param params In text form. */
+  async outcome(
+    text: string,
+    params: readonly (string | null)[] = [],
+    transaction?: Transaction,
+  ): Promise<SqlOutcome> {
+    const { context } = this.scope;
+    try {
+      const prepared = await prepareStatement(this.scope, parser.parse(text)[0]!, [], transaction);
+      const values = params.map((each, i): Value =>
+        each === null ? null : prepared.parameterTypes[i]!.input(each, context),
+      );
+      const result = await prepared.execute(values, { transaction, signal: new Cancellation() });
+      const columns = prepared.columns ?? [];
+      const rows: (string | null)[][] = [];
+      for (let batch = await result.next(); batch !== undefined; batch = await result.next())
+        for (const row of batch)
+          rows.push(
+            row.map((value, i) =>
+              value === null ? null : columns[i]!.type.output(value, context),
+            ),
+          );
+      return {
+        columns: columns.map(({ name, type }) => `${name} ${type.oid}`),
+        rows,
+        tag: result.commandTag,
+      };
+    } catch (error) {
+      if (!isThemisError(error)) throw new Error(text, { cause: error });
+      const { sqlstate, message } = toSqlError(error);
+      return { sqlstate, message };
+    }
+  }
+
+  /** Runs statements that must succeed, and returns the rows of the last one, with `|` between the values. */
+  async rows(...texts: readonly string[]): Promise<string[]> {
+    let last: SqlOutcome = {};
+    for (const text of texts) {
+      last = await this.outcome(text);
+      if (last.sqlstate !== undefined) throw new Error(`${text}: ${last.sqlstate} ${last.message}`);
+    }
+    return last.rows!.map((row) => row.join('|'));
+  }
+}

@@ -1,0 +1,190 @@
+import { attribute, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import { isName, themisError, type ErrorCode } from '@themisdb/protocol';
+import {
+  columnStorage,
+  sqlTypeOfColumn,
+  typeByName,
+  types,
+  type ColumnType,
+  type SqlContext,
+  type SqlErrorFacts,
+} from '@themisdb/sql';
+import {
+  encryptionOf,
+  type CollectionInfo,
+  type CollectionRules,
+  type ColumnSpec,
+} from '@themisdb/storage';
+import type { CompileRowExpression } from '../contract/row-expressions.ts';
+import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
+
+/** Returns the name of the collection that holds the relation with this name in SQL. */
+export function collectionNameOf(sqlName: string): string {
+  if (isName(sqlName)) return sqlName;
+  return `_${sqlName.replace(/[^A-Za-z0-9]/gu, (each) => `-${each.codePointAt(0)!.toString(36)}-`)}`;
+}
+
+/** Returns the name of a collection in SQL. A restore under another name makes the declared name obsolete. */
+export function sqlNameOf({ name, sql }: Pick<CollectionInfo, 'name' | 'sql'>): string {
+  return sql?.name !== undefined && collectionNameOf(sql.name) === name ? sql.name : name;
+}
+
+const columnTypes = new WeakMap<ColumnSpec, ColumnType>();
+
+/** Returns the SQL type of a column, with the conversions between its stored and its computed values. */
+export function sqlColumnType(column: ColumnSpec): ColumnType {
+  let found = columnTypes.get(column);
+  if (found !== undefined) return found;
+  const type = column.sql && typeByName(column.sql.type);
+  const typmod = column.sql?.typmod ?? -1;
+  found = type ? { ...columnStorage(type, typmod), type, typmod } : sqlTypeOfColumn(column);
+  columnTypes.set(column, found);
+  return found;
+}
+
+/** Formats stored values as PostgreSQL does in the detail of a constraint violation. Encrypted values are withheld. */
+export function shownValues(
+  collection: CollectionInfo,
+  names: readonly string[],
+  row: ValueObject,
+): string {
+  const shown = (name: string): string => {
+    const value = attribute(row, name);
+    const column = collection.columns?.find((each) => each.name === name);
+    if (value === null) return 'null';
+    if (encryptionOf(collection, name) !== undefined) return '…';
+    if (column === undefined) return String(value);
+    const { type, load } = sqlColumnType(column);
+    const text = type.output(load === undefined ? value : load(value), utcContext);
+    return text.length > shownLengthMax ? `${text.slice(0, shownLengthMax)}...` : text;
+  };
+  return names.map(shown).join(', ');
+}
+
+const shownLengthMax = 64;
+
+/** An error with the code that HTTP clients know, and with the SQLSTATE, wording and fields of PostgreSQL. */
+export function sqlViolation(
+  code: ErrorCode,
+  collection: CollectionInfo,
+  message: string,
+  facts: SqlErrorFacts & { readonly sqlstate: string; readonly references?: object },
+): Error {
+  const names = { collection: collection.name, schema: 'public', table: sqlNameOf(collection) };
+  return themisError(code, { message, details: { ...names, ...facts } });
+}
+
+/**
+ * The rules that SQL adds to those of the columns: the limits of its types, NOT NULL, CHECK constraints, and the
+ * primary key, from which the `_key` follows. They receive a row of their own, which has all columns.
+ */
+export function sqlRules(
+  collection: CollectionInfo,
+  compile: CompileRowExpression,
+): CollectionRules {
+  const { columns = [], sql } = collection;
+  const { checks = [], primaryKey, view } = sql!;
+  const table = sqlNameOf(collection);
+  const narrowed = columns.filter(isNarrowerInSql);
+  const required = columns.filter(({ notNull }) => notNull === true);
+  const tests = checks.map(({ name, expression }) => ({
+    name,
+    test: compile(expression, columns),
+  }));
+  const shardKeyAt = primaryKey === undefined ? -1 : shardKeyPosition(collection);
+  const failing = (row: ValueObject): string => {
+    const names = columns.map(({ name }) => name);
+    return `Failing row contains (${shownValues(collection, names, row)}).`;
+  };
+  return {
+    prepare(given, { before, isStatement }) {
+      if (view !== undefined)
+        throw themisError('SCHEMA_VIOLATION', {
+          message: `${table} is a view, and cannot be written`,
+        });
+      const row = given as Record<string, Value>;
+      if (isStatement !== true)
+        for (const column of narrowed)
+          row[column.name] = normalized(collection, column, row[column.name]!);
+      for (const { name: column } of required) {
+        if (row[column] !== null) continue;
+        const message = `null value in column "${column}" of relation "${table}" violates not-null constraint`;
+        const facts = { sqlstate: '23502', column, detail: failing(row) };
+        throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
+      }
+      const spent = { units: 0, bytes: 0 };
+      for (const { name: constraint, test } of tests) {
+        if (test(row, spent) !== false) continue;
+        const message = `new row for relation "${table}" violates check constraint "${constraint}"`;
+        const facts = { sqlstate: '23514', constraint, detail: failing(row) };
+        throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
+      }
+      if (primaryKey === undefined) return row;
+      const key = keyOfPrimaryKey(
+        primaryKey.columns.map((name) => row[name]!),
+        shardKeyAt,
+      );
+      // An invalid shard key is reported by the store.
+      if (key === null) return row;
+      const named = before?.['_key'] ?? row['_key'] ?? key;
+      if (named !== key && isStatement !== true)
+        throw wrongKey(collection, key, before !== undefined);
+      row['_key'] = key;
+      return row;
+    },
+  };
+}
+
+function wrongKey({ name, sql }: CollectionInfo, key: string, exists: boolean): Error {
+  const columns = sql!.primaryKey!.columns.join(', ');
+  return exists
+    ? themisError('IMMUTABLE_ATTRIBUTE', {
+        message: `the primary key (${columns}) of ${name} determines the _key, so only an UPDATE in SQL can change it`,
+        details: { collection: name },
+      })
+    : themisError('INVALID_KEY', {
+        message: `the primary key (${columns}) of ${name} determines the _key, which is ${JSON.stringify(key)} for this row; use that, or leave _key out`,
+      });
+}
+
+/** Whether the SQL type of a column permits fewer values than its stored type. */
+function isNarrowerInSql(column: ColumnSpec): boolean {
+  const { type, typmod } = sqlColumnType(column);
+  const isExact = [
+    types.text,
+    types.int8,
+    types.bool,
+    types.uuid,
+    types.bytea,
+    types.jsonb,
+  ].includes(type);
+  return column.sql !== undefined && (!isExact || typmod !== -1);
+}
+
+/** Passes a value through its text form, which validates it and makes it canonical. */
+function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Value): Value {
+  if (stored === null) return null;
+  const { type, typmod, load, store } = sqlColumnType(column);
+  try {
+    const text = type.output(load === undefined ? stored : load(stored), utcContext);
+    const value = type.input(text, utcContext);
+    const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
+    return store === undefined ? fitted : store(fitted);
+  } catch (error) {
+    const isShown = isThemisError(error) && encryptionOf(collection, column.name) === undefined;
+    throw themisError('SCHEMA_VIOLATION', {
+      message: `column ${column.name} of ${collection.name} must hold a value of type ${type.displayName}${isShown ? `: ${error.message.slice(0, 200)}` : ''}`,
+      details: { collection: collection.name, pointer: `/${column.name}`, keyword: column.type },
+    });
+  }
+}
+
+/** A context for text forms that do not depend on a session. */
+export const utcContext: SqlContext = {
+  timeZone: 'UTC',
+  nowMs: 0,
+  clockMs: () => 0,
+  random: () => 0,
+  charge() {},
+  catalog: { oidOf: () => undefined, nameOf: () => undefined },
+};

@@ -1,0 +1,104 @@
+import type { Value } from '@themisdb/base';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { KeySet } from '../runtime/key-table.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
+import { keyOf } from '../runtime/value-key.ts';
+import { openResults, type Chain } from './chain.ts';
+import { mapRows } from './map-rows.ts';
+import { HeldMemory } from './memory.ts';
+import type { Row, Run } from './operator.ts';
+import type { Reader, Source } from './scan.ts';
+
+/** Puts each item of a source into one register. */
+export function valueReader(register: number): Reader<Value> {
+  return { early: (value, row) => void (row[register] = value), late() {} };
+}
+
+/** The results of several chains, one after another. */
+export function derivedSource(chains: readonly Chain[]): Source<Value> {
+  return {
+    isEager: true,
+    async *open(outer, run) {
+      for (const chain of chains) yield* openResults(chain, outer.slice(), run);
+    },
+  };
+}
+
+export interface Recursion {
+  readonly initial: Chain;
+  readonly step: Chain;
+  readonly working: number;
+  /** The register from which `key` reads a result. */
+  readonly register: number;
+  readonly key: Evaluate | undefined;
+}
+
+/** The results of a recursive query. Each round starts only when the rows of the previous one are consumed. */
+export function recursiveSource(recursion: Recursion): Source<Value> {
+  return { isEager: true, open: (outer, run) => rounds(recursion, outer, run) };
+}
+
+async function* rounds(
+  { initial, step, working, register, key }: Recursion,
+  outer: Row,
+  run: Run,
+): AsyncGenerator<Value[], void> {
+  const held = new HeldMemory(run.memory);
+  const seen = new KeySet();
+  const scratch = outer.slice();
+  let previous: Value[] = [];
+  let previousBytes = 0;
+  try {
+    for (let chain = initial; chain === initial || previous.length > 0; chain = step) {
+      const found: Value[] = [];
+      let bytes = 0;
+      for await (let values of openResults(chain, outer.with(working, previous), run)) {
+        if (key !== undefined) {
+          const keys = await mapRows(values, run, (value, context) => {
+            scratch[register] = value;
+            return keyOf(key(scratch, context), context);
+          });
+          values = values.filter((_, i) => {
+            if (seen.has(keys[i]!)) return false;
+            seen.add(keys[i]!);
+            held.charge(40 + valueBytes(keys[i]!));
+            return true;
+          });
+        }
+        const added = valueBytes(values);
+        held.charge(added);
+        bytes += added;
+        for (const value of values) found.push(value);
+        yield values;
+      }
+      held.release(previousBytes);
+      [previous, previousBytes] = [found, bytes];
+      if (run.checkpoint()) await run.pause();
+    }
+  } finally {
+    held.release();
+  }
+}
+
+type SetCall = (row: Row, context: EvaluationContext) => Iterable<Value> | null;
+
+/** The rows of set-returning functions. A function that ends before the others contributes nulls. */
+export function functionSource(calls: readonly SetCall[]): Source<Value> {
+  return {
+    async *open(outer, run) {
+      const iterators = await mapRows(calls, run, (call, context) =>
+        (call(outer, context) ?? [])[Symbol.iterator](),
+      );
+      let rows: Value[] = [];
+      for (let number = 1; ; number++) {
+        const results = iterators.map((iterator) => iterator.next());
+        if (results.every(({ done }) => done === true)) break;
+        rows.push([...results.map((each) => (each.done === true ? null : each.value)), number]);
+        if (rows.length < run.batchRows) continue;
+        yield rows;
+        rows = [];
+      }
+      if (rows.length > 0) yield rows;
+    },
+  };
+}

@@ -1,0 +1,44 @@
+import type { JoinNode } from '../plan/node.ts';
+import { openChainOn, type Chain } from './chain.ts';
+import type { Batch, Batches, Operator, Origin, Run } from './operator.ts';
+
+export interface JoinDeps {
+  readonly nodeId: number;
+  readonly kind: JoinNode['kind'];
+  readonly chain: Chain;
+  readonly register: number;
+  /** A register for the position of a row in its input batch. */
+  readonly position: number;
+}
+
+/**
+ * An outer join, semi-join or anti-join. It runs the inner join on copies of an input batch, and tells from the
+ * positions of the results, which ascend, which rows have no match. It therefore uses whichever algorithm the
+ * optimizer chose for the inner join.
+ */
+export function makeJoin(deps: JoinDeps): Operator {
+  return { nodeId: deps.nodeId, open: (input, run, origin) => joinRows(input, deps, run, origin) };
+}
+
+async function* joinRows(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
+  const { kind, chain, register, position } = deps;
+  for await (const outers of input) {
+    const copies = outers.map((row, i) => row.with(position, i));
+    let next = 0;
+    for await (const matches of openChainOn(chain, copies, run, origin)) {
+      const out: Batch = [];
+      for (const match of matches) {
+        const at = match[position] as number;
+        if (kind === 'semi' && at >= next) out.push(outers[at]!);
+        if (kind !== 'semi') while (next < at) out.push(outers[next++]!);
+        next = at + 1;
+        if (kind !== 'left') continue;
+        match[register] = match[chain.result!]!;
+        out.push(match);
+      }
+      if (out.length > 0) yield out;
+      if (kind !== 'left' && next === outers.length) break;
+    }
+    if (kind !== 'semi' && next < outers.length) yield outers.slice(next);
+  }
+}

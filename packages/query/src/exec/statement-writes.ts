@@ -1,0 +1,59 @@
+import { hasCode, makeObject, type ValueObject } from '@themisdb/base';
+import { shownValues, sqlViolation } from '@themisdb/models';
+import { uuidOfKey } from '@themisdb/sharding';
+import { sqlError } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import type { Batches, Run } from './operator.ts';
+
+/** Runs the writes of an SQL statement, and then its deferred checks. See `Transaction.beginStatement`. */
+export async function* asStatement(writes: Batches, collection: CollectionInfo, run: Run): Batches {
+  const statement = run.transaction.beginStatement(collection);
+  try {
+    yield* writes;
+    await statement.finish();
+  } finally {
+    statement.close();
+  }
+}
+
+/**
+ * Words a duplicate key as PostgreSQL does, and returns any other error unchanged.
+ * @param written The inserted row, or the patch of the row with the key `key`.
+ */
+export async function asSqlViolation(
+  error: unknown,
+  {
+    collection,
+    written,
+    key,
+  }: { collection: CollectionInfo; written: ValueObject; key?: string | undefined },
+  run: Run,
+): Promise<unknown> {
+  if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION')) return error;
+  const stored = collection.indexes.find(({ name }) => name === error.details['index']);
+  const { primaryKey, indexes = [] } = collection.sql ?? {};
+  const declared = indexes.find(
+    ({ isEnforcing, fields }) => isEnforcing && fields.join() === stored?.fields.join(),
+  );
+  const constraint = (declared ?? stored ?? primaryKey)?.name ?? `${collection.name}_pkey`;
+  const columns = declared?.keys.map(({ column }) => column) ??
+    stored?.fields ??
+    primaryKey?.columns ?? ['_key'];
+  const before =
+    key === undefined
+      ? undefined
+      : await run.transaction.get(collection, uuidOfKey(collection, key));
+  const row = Object.assign(makeObject(), before?.document(), written);
+  const detail = columns.every((name): name is string => name !== undefined && name in row)
+    ? `Key (${columns.join(', ')})=(${shownValues(collection, columns, row)}) already exists.`
+    : undefined;
+  const message = `duplicate key value violates unique constraint "${constraint}"`;
+  const facts = { sqlstate: '23505', constraint, ...(detail && { detail }) };
+  return sqlViolation('UNIQUE_VIOLATION', collection, message, facts);
+}
+
+export function affectedTwice(): Error {
+  return sqlError('21000', 'ON CONFLICT DO UPDATE command cannot affect row a second time', {
+    hint: 'Ensure that no rows proposed for insertion within the same command have duplicate constrained values.',
+  });
+}

@@ -1,0 +1,223 @@
+// The constructs of SQL that are not routines, because they accept any type or evaluate their operands lazily. They
+// follow three-valued logic, and compare sort keys, whose order is that of `compareValues`.
+
+import { isArray, isObject, makeObject, type Value } from '@themisdb/base';
+import { keyOfPrimaryKey } from '@themisdb/models';
+import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
+import { sqlError } from '@themisdb/sql';
+import { pointTime } from '@themisdb/storage';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { compare, equal } from '../runtime/large-value.ts';
+import { includesValue } from '../runtime/list-search.ts';
+
+type Form = (operands: readonly Evaluate[]) => Evaluate;
+type List = readonly Value[];
+
+/** AND, whose decisive value is false, and OR. */
+function connective(decisive: boolean): Form {
+  return (operands) => (row, context) => {
+    let result: boolean | null = !decisive;
+    for (const operand of operands) {
+      const value = operand(row, context);
+      if (value === decisive) return decisive;
+      if (value === null) result = null;
+    }
+    return result;
+  };
+}
+
+function comparison(test: (a: Value, b: Value, context: EvaluationContext) => boolean): Form {
+  return ([left, right]) =>
+    (row, context) => {
+      const a = left!(row, context);
+      const b = right!(row, context);
+      return a === null || b === null ? null : test(a, b, context);
+    };
+}
+
+/** A form that evaluates all its operands first. */
+function eager(compute: (values: List, context: EvaluationContext) => Value): Form {
+  return (operands) => (row, context) =>
+    compute(
+      operands.map((operand) => operand(row, context)),
+      context,
+    );
+}
+
+/** The operands alternate between values and their sort keys. Nulls are ignored. */
+function extreme(sign: 1 | -1): Form {
+  return eager((values, context) => {
+    let best = -1;
+    for (let i = 0; i < values.length; i += 2)
+      if (
+        values[i] !== null &&
+        (best < 0 || sign * compare(values[i + 1]!, values[best + 1]!, context) > 0)
+      )
+        best = i;
+    return values[best] ?? null;
+  });
+}
+
+/** Combines an array of truth values as ANY does if `decisive` is true, and otherwise as ALL does. */
+function quantifier(decisive: boolean): Form {
+  return eager(([list]) => {
+    if (!isArray(list)) return null;
+    return list.includes(decisive) ? decisive : list.includes(null) ? null : !decisive;
+  });
+}
+
+function nonNegative(clause: string, sqlstate: string, otherwise: number): Form {
+  return eager(([count]) => {
+    if (count === null) return otherwise;
+    if ((count as number) >= 0) return Math.min(Number(count), rowsMax);
+    throw sqlError(sqlstate, `${clause} must not be negative`);
+  });
+}
+
+/** Copies an entity without the attributes that have columns of their own. */
+function without(...names: readonly string[]): Form {
+  return eager(([entity]) => {
+    if (!isObject(entity)) return null;
+    const rest = makeObject();
+    for (const name of Object.keys(entity)) if (!names.includes(name)) rest[name] = entity[name]!;
+    return rest;
+  });
+}
+
+const rowsMax: number = 2 ** 50;
+
+/** The stored values for which `->>` gives this text. */
+function valuesWithText(text: Value): Value {
+  if (typeof text !== 'string') return [];
+  try {
+    const parsed = /^[-\d[{tf]/.test(text) ? parseJson(text) : null;
+    return parsed === null ? [text] : [text, parsed];
+  } catch {
+    return [text];
+  }
+}
+
+export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
+  ['and', connective(false)],
+  ['or', connective(true)],
+  [
+    'not',
+    ([operand]) =>
+      (row, context) => {
+        const value = operand!(row, context);
+        return value === null ? null : value === false;
+      },
+  ],
+  ['=', comparison(equal)],
+  ['<>', comparison((a, b, context) => !equal(a, b, context))],
+  ['<', comparison((a, b, context) => compare(a, b, context) < 0)],
+  ['<=', comparison((a, b, context) => compare(a, b, context) <= 0)],
+  ['>', comparison((a, b, context) => compare(a, b, context) > 0)],
+  ['>=', comparison((a, b, context) => compare(a, b, context) >= 0)],
+  ['distinct', eager(([a, b], context) => !equal(a!, b!, context))],
+  [
+    'coalesce',
+    (operands) => (row, context) => {
+      for (const operand of operands) {
+        const value = operand(row, context);
+        if (value !== null) return value;
+      }
+      return null;
+    },
+  ],
+  [
+    // The operands alternate between conditions and results, and end with the ELSE result.
+    'case',
+    (operands) => (row, context) => {
+      for (let i = 0; i + 1 < operands.length; i += 2)
+        if (operands[i]!(row, context) === true) return operands[i + 1]!(row, context);
+      return operands.at(-1)!(row, context);
+    },
+  ],
+  [
+    'in',
+    eager(([value, list], context) => {
+      if (!isArray(list)) return null;
+      if (value === null) return list.length === 0 ? false : null;
+      if (includesValue(list, value!, context)) return true;
+      return includesValue(list, null, context) ? null : false;
+    }),
+  ],
+  ['any', quantifier(true)],
+  ['all', quantifier(false)],
+  ['greatest', extreme(1)],
+  ['least', extreme(-1)],
+  [
+    'single',
+    eager(([rows]) => {
+      if ((rows as List).length <= 1) return (rows as List)[0] ?? null;
+      throw sqlError('21000', 'more than one row returned by a subquery used as an expression');
+    }),
+  ],
+  ['limit', nonNegative('LIMIT', '2201W', rowsMax)],
+  ['offset', nonNegative('OFFSET', '2201X', 0)],
+  // The operands are the position of the shard key, and the values of the primary key.
+  ['key', eager((values) => keyOfPrimaryKey(values.slice(1), values[0] as number))],
+  [
+    'keys',
+    eager(([shardKeyAt, list], context) => {
+      if (!isArray(list)) return [];
+      context.work(10 * list.length);
+      return list.map((value) => keyOfPrimaryKey([value], shardKeyAt as number));
+    }),
+  ],
+  // The operands are an array, the subscript of its first element, and the wanted subscripts.
+  [
+    'subscript',
+    eager(([list, first, at]) =>
+      isArray(list) && at !== null ? (list[(at as number) - (first as number)] ?? null) : null,
+    ),
+  ],
+  [
+    'slice',
+    eager(([list, first, from, to]) => {
+      if (!isArray(list) || from === null || to === null) return null;
+      const [start, last] = [from, to].map((at) => (at as number) - (first as number)) as [
+        number,
+        number,
+      ];
+      return list.slice(Math.max(0, start), Math.max(0, last + 1));
+    }),
+  ],
+  [
+    'time of point',
+    eager(([ms]) =>
+      ms === null ? null : (tryFormatIso(ms as number)?.replace('Z', '000Z') ?? null),
+    ),
+  ],
+  [
+    'point time',
+    eager(([time]) => {
+      if (typeof time !== 'string' || time.endsWith('infinity'))
+        return time === null ? null : time === 'infinity' ? 1e18 : -1e18;
+      return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
+    }),
+  ],
+  ['tags', without('time', 'value')],
+  [
+    'attributes',
+    eager(([value]) => {
+      if (value === null || isObject(value)) return value ?? makeObject();
+      throw sqlError('22023', 'the attributes of an entity must be a JSON object');
+    }),
+  ],
+  ['values with text', eager(([text]) => valuesWithText(text!))],
+  ['document', without('_key', '_id', '_rev', '_urn', '_from', '_to')],
+  [
+    // Converts a value of a document to a column type that its JSON Schema promises, but that it may not have.
+    'typed',
+    eager(([value, type]) => {
+      if (type === 'string')
+        return value === null || typeof value === 'string' ? value : stringifyJson(value!);
+      if (type === 'integer')
+        return typeof value === 'bigint' || Number.isSafeInteger(value) ? value! : null;
+      if (type === 'number' && typeof value === 'bigint') return Number(value);
+      return typeof value === type ? value! : null;
+    }),
+  ],
+]);

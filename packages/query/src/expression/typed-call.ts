@@ -1,0 +1,147 @@
+// A typed call is the plan's form of an SQL operator, function or cast: `PG("routine", operands…)`. The binder has
+// chosen the routine by the static types of the operands, so the call itself does no dispatch. Typed calls are also
+// stored in the catalog, as the text of row expressions, so the ids of routines must stay valid.
+
+import type { Expression, FunctionCall } from '@themisdb/aql';
+import { isArray, type Value } from '@themisdb/base';
+import { utcContext } from '@themisdb/models';
+import {
+  routineById,
+  sqlError,
+  type ScalarRoutine,
+  type SetRoutine,
+  type SqlCatalog,
+  type SqlContext,
+} from '@themisdb/sql';
+import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { once } from '../runtime/steps.ts';
+import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
+import { sqlForms } from './sql-forms.ts';
+
+/**
+ * The function name of a typed call tells the optimizer what the result depends on. All calls except immutable ones
+ * have the clock as their first operand, which is the array of the time zone and the start of the transaction.
+ */
+export const typedCallNames = {
+  immutable: 'PG',
+  stable: 'PG_STABLE',
+  /** Stable, but reads the catalog or the settings, which only the node of the session has. */
+  session: 'PG_SESSION',
+  volatile: 'PG_VOLATILE',
+} as const;
+
+/** Precedes the id of a routine that is called even if an argument is null. */
+export const nonStrictMark = '?';
+
+const names: ReadonlySet<string> = new Set(Object.values(typedCallNames));
+
+export function isTypedCall(node: Expression): boolean {
+  return node.type === 'FunctionCall' && names.has(node.name);
+}
+
+/** Whether a call is a typed one whose result depends only on its operands. */
+export function isPureTypedCall({ name }: FunctionCall): boolean {
+  return name === typedCallNames.immutable || name === typedCallNames.stable;
+}
+
+/** The id of the routine of a typed call, or undefined for any other expression. */
+export function routineOf(node: Expression): string | undefined {
+  if (!isTypedCall(node)) return undefined;
+  const [id] = (node as FunctionCall).arguments;
+  return id?.type === 'String' ? id.value : undefined;
+}
+
+export function compileTypedCall(node: FunctionCall, compiler: Compiler): Code {
+  const operands = node.arguments.slice(1).map((operand) => compiler.compile(operand));
+  const runs = operands.map(({ run }) => run);
+  const form = node.name === typedCallNames.immutable ? sqlForms.get(routineOf(node)!) : undefined;
+  const run = form?.(runs) ?? invocation<Value>(node, runs);
+  return isPureTypedCall(node) ? foldedCode(operands, run) : dynamicCode(run);
+}
+
+/** Compiles the call of a set-returning routine. The result is null if the routine is strict and an argument is null. */
+export function compileSetCall(
+  node: FunctionCall,
+  compile: (operand: Expression) => Evaluate,
+): (row: Value[], context: EvaluationContext) => Iterable<Value> | null {
+  return invocation<Iterable<Value>>(node, node.arguments.slice(1).map(compile));
+}
+
+function invocation<Result>(
+  node: FunctionCall,
+  all: readonly Evaluate[],
+): (row: Value[], context: EvaluationContext) => Result | null {
+  const id = routineOf(node) ?? '';
+  const isStrict = !id.startsWith(nonStrictMark);
+  const routine = mustRoutine(isStrict ? id : id.slice(1)) as (
+    values: readonly Value[],
+    context: SqlContext,
+  ) => Result;
+  const clock = node.name === typedCallNames.immutable ? undefined : all[0]!;
+  const operands = clock === undefined ? all : all.slice(1);
+  const [first, second] = operands;
+  if (clock === undefined && isStrict && operands.length === 1)
+    return (row, context) => {
+      const a = first!(row, context);
+      return a === null ? null : routine([a], new CallContext(context, null));
+    };
+  if (clock === undefined && isStrict && operands.length === 2)
+    return (row, context) => {
+      const a = first!(row, context);
+      const b = second!(row, context);
+      return a === null || b === null ? null : routine([a, b], new CallContext(context, null));
+    };
+  const isVolatile = node.name === typedCallNames.volatile;
+  return (row, context) => {
+    const values = operands.map((operand) => operand(row, context));
+    if (isStrict && values.includes(null)) return null;
+    const inner = new CallContext(context, clock?.(row, context) ?? null);
+    if (!isVolatile) return routine(values, inner);
+    return once(context, () => routine(values, inner) as Value) as Result;
+  };
+}
+
+function mustRoutine(id: string): ScalarRoutine | SetRoutine {
+  try {
+    const routine = routineById(id);
+    if (typeof routine === 'function') return routine;
+  } catch {
+    // Only a hand-written row expression can have an invalid id.
+  }
+  throw sqlError('42883', `routine ${JSON.stringify(id.slice(0, 80))} does not exist`);
+}
+
+/** Presents the context of an execution to a routine. */
+export class CallContext implements SqlContext {
+  readonly #context: EvaluationContext;
+  readonly #clock: Value;
+
+  constructor(context: EvaluationContext, clock: Value) {
+    this.#context = context;
+    this.#clock = clock;
+  }
+  get timeZone(): string {
+    return isArray(this.#clock) ? (this.#clock[0] as string) : 'UTC';
+  }
+  get nowMs(): number {
+    return isArray(this.#clock) ? (this.#clock[1] as number) : this.#context.nowMs;
+  }
+  get catalog(): SqlCatalog {
+    return (this.#context.session ?? utcContext).catalog;
+  }
+  clockMs(): number {
+    return this.#context.session?.clockMs() ?? this.#context.nowMs;
+  }
+  random(): number {
+    return this.#context.random();
+  }
+  charge(bytes: number): void {
+    this.#context.charge(bytes);
+  }
+}
+
+/** @throws 42883 unless a typed call names a form or a routine. */
+export function mustHaveRoutine(node: Expression): void {
+  const id = routineOf(node) ?? '';
+  if (!sqlForms.has(id)) mustRoutine(id.startsWith(nonStrictMark) ? id.slice(1) : id);
+}

@@ -1,0 +1,205 @@
+import { isThemisError } from '@themisdb/base';
+import {
+  resolveFunction,
+  routineKindOf,
+  sqlError,
+  sqlstateOf,
+  types,
+  unsupported,
+  type pg,
+  type ResolvedRoutine,
+} from '@themisdb/sql';
+import { coerce, invoke } from './coerce.ts';
+import { bind, mustNodes, type BindContext, type Scope, type Site } from './context.ts';
+import type { Scope as NameScope } from './scope.ts';
+import { namesOf, nodeAs, unqualified, walk } from './tree.ts';
+import { constant, form, heldBy, literal, variable, type Typed } from './typed.ts';
+
+export const windowFunctionNames: readonly string[] =
+  'row_number rank dense_rank percent_rank cume_dist ntile lag lead first_value last_value nth_value'.split(
+    ' ',
+  );
+
+export interface ResolvedCall {
+  readonly routine: ResolvedRoutine;
+  /** They have the types of the routine's parameters. */
+  readonly operands: readonly Typed[];
+  readonly isOfSession: boolean;
+}
+
+/** Chooses the overload of a function for its arguments. @throws 42883, 42725 */
+export function resolveCall(
+  name: string,
+  given: readonly Typed[],
+  context: BindContext,
+  location?: number,
+): ResolvedCall {
+  const { functions } = context.schema;
+  const routine = resolveFunction(
+    name,
+    given.map(({ type }) => type),
+    functions,
+    location,
+  );
+  const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
+  const isOfSession =
+    routine.volatility === 'stable' && functions.some((each) => each.name === name);
+  return { routine, operands, isOfSession };
+}
+
+export function invokeCall(
+  { routine, operands, isOfSession }: ResolvedCall,
+  context: BindContext,
+): Typed {
+  const volatility = isOfSession ? 'session' : routine.volatility;
+  return invoke({ ...routine, volatility }, operands, context, routine.kind === 'scalar');
+}
+
+/** Calls a scalar function by name. */
+export function callFunction(
+  name: string,
+  given: readonly Typed[],
+  site: Site,
+  location?: number,
+): Typed {
+  return finishCall(name, resolveCall(name, given, site.context, location), site, location);
+}
+
+function finishCall(
+  name: string,
+  call: ResolvedCall,
+  site: Site,
+  location: number | undefined,
+): Typed {
+  const { context, guard } = site;
+  const result = invokeCall(call, context);
+  if (call.routine.kind === 'set') {
+    if (site.setCall !== undefined && guard === undefined) return site.setCall(result);
+    throw sqlError(
+      '0A000',
+      `set-returning functions are not allowed in ${guard ? 'CASE' : site.clause}`,
+      { location },
+    );
+  }
+  if (!context.schema.awaitedFunctions.has(name)) return result;
+  const value =
+    guard === undefined
+      ? result.expression
+      : form('case', [guard, result.expression, literal(null)]);
+  const target = context.variable();
+  mustNodes(site, `${name}()`, location).push({
+    type: 'let',
+    id: context.id(),
+    variable: target,
+    value,
+    awaits: true,
+  });
+  return heldBy(variable(target), result);
+}
+
+/** Binds the arguments of a call. VARIADIC is accepted for an array constructor. */
+export function bindArguments(
+  { args = [], func_variadic, location }: pg.FuncCall,
+  site: Site,
+): Typed[] {
+  if (args.some((node) => 'NamedArgExpr' in node))
+    throw unsupported(
+      'named notation in function calls',
+      'Pass the arguments by position.',
+      location,
+    );
+  if (func_variadic !== true) return args.map((node) => bind(node, site));
+  const rest = nodeAs(args.at(-1), 'A_ArrayExpr');
+  if (rest === undefined)
+    throw unsupported('VARIADIC with an array value', 'List the arguments.', location);
+  return [...args.slice(0, -1), ...(rest.elements ?? [])].map((node) => bind(node, site));
+}
+
+export function isAggregateCall({ funcname, over }: pg.FuncCall): boolean {
+  return over === undefined && routineKindOf(namesOf(funcname).at(-1)!) === 'aggregate';
+}
+
+/** An aggregate belongs to the innermost query level whose columns it reads. */
+export function ownerOfAggregate(call: pg.FuncCall, scope: Scope): NameScope {
+  const owners = new Set<NameScope>();
+  walk([call.args, call.agg_filter, call.agg_order], (node) => {
+    if ('SubLink' in node) owners.add(scope);
+    const parts = 'ColumnRef' in node ? namesOf(node.ColumnRef.fields) : undefined;
+    if (parts !== undefined) owners.add(scope.findColumn(parts, undefined)?.scope ?? scope);
+    return !('SubLink' in node);
+  });
+  let owner: NameScope | undefined = scope;
+  while (owner !== undefined && !owners.has(owner)) owner = owner.parent;
+  return owner ?? scope;
+}
+
+export function bindFuncCall(call: pg.FuncCall, site: Site): Typed {
+  const { location } = call;
+  const name = unqualified(call.funcname, location);
+  if (call.over !== undefined) {
+    if (site.window !== undefined) return site.window(call, site);
+    throw sqlError('42P20', `window functions are not allowed in ${site.clause}`, { location });
+  }
+  if (windowFunctionNames.includes(name) && call.agg_within_group !== true)
+    throw sqlError('42809', `window function ${name} requires an OVER clause`, { location });
+  if (call.agg_within_group === true)
+    throw unsupported(
+      'WITHIN GROUP',
+      'Use a window function, or index the result of array_agg(… ORDER BY …).',
+      location,
+    );
+  if (isAggregateCall(call)) return bindAggregateCall(call, site);
+  const operands = bindArguments(call, site);
+  if (name === 'pg_typeof' && operands.length === 1)
+    return constant(operands[0]!.type.oid, types.regtype, location);
+  const resolved = resolveOrCast(name, operands, call, site);
+  if (!('routine' in resolved)) return resolved;
+  const misplaced = call.agg_star
+    ? `${name}(*)`
+    : call.agg_distinct
+      ? 'DISTINCT'
+      : call.agg_order
+        ? 'ORDER BY'
+        : call.agg_filter && 'FILTER';
+  if (misplaced !== undefined)
+    throw sqlError('42809', `${misplaced} specified, but ${name} is not an aggregate function`, {
+      location,
+    });
+  return { ...finishCall(name, resolved, site, location), location };
+}
+
+/** The name of a type can be called like a function, to cast. */
+function resolveOrCast(
+  name: string,
+  operands: readonly Typed[],
+  call: pg.FuncCall,
+  site: Site,
+): ResolvedCall | Typed {
+  try {
+    return resolveCall(name, operands, site.context, call.location);
+  } catch (error) {
+    const isCast =
+      isThemisError(error) &&
+      sqlstateOf(error) === '42883' &&
+      operands.length === 1 &&
+      Object.hasOwn(types, name);
+    if (!isCast) throw error;
+    return bind({ TypeCast: { arg: call.args![0]!, typeName: { names: call.funcname! } } }, site);
+  }
+}
+
+function bindAggregateCall(call: pg.FuncCall, site: Site): Typed {
+  const { location } = call;
+  const owner = ownerOfAggregate(call, site.scope);
+  if (owner.grouped !== undefined && (owner !== site.scope || site.allowsAggregates === true))
+    return owner.grouped.aggregate(call);
+  if (site.clause === 'aggregate arguments')
+    throw sqlError('42803', 'aggregate function calls cannot be nested', { location });
+  if (owner === site.scope)
+    throw sqlError('42803', `aggregate functions are not allowed in ${site.clause}`, { location });
+  throw unsupported(
+    'an aggregate of an outer query that is not grouped',
+    'Compute the aggregate in the outer query.',
+    location,
+  );
+}

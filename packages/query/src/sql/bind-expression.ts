@@ -1,0 +1,552 @@
+import {
+  arrayTypeOf,
+  commonType,
+  recordType,
+  sqlError,
+  types,
+  unsupported,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import { isThemisError } from '@themisdb/base';
+import { bindFuncCall, callFunction } from './bind-call.ts';
+import { bindRowSubquery, bindSubLink } from './bind-subquery.ts';
+import { cannotCast, coerce, constantOf, mustBe, resolved, tryFit, unified } from './coerce.ts';
+import { shared, type BindContext, type Output, type Site } from './context.ts';
+import {
+  applyOperator,
+  compare,
+  compareRows,
+  isDistinct,
+  isInList,
+  nullTest,
+  quantified,
+  sortKey,
+} from './operators.ts';
+import { valueOf, type Scope, type Table } from './scope.ts';
+import {
+  itemsOf,
+  locationOf,
+  namesOf,
+  nodeAs,
+  nodesAs,
+  resolveTypeName,
+  typeOfNode,
+  unqualified,
+  type ModifiedType,
+} from './tree.ts';
+import {
+  arrayOf,
+  binary,
+  connective,
+  constant,
+  element,
+  form,
+  isNull,
+  literal,
+  not,
+  twoValued,
+  typed,
+  typedForm,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+/** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
+export function bindExpression(node: pg.Node, site: Site): Typed {
+  const value = site.scope.grouped?.expression(node) ?? bindNode(node, site);
+  return value.location === undefined ? { ...value, location: locationOf(node) } : value;
+}
+
+function bindNode(node: pg.Node, site: Site): Typed {
+  if ('ColumnRef' in node) return bindColumnRef(node.ColumnRef, site);
+  if ('A_Const' in node) return bindConstant(node.A_Const, site.context);
+  if ('ParamRef' in node) return bindParameter(node.ParamRef, site);
+  if ('A_Expr' in node) return bindOperation(node.A_Expr, site);
+  if ('BoolExpr' in node) return bindBoolean(node.BoolExpr, site);
+  if ('FuncCall' in node) return bindFuncCall(node.FuncCall, site);
+  if ('TypeCast' in node) return bindCast(node.TypeCast, site);
+  if ('NullTest' in node) {
+    const value = resolved(bindExpression(node.NullTest.arg!, site), site.context);
+    return nullTest(value, node.NullTest.nulltesttype === 'IS_NULL', site, fieldsOf);
+  }
+  if ('BooleanTest' in node) return bindBooleanTest(node.BooleanTest, site);
+  if ('CaseExpr' in node) return bindCase(node.CaseExpr, site);
+  if ('CoalesceExpr' in node) return bindCoalesce(node.CoalesceExpr.args!, site);
+  if ('MinMaxExpr' in node) return bindExtreme(node.MinMaxExpr, site);
+  if ('SubLink' in node) return bindSubLink(node.SubLink, site);
+  if ('A_ArrayExpr' in node) return bindArray(node.A_ArrayExpr, undefined, site);
+  if ('A_Indirection' in node) return bindIndirection(node.A_Indirection, site);
+  if ('RowExpr' in node)
+    return rowOf(
+      bindList(node.RowExpr.args, site).map((value, i) => ({ name: `f${i + 1}`, value })),
+      site.context,
+    );
+  if ('SQLValueFunction' in node) return bindValueFunction(node.SQLValueFunction, site);
+  if ('CollateClause' in node) {
+    mustBePlainCollation(node.CollateClause);
+    return bindExpression(node.CollateClause.arg!, site);
+  }
+  const location = locationOf(node);
+  if ('SetToDefault' in node)
+    throw sqlError('42601', 'DEFAULT is not allowed in this context', { location });
+  throw unsupported(
+    `the expression ${typeOfNode(node)}`,
+    'See the differences from PostgreSQL in the documentation.',
+    location,
+  );
+}
+
+export function mustBePlainCollation({ collname, location }: pg.CollateClause): void {
+  const name = namesOf(collname).at(-1)!;
+  if (!['default', 'C', 'POSIX', 'ucs_basic', 'C.utf8'].includes(name))
+    throw unsupported(
+      `collation "${name}"`,
+      'Text is ordered by code points, as with the collation "C". Sort by lower(…) to ignore case.',
+      location,
+    );
+}
+
+function bindConstant(
+  { ival, fval, boolval, sval, isnull, location }: pg.A_Const,
+  context: BindContext,
+): Typed {
+  if (isnull === true) return constant(null, types.unknown, location);
+  if (ival !== undefined) return constant(ival.ival ?? 0, types.int4, location);
+  if (boolval !== undefined) return constant(boolval.boolval ?? false, types.bool, location);
+  if (sval !== undefined) return constant(sval.sval ?? '', types.unknown, location);
+  if (fval === undefined) throw unsupported('a bit string', 'Use bytea or an integer.', location);
+  const text = fval.fval!;
+  const fits = (bits: number): boolean =>
+    /^-?\d{1,20}$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text);
+  return coerce(
+    constant(text, types.unknown, location),
+    fits(32) ? types.int4 : fits(64) ? types.int8 : types.numeric,
+    context,
+  );
+}
+
+const parametersMax = 65_535;
+
+function bindParameter({ number = 0, location }: pg.ParamRef, { context }: Site): Typed {
+  const { parameterTypes, values } = context;
+  if (number < 1 || number > parametersMax || context.isRowExpression)
+    throw sqlError('42P02', `there is no parameter $${number}`, { location });
+  while (parameterTypes.length < number) parameterTypes.push(undefined);
+  const type = parameterTypes[number - 1];
+  if (type !== undefined && values?.[number - 1] === null) return constant(null, type, location);
+  const more = {
+    isNullable: values === undefined,
+    location,
+    parameter: type === undefined ? number : undefined,
+  };
+  return typed(variable(`@${number}`), type ?? types.unknown, [], more);
+}
+
+function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
+  const { scope } = site;
+  const parts = namesOf(fields);
+  const isStar = 'A_Star' in fields!.at(-1)!;
+  const found = isStar ? undefined : scope.findColumn(parts, location);
+  if (found !== undefined) return valueOf(found, location);
+  const whole = isStar
+    ? scope.mustTable(parts.at(-2) ?? '*', location)
+    : parts.length === 1
+      ? scope.findTable(parts[0]!)
+      : undefined;
+  if (whole === undefined) throw scope.unknownColumn(parts, location);
+  const outputs = columnsOf(whole.table, whole.scope, location);
+  if (whole.table.isScalar === true) return outputs[0]!.value;
+  const row = rowOf(outputs, site.context);
+  const match = whole.scope.grouped === undefined ? whole.table.match?.() : undefined;
+  return match === undefined
+    ? row
+    : typed(form('case', [isNull(match.expression), literal(null), row.expression]), row.type, [
+        row,
+      ]);
+}
+
+function columnsOf(table: Table, scope: Scope, location: number | undefined): Output[] {
+  return table.columns
+    .filter(({ isHidden }) => isHidden !== true)
+    .map((column) => ({ name: column.name, value: valueOf({ column, table, scope }, location) }));
+}
+
+/** Expands `*`, `table.*` or `(row).*`. Returns undefined for any other expression. */
+export function expandStar(node: pg.Node, site: Site): Output[] | undefined {
+  const { scope } = site;
+  const { arg, indirection = [] } = nodeAs(node, 'A_Indirection') ?? {};
+  if (nodeAs(indirection.at(-1), 'A_Star') !== undefined) {
+    const row = shared(
+      bindIndirection({ arg: arg!, indirection: indirection.slice(0, -1) }, site),
+      site,
+    );
+    if (row.type.fields === undefined)
+      throw sqlError('42809', `type ${row.type.displayName} is not composite`);
+    return fieldsOf(row).map((value, i) => ({ name: row.type.fields![i]!.name, value }));
+  }
+  const { fields = [], location } = nodeAs(node, 'ColumnRef') ?? {};
+  if (nodeAs(fields.at(-1), 'A_Star') === undefined) return undefined;
+  if (fields.length > 1) {
+    const found = scope.mustTable(namesOf(fields).at(-2)!, location);
+    return columnsOf(found.table, found.scope, location);
+  }
+  const { tables, columns } = scope.names;
+  if (tables.length + columns.length === 0)
+    throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
+  return columns
+    .filter(({ isHidden }) => isHidden !== true)
+    .map((column) => {
+      const table = tables.find((each) => each.columns.includes(column));
+      return { name: column.name, value: valueOf({ column, table, scope }, location) };
+    });
+}
+
+export function bindList(nodes: readonly pg.Node[] | undefined, site: Site): Typed[] {
+  return (nodes ?? []).flatMap(
+    (node) => expandStar(node, site)?.map(({ value }) => value) ?? bindExpression(node, site),
+  );
+}
+
+function rowOf(outputs: readonly Output[], context: BindContext): Typed {
+  const values = outputs.map(({ value }) => resolved(value, context));
+  const type = recordType(values.map((value, i) => ({ name: outputs[i]!.name, type: value.type })));
+  return typed(arrayOf(values.map(({ expression }) => expression)), type, values, {
+    isNullable: false,
+  });
+}
+
+function fieldsOf(row: Typed): Typed[] {
+  return row.type.fields!.map(({ type }, i) => typed(element(row.expression, i), type, [row]));
+}
+
+function bindOperation(operation: pg.A_Expr, site: Site): Typed {
+  const { kind, lexpr, rexpr, location } = operation;
+  const { context } = site;
+  if (kind!.includes('BETWEEN')) return bindBetween(operation, site);
+  const name = unqualified(operation.name, location);
+  if (kind === 'AEXPR_IN')
+    return name === '=' ? bindIn(operation, site) : not(bindIn(operation, site));
+  const rows = kind === 'AEXPR_NULLIF' ? undefined : bindRowPair(lexpr, rexpr!, site);
+  if (kind === 'AEXPR_DISTINCT' || kind === 'AEXPR_NOT_DISTINCT') {
+    const [left, right] = rows ?? [[bindExpression(lexpr!, site)], [bindExpression(rexpr!, site)]];
+    if (left.length !== right.length)
+      throw sqlError('42601', 'unequal number of entries in row expressions', { location });
+    const differs = (a: Typed, b: Typed): Typed =>
+      a.constant === null || b.constant === null
+        ? twoValued((wanted) => isNull((a.constant === null ? b : a).expression, !wanted), [a, b])
+        : isDistinct(a, b, context, location);
+    const result = connective(
+      'or',
+      left.map((each, i) => differs(each, right[i]!)),
+    );
+    return kind === 'AEXPR_DISTINCT' ? result : not(result);
+  }
+  if (rows !== undefined) return compareRows(name, ...rows, site, location);
+  const left = lexpr && bindExpression(lexpr, site);
+  const right = bindExpression(rexpr!, site);
+  if (kind === 'AEXPR_OP_ANY' || kind === 'AEXPR_OP_ALL')
+    return quantified(name, kind === 'AEXPR_OP_ALL', left!, right, site, location);
+  if (kind !== 'AEXPR_NULLIF') return applyOperator(name, left, right, context, location);
+  const type = nullIfType(left!, right);
+  const value = shared(coerce(left!, type, context), site);
+  const operands = [compare('=', value, right, context, location), constant(null, type), value];
+  return typedForm('case', type, operands, { typmod: value.typmod });
+}
+
+/** NULLIF returns its first operand in the type that `=` takes it in. PostgreSQL has an `=` for each pair of integers and floats. */
+function nullIfType({ type }: Typed, other: Typed): SqlType {
+  const isFloat = (each: SqlType): boolean => each === types.float4 || each === types.float8;
+  if (type === types.unknown) return other.type === types.unknown ? types.text : other.type;
+  if (type === types.varchar) return types.text;
+  if (type.category !== 'N' || isFloat(type)) return type;
+  return isFloat(other.type) ? types.float8 : other.type === types.numeric ? types.numeric : type;
+}
+
+/** Binds the operands if the left one is a row constructor, and the right one is another or a subquery. */
+function bindRowPair(
+  left: pg.Node | undefined,
+  right: pg.Node,
+  site: Site,
+): readonly [Typed[], Typed[]] | undefined {
+  const row = nodeAs(left, 'RowExpr');
+  if (row === undefined) return undefined;
+  if ('RowExpr' in right) return [bindList(row.args, site), bindList(right.RowExpr.args, site)];
+  if (!('SubLink' in right) || right.SubLink.subLinkType !== 'EXPR_SUBLINK') return undefined;
+  return [bindList(row.args, site), bindRowSubquery(right.SubLink, site)];
+}
+
+function bindBetween({ kind, lexpr, rexpr, location }: pg.A_Expr, site: Site): Typed {
+  const [value, low, high] = [lexpr!, ...itemsOf(rexpr)].map((node) =>
+    shared(bindExpression(node, site), site),
+  );
+  const within = (from: Typed, to: Typed): Typed =>
+    connective('and', [
+      compare('>=', value!, from, site.context, location),
+      compare('<=', value!, to, site.context, location),
+    ]);
+  const result = kind!.endsWith('SYM')
+    ? connective('or', [within(low!, high!), within(high!, low!)])
+    : within(low!, high!);
+  return kind!.includes('NOT') ? not(result) : result;
+}
+
+function bindIn({ lexpr, rexpr, location }: pg.A_Expr, site: Site): Typed {
+  const { context } = site;
+  const nodes = itemsOf(rexpr);
+  if ('RowExpr' in lexpr! && nodes.every((node) => 'RowExpr' in node)) {
+    const left = bindList(lexpr.RowExpr.args, site).map((each) => shared(each, site));
+    return connective(
+      'or',
+      nodes.map((node) =>
+        compareRows('=', left, bindList(node.RowExpr.args, site), site, location),
+      ),
+    );
+  }
+  const value = shared(bindExpression(lexpr!, site), site);
+  const items = nodes.map((node) => bindExpression(node, site));
+  const type = items.length > 1 ? tryCommonType([value, ...items]) : undefined;
+  if (type?.isComparable !== true)
+    return connective(
+      'or',
+      items.map((item) => compare('=', value, item, context, location)),
+    );
+  return isInList(
+    coerce(value, type, context),
+    items.map((item) => coerce(item, type, context)),
+    context,
+  );
+}
+
+function tryCommonType(values: readonly Typed[]): SqlType | undefined {
+  try {
+    return commonType(
+      values.map(({ type }) => type),
+      'IN',
+    );
+  } catch (error) {
+    if (isThemisError(error)) return undefined;
+    throw error;
+  }
+}
+
+function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
+  const name = boolop!.replace('_EXPR', '');
+  const operands = args!.map((node) =>
+    mustBe(types.bool, bindExpression(node, site), name, site.context),
+  );
+  return name === 'NOT' ? not(operands[0]!) : connective(name === 'AND' ? 'and' : 'or', operands);
+}
+
+function bindBooleanTest({ arg, booltesttype }: pg.BooleanTest, site: Site): Typed {
+  const test = booltesttype!.replaceAll('_', ' ');
+  const value = mustBe(types.bool, bindExpression(arg!, site), test, site.context);
+  const expected = literal(test.endsWith('TRUE') ? true : test.endsWith('FALSE') ? false : null);
+  return twoValued(
+    (wanted) => binary(wanted === test.includes('NOT') ? '!=' : '==', value.expression, expected),
+    [value],
+  );
+}
+
+function bindCast({ arg, typeName, location }: pg.TypeCast, site: Site): Typed {
+  const target = resolveTypeName(typeName!);
+  const array = target.type.element?.array === target.type ? nodeAs(arg, 'A_ArrayExpr') : undefined;
+  const value = array === undefined ? bindExpression(arg!, site) : bindArray(array, target, site);
+  return cast(value, target, site.context, location);
+}
+
+function cast(
+  value: Typed,
+  target: ModifiedType,
+  context: BindContext,
+  location: number | undefined,
+): Typed {
+  const result = tryFit(value, target, 'explicit', context);
+  if (result === undefined) throw cannotCast(value, target.type, location);
+  return result;
+}
+
+/** Returns the site of an operand that is evaluated only if `condition` holds. */
+function guarded(site: Site, condition: Typed['expression']): Site {
+  return {
+    ...site,
+    guard: site.guard === undefined ? condition : binary('&&', site.guard, condition),
+  };
+}
+
+/** Returns the site that follows `previous`. Only so many conditions are repeated in the guard of a subquery. */
+function nextGuarded(previous: Site, condition: Typed['expression'], position: number): Site {
+  return position < 50 ? guarded(previous, condition) : previous;
+}
+
+function bindCase({ arg, args, defresult, location }: pg.CaseExpr, site: Site): Typed {
+  const { context } = site;
+  const subject = arg && shared(resolved(bindExpression(arg, site), context), site);
+  const conditions: Typed[] = [];
+  const results: Typed[] = [];
+  let rest = site;
+  for (const [i, { expr, result }] of nodesAs(args, 'CaseWhen').entries()) {
+    const given = bindExpression(expr!, rest);
+    const condition = subject
+      ? compare('=', subject, given, context, location)
+      : mustBe(types.bool, given, 'CASE/WHEN', context);
+    conditions.push(condition);
+    results.push(bindExpression(result!, guarded(rest, condition.expression)));
+    rest = nextGuarded(rest, binary('!=', condition.expression, literal(true)), i);
+  }
+  // PostgreSQL considers the ELSE result first.
+  const last =
+    defresult === undefined ? constant(null, types.unknown) : bindExpression(defresult, rest);
+  const { type, typmod, values } = unified([last, ...results], 'CASE', context);
+  const operands = [
+    ...conditions.flatMap((condition, i) => [condition, values[i + 1]!]),
+    values[0]!,
+  ];
+  return typedForm('case', type, operands, {
+    typmod,
+    isNullable: values.some(({ isNullable }) => isNullable),
+  });
+}
+
+function bindCoalesce(nodes: readonly pg.Node[], site: Site): Typed {
+  let rest = site;
+  const given = nodes.map((node, i) => {
+    const value = bindExpression(node, rest);
+    rest = nextGuarded(rest, isNull(value.expression), i);
+    return value;
+  });
+  const { type, typmod, values } = unified(given, 'COALESCE', site.context);
+  return coalesce(values, { type, typmod });
+}
+
+export function coalesce(values: readonly Typed[], { type, typmod }: ModifiedType): Typed {
+  return typedForm('coalesce', type, values, {
+    typmod,
+    isNullable: values.every(({ isNullable }) => isNullable),
+  });
+}
+
+function bindExtreme({ op, args, location }: pg.MinMaxExpr, site: Site): Typed {
+  const name = op === 'IS_LEAST' ? 'least' : 'greatest';
+  const { type, typmod, values } = unified(bindList(args, site), name.toUpperCase(), site.context);
+  if (!type.isComparable)
+    throw sqlError(
+      '42883',
+      `could not identify a comparison function for type ${type.displayName}`,
+      { location },
+    );
+  const operands = values
+    .map((each) => shared(each, site))
+    .flatMap((each) => [each, sortKey(each, site.context)]);
+  return typedForm(name, type, operands, { typmod });
+}
+
+function bindArray(
+  { elements = [], location }: pg.A_ArrayExpr,
+  target: ModifiedType | undefined,
+  site: Site,
+): Typed {
+  const { context } = site;
+  const given = elements.map((node) => bindExpression(node, site));
+  if (given.length === 0 && target === undefined)
+    throw sqlError('42P18', 'cannot determine type of empty array', {
+      location,
+      hint: 'Explicitly cast to the desired type, for example ARRAY[]::integer[].',
+    });
+  if (given.some(({ type }) => type.element?.array === type))
+    throw unsupported('an array of several dimensions', 'Use jsonb for nested lists.', location);
+  const elementType = target && { type: target.type.element!, typmod: target.typmod };
+  const { type, values } = elementType
+    ? { ...elementType, values: given.map((each) => cast(each, elementType, context, location)) }
+    : unified(given, 'ARRAY', context);
+  if (values.every((each) => each.constant !== undefined))
+    return constantOf(
+      values.map((each) => each.constant!),
+      arrayTypeOf(type),
+      context,
+      location,
+    );
+  return typed(arrayOf(values.map(({ expression }) => expression)), arrayTypeOf(type), values, {
+    isNullable: false,
+  });
+}
+
+function bindIndirection({ arg, indirection = [] }: pg.A_Indirection, site: Site): Typed {
+  return indirection.reduce(
+    (value, step) => {
+      const indices = nodeAs(step, 'A_Indices');
+      if (indices !== undefined) return bindSubscript(value, indices, site);
+      const [name] = namesOf([step]);
+      const { fields, displayName } = value.type;
+      if (fields === undefined)
+        throw sqlError(
+          '42809',
+          `column notation .${name} applied to type ${displayName}, which is not a composite type`,
+        );
+      const found = fieldsOf(value)[fields.findIndex((field) => field.name === name)];
+      if (found === undefined)
+        throw sqlError('42703', `could not identify column "${name}" in record data type`);
+      return found;
+    },
+    bindExpression(arg!, site),
+  );
+}
+
+function bindSubscript(value: Typed, { is_slice, lidx, uidx }: pg.A_Indices, site: Site): Typed {
+  const { context } = site;
+  const { type } = value;
+  if (type === types.jsonb && is_slice !== true)
+    return applyOperator('->', value, resolved(bindExpression(uidx!, site), context), context);
+  if (type.element === undefined)
+    throw sqlError(
+      '42804',
+      `cannot subscript type ${type.displayName} because it does not support subscripting`,
+      { location: value.location },
+    );
+  const bound = (node: pg.Node | undefined, otherwise: number): Typed =>
+    node === undefined
+      ? constant(otherwise, types.int4)
+      : mustBe(types.int4, bindExpression(node, site), 'array subscript', context);
+  // The vectors of the system tables count from 0.
+  const first = constant(type.element.array === type ? 1 : 0, types.int4);
+  if (is_slice !== true)
+    return typedForm('subscript', type.element, [value, first, bound(uidx, 0)], {
+      typmod: value.typmod,
+    });
+  return typedForm('slice', arrayTypeOf(type.element), [
+    value,
+    first,
+    bound(lidx, 0),
+    bound(uidx, 2 ** 31 - 1),
+  ]);
+}
+
+function bindValueFunction({ op, typmod = 0, location }: pg.SQLValueFunction, site: Site): Typed {
+  const name = op!.replace(/^SVFOP_|_N$/g, '');
+  const clockTypes: Record<string, SqlType> = {
+    CURRENT_DATE: types.date,
+    CURRENT_TIMESTAMP: types.timestamptz,
+    LOCALTIME: types.time,
+    LOCALTIMESTAMP: types.timestamp,
+  };
+  const type = clockTypes[name];
+  if (name === 'CURRENT_TIME')
+    throw unsupported('CURRENT_TIME', 'Use LOCALTIME or CURRENT_TIMESTAMP.', location);
+  if (type === undefined)
+    return callFunction(
+      name === 'CURRENT_CATALOG'
+        ? 'current_database'
+        : name === 'CURRENT_SCHEMA'
+          ? 'current_schema'
+          : 'current_user',
+      [],
+      site,
+    );
+  const now = { ...callFunction('now', [], site), isNullable: false };
+  return cast(
+    now,
+    { type, typmod: op!.endsWith('_N') ? Math.min(typmod, 6) : -1 },
+    site.context,
+    location,
+  );
+}

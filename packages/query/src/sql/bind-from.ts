@@ -1,0 +1,492 @@
+import { sqlNameOf } from '@themisdb/models';
+import { sqlError, types, unsupported, type pg, type RecordField } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import { scanAll } from '../plan/build.ts';
+import type { Expression } from '../plan/expression.ts';
+import type { PlanNode } from '../plan/node.ts';
+import { bindArguments, invokeCall, isAggregateCall, resolveCall } from './bind-call.ts';
+import { coalesce } from './bind-expression.ts';
+import { bindCondition } from './bind-subquery.ts';
+import { resolved, unified } from './coerce.ts';
+import { mustRelation, tableOver } from './collection-table.ts';
+import {
+  bind,
+  type BindContext,
+  type BoundSelect,
+  type Relation,
+  type Scope,
+  type Site,
+} from './context.ts';
+import { compare } from './operators.ts';
+import { Scope as NameScope, type Column, type Names, type Table } from './scope.ts';
+import { columnNameOf, itemsOf, namesOf, nodeAs, typeOfNode, unqualified } from './tree.ts';
+import {
+  arrayOf,
+  constant,
+  dependence,
+  element,
+  heldBy,
+  literal,
+  truthOf,
+  typed,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+/** The place of an item in a FROM clause. */
+interface FromSite {
+  readonly context: BindContext;
+  /** The scope of the query, which has no tables yet. */
+  readonly scope: Scope;
+  /** The earlier items, which a LATERAL item can see. */
+  readonly earlier: Names;
+}
+
+const noRelation: Relation = { nodes: [], tables: [], columns: [] };
+
+/** Binds the items of a FROM clause, which follow `first`. */
+export function bindFrom(
+  items: readonly pg.Node[] | undefined,
+  scope: Scope,
+  context: BindContext,
+  first: Relation = noRelation,
+): Relation {
+  return (items ?? []).reduce(
+    (earlier, item) => crossJoin(earlier, bindItem(item, { context, scope, earlier })),
+    first,
+  );
+}
+
+function crossJoin(left: Relation, right: Relation): Relation {
+  const twice = right.tables.find(({ name }) => left.tables.some((table) => table.name === name));
+  if (twice !== undefined)
+    throw sqlError('42712', `table name "${twice.name}" specified more than once`);
+  return { ...bothNames(left, right), nodes: [...left.nodes, ...right.nodes] };
+}
+
+function bothNames(left: Names, right: Names): Names {
+  return {
+    tables: [...left.tables, ...right.tables],
+    columns: [...left.columns, ...right.columns],
+  };
+}
+
+function bindItem(item: pg.Node, site: FromSite): Relation {
+  const { context, scope, earlier } = site;
+  if ('RangeVar' in item) return bindNamed(item.RangeVar, site);
+  if ('JoinExpr' in item) return bindJoin(item.JoinExpr, site);
+  if ('RangeFunction' in item)
+    return bindFunctions(item.RangeFunction, new NameScope(scope, earlier), context);
+  if (!('RangeSubselect' in item))
+    throw unsupported(`${typeOfNode(item)} in FROM`, 'Use a subquery.');
+  const { lateral, subquery, alias } = item.RangeSubselect;
+  if (alias === undefined)
+    throw sqlError('42601', 'subquery in FROM must have an alias', {
+      hint: 'For example, FROM (SELECT ...) [AS] foo.',
+    });
+  const outer = lateral === true ? new NameScope(scope, earlier) : scope;
+  return fromSelect(
+    context.binders.select(nodeAs(subquery, 'SelectStmt')!, outer, context),
+    alias.aliasname!,
+    alias,
+    context,
+  );
+}
+
+/** Makes one table the only one of a relation, under its alias. */
+export function relationOf(
+  nodes: readonly PlanNode[],
+  table: Table,
+  alias: pg.Alias | undefined,
+): Relation {
+  const names = namesOf(alias?.colnames);
+  const name = alias?.aliasname ?? table.name;
+  const available = table.columns.filter(({ isHidden }) => isHidden !== true).length;
+  if (names.length > available)
+    throw sqlError(
+      '42P10',
+      `table "${name}" has ${available} columns available but ${names.length} columns specified`,
+    );
+  const columns = table.columns.map((column, i) =>
+    i < names.length ? { ...column, name: names[i]! } : column,
+  );
+  return { nodes, tables: [{ ...table, name, columns }], columns };
+}
+
+/** The values that nested pipelines hand to the outer one, as one array. It grows as the outer query uses columns. */
+class Exports {
+  readonly variable: string;
+  readonly #lists: Expression[][];
+
+  constructor(bodies: number, name: string) {
+    this.variable = name;
+    this.#lists = Array.from({ length: bodies }, () => []);
+  }
+
+  result(body: number): Expression {
+    return arrayOf(this.#lists[body]!);
+  }
+
+  /** Returns the outer form of a column. `sources` has its value in each body, or undefined where it is null. */
+  column(sources: readonly (Column | undefined)[], isNullable: boolean): Column {
+    const first = sources.find((source) => source !== undefined)!;
+    let value: Typed | undefined;
+    const add = (): Typed => {
+      const inner = sources.map((source) => source?.get());
+      const held = heldBy(element(variable(this.variable), this.#lists[0]!.length), first.get());
+      this.#lists.forEach((list, i) => list.push(inner[i]?.expression ?? literal(null)));
+      return isNullable ? { ...held, isNullable } : held;
+    };
+    return { ...first, get: () => (value ??= add()) };
+  }
+
+  /** Returns the outer form of names that are null if a row has no match. They may have been bound once for each body. */
+  nullable(sources: readonly (Names | undefined)[]): Names {
+    const first = sources.find((source) => source !== undefined)!;
+    const made = new Map<Column, Column>();
+    const outer = (pick: (names: Names) => Column): Column => {
+      if (!made.has(pick(first)))
+        made.set(
+          pick(first),
+          this.column(
+            sources.map((source) => source && pick(source)),
+            true,
+          ),
+        );
+      return made.get(pick(first))!;
+    };
+    const present = { name: '', get: () => constant(true, types.bool) };
+    return {
+      columns: first.columns.map((_, i) => outer(({ columns }) => columns[i]!)),
+      tables: first.tables.map((table, t) => ({
+        ...table,
+        columns: table.columns.map((_, i) => outer(({ tables }) => tables[t]!.columns[i]!)),
+        match: this.column(
+          sources.map(
+            (source) => source && { ...present, get: source.tables[t]!.match ?? present.get },
+          ),
+          true,
+        ).get,
+      })),
+    };
+  }
+}
+
+/** Turns a query into a table. One that works row by row is merged into the outer query. */
+function fromSelect(
+  select: BoundSelect,
+  name: string,
+  alias: pg.Alias | undefined,
+  context: BindContext,
+): Relation {
+  const values = select.outputs.map(({ value }) => resolved(value, context));
+  if (select.isRowByRow && values.every((value) => value.dependence < dependence.volatile)) {
+    const nodes = [...select.nodes];
+    const small = values.map((value) => (value.size > 100 ? context.let(value, nodes) : value));
+    return relationOf(
+      nodes,
+      {
+        name,
+        columns: select.outputs.map((each, i) => ({ name: each.name, get: () => small[i]! })),
+      },
+      alias,
+    );
+  }
+  const exports = new Exports(1, context.variable(name));
+  const columns = select.outputs.map((each, i) =>
+    exports.column([{ name: each.name, get: () => values[i]! }], false),
+  );
+  const bodies = [[...select.nodes, context.return(exports.result(0))]];
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    { name, columns },
+    alias,
+  );
+}
+
+function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
+  const { schemaname, relname, alias, location } = range;
+  const name = relname!;
+  const cte = schemaname === undefined ? scope.findCte(name) : undefined;
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context);
+  const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
+  if (system !== undefined)
+    return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);
+  const collection = mustRelation(range, context.schema);
+  if (context.viewDepth === 0) context.named.add(collection);
+  if (collection.sql?.view !== undefined)
+    return fromSelect(bindView(collection, context), name, alias, context);
+  if (collection.sql?.sequence !== undefined)
+    throw unsupported(
+      'selecting from a sequence',
+      'Use nextval(), currval() or the view pg_sequences.',
+      location,
+    );
+  context.reads.add(collection);
+  const row = context.variable(alias?.aliasname ?? name);
+  return relationOf(
+    [scanAll(context.id(), row, collection)],
+    tableOver(collection, variable(row), name, context.schema),
+    alias,
+  );
+}
+
+const viewDepthMax = 50;
+
+function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
+  const { text, outputs: wanted } = view.sql!.view!;
+  if (++context.viewDepth > viewDepthMax)
+    throw sqlError(
+      '42P17',
+      `infinite recursion detected in rules for relation "${sqlNameOf(view)}"`,
+    );
+  const select = context.binders.select(
+    nodeAs(context.schema.parse(text), 'SelectStmt')!,
+    new NameScope(),
+    context,
+  );
+  context.viewDepth--;
+  const unused = [...select.outputs];
+  const outputs = view.columns!.map(({ name }, i) => {
+    const at = unused.findIndex((each) => each.name === wanted[i]);
+    if (at < 0)
+      throw sqlError(
+        '42703',
+        `column "${wanted[i]}" of view "${sqlNameOf(view)}" does not exist any more`,
+      );
+    const origin = { tableOid: context.schema.oidOf(view), columnNumber: i + 1 };
+    return { name, value: { ...unused.splice(at, 1)[0]!.value, origin } };
+  });
+  return { ...select, outputs };
+}
+
+function fromSystemTable(
+  name: string,
+  fields: readonly RecordField[],
+  { relname, alias }: pg.RangeVar,
+  context: BindContext,
+): Relation {
+  const call = invokeCall(
+    resolveCall('system_rows', [constant(name, types.text)], context),
+    context,
+  );
+  const [inner, row] = [context.variable(), context.variable(alias?.aliasname ?? relname)];
+  const body: PlanNode[] = [
+    { type: 'function-scan', id: context.id(), variable: inner, calls: [call.expression] },
+    context.return(element(variable(inner), 0)),
+  ];
+  const columns = fields.map(({ name, type }, i) => ({
+    name,
+    get: () => typed(element(variable(row), i), type),
+  }));
+  const table = {
+    name: relname!,
+    columns,
+    primaryKey: fields[0]!.name === 'oid' ? [0] : undefined,
+  };
+  return relationOf(
+    [{ type: 'derived', id: context.id(), variable: row, bodies: [body] }],
+    table,
+    alias,
+  );
+}
+
+function bindFunctions(range: pg.RangeFunction, scope: Scope, context: BindContext): Relation {
+  const { functions, ordinality, alias, coldeflist } = range;
+  const nodes: PlanNode[] = [];
+  const site: Site = { context, scope, nodes, clause: 'functions in FROM' };
+  const given = functions!.map(itemsOf);
+  if (coldeflist !== undefined || given.some(([, definitions]) => itemsOf(definitions).length > 0))
+    throw unsupported(
+      'a column definition list',
+      'Use jsonb_array_elements() or jsonb_each(), and cast the fields.',
+    );
+  // unnest(a, b) stands for ROWS FROM (unnest(a), unnest(b)).
+  const items = given.flatMap(([node]): pg.Node[] => {
+    const call = nodeAs(node, 'FuncCall');
+    const isSpread = namesOf(call?.funcname).at(-1) === 'unnest' && call!.args !== undefined;
+    return isSpread ? call!.args!.map((arg) => ({ FuncCall: { ...call, args: [arg] } })) : [node!];
+  });
+  const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
+  const calls: Expression[] = [];
+  const columns = items.flatMap((node): Column[] => {
+    const { value, columnName, isSet } = bindFunctionItem(node, site);
+    const at = calls.length;
+    if (isSet) calls.push(value.expression);
+    else if (items.length > 1)
+      throw unsupported('a scalar function in ROWS FROM', 'List it in FROM by itself.');
+    const held = isSet ? typed(element(variable(row), at), value.type) : context.let(value, nodes);
+    const name =
+      columnName ??
+      (items.length === 1 ? alias?.aliasname : undefined) ??
+      columnNameOf(node) ??
+      '?column?';
+    return (
+      value.type.fields?.map((field, i) => ({
+        name: field.name,
+        get: () => typed(element(held.expression, i), field.type),
+      })) ?? [{ name, get: () => held }]
+    );
+  });
+  const isScalar = columns.length === 1 && ordinality !== true;
+  const number = calls.length === 0 ? literal(1) : element(variable(row), calls.length);
+  if (ordinality === true)
+    columns.push({
+      name: 'ordinality',
+      get: () => typed(number, types.int8, [], { isNullable: false }),
+    });
+  const body: PlanNode[] = [
+    { type: 'function-scan', id: context.id(), variable: inner, calls },
+    context.return(variable(inner)),
+  ];
+  if (calls.length > 0)
+    nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
+  return relationOf(
+    nodes,
+    { name: columnNameOf(items[0]!) ?? '?column?', columns, isScalar },
+    alias,
+  );
+}
+
+function bindFunctionItem(
+  node: pg.Node,
+  site: Site,
+): { value: Typed; isSet: boolean; columnName?: string | undefined } {
+  const call = nodeAs(node, 'FuncCall');
+  if (
+    call !== undefined &&
+    !isAggregateCall(call) &&
+    !site.context.schema.awaitedFunctions.has(namesOf(call.funcname).at(-1)!)
+  ) {
+    const found = resolveCall(
+      unqualified(call.funcname, call.location),
+      bindArguments(call, site),
+      site.context,
+      call.location,
+    );
+    const { kind, columnName } = found.routine;
+    return { value: invokeCall(found, site.context), isSet: kind === 'set', columnName };
+  }
+  return { value: resolved(bind(node, site), site.context), isSet: false };
+}
+
+/** Both sides of a join, and the nodes that test its condition. */
+interface Sides {
+  readonly left: Relation;
+  readonly right: Relation;
+  readonly test: readonly PlanNode[];
+  /** The names of the columns of USING or NATURAL. */
+  readonly using: readonly string[];
+}
+
+function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
+  const { context, scope, earlier } = site;
+  const left = bindItem(join.larg!, site);
+  const seesLeft = join.jointype === 'JOIN_INNER' || join.jointype === 'JOIN_LEFT';
+  const right = bindItem(
+    join.rarg!,
+    seesLeft ? { ...site, earlier: bothNames(earlier, left) } : site,
+  );
+  const test: PlanNode[] = [];
+  bindCondition(join.quals, {
+    context,
+    scope: new NameScope(scope, crossJoin(left, right)),
+    nodes: test,
+    clause: 'JOIN/ON',
+  });
+  const visible = ({ columns }: Names): string[] =>
+    columns.filter(({ isHidden }) => isHidden !== true).map(({ name }) => name);
+  const using =
+    join.isNatural === true
+      ? visible(left).filter((name) => visible(right).includes(name))
+      : namesOf(join.usingClause);
+  for (const [i, name] of using.entries()) {
+    if (using.indexOf(name) !== i)
+      throw sqlError('42701', `column name "${name}" appears more than once in USING clause`);
+    const [a, b] = [usedColumn(left, name, 'left').get(), usedColumn(right, name, 'right').get()];
+    unified([a, b], 'JOIN/USING', context);
+    test.push(context.filter(truthOf(compare('=', a, b, context))));
+  }
+  return { left, right, test, using };
+}
+
+function usedColumn({ columns }: Names, name: string, side: string): Column {
+  const found = columns.filter((column) => column.name === name);
+  if (found.length === 1) return found[0]!;
+  throw found.length === 0
+    ? sqlError(
+        '42703',
+        `column "${name}" specified in USING clause does not exist in ${side} table`,
+      )
+    : sqlError('42702', `common column name "${name}" appears more than once in ${side} table`);
+}
+
+function bindJoin(join: pg.JoinExpr, site: FromSite): Relation {
+  const { context } = site;
+  const sides = bindSides(join, site);
+  const { using } = sides;
+  const { nodes, left, right } = joinedSides(join, sides, site);
+  const merged = using.map((name): Column => {
+    const [a, b] = [usedColumn(left, name, 'left'), usedColumn(right, name, 'right')];
+    const { values, ...type } = unified([a.get(), b.get()], 'JOIN/USING', context);
+    if (join.jointype === 'JOIN_FULL') return { name, get: () => coalesce(values, type) };
+    const [column, value] = join.jointype === 'JOIN_RIGHT' ? [b, values[1]!] : [a, values[0]!];
+    return column.get().type === type.type ? column : { name, get: () => value };
+  });
+  const { tables, columns: all } = bothNames(left, right);
+  const columns = [...merged, ...all.filter(({ name }) => !using.includes(name))];
+  if (join.alias !== undefined)
+    return relationOf(
+      nodes,
+      { name: '', columns: columns.filter(({ isHidden }) => isHidden !== true) },
+      join.alias,
+    );
+  const aliased = join.join_using_alias && {
+    name: join.join_using_alias.aliasname!,
+    columns: merged,
+  };
+  return { nodes, tables: aliased ? [...tables, aliased] : tables, columns };
+}
+
+function joinedSides(
+  join: pg.JoinExpr,
+  { left, right, test }: Sides,
+  site: FromSite,
+): { nodes: PlanNode[]; left: Names; right: Names } {
+  const { context } = site;
+  if (join.jointype === 'JOIN_INNER')
+    return { nodes: [...left.nodes, ...right.nodes, ...test], left, right };
+  const [kept, optional] = join.jointype === 'JOIN_RIGHT' ? [right, left] : [left, right];
+  const exports = new Exports(1, context.variable(optional.tables[0]?.name));
+  const body = [...optional.nodes, ...test, context.return(exports.result(0))];
+  const nodes: PlanNode[] = [
+    ...kept.nodes,
+    { type: 'join', id: context.id(), kind: 'left', variable: exports.variable, body },
+  ];
+  const nullable = exports.nullable([optional]);
+  if (join.jointype === 'JOIN_RIGHT') return { nodes, left: nullable, right };
+  if (join.jointype === 'JOIN_LEFT') return { nodes, left, right: nullable };
+  // A full join is the left join, followed by the rows on the right that have no match.
+  const again = bindSides(join, site);
+  const unmatched = [...again.left.nodes, ...again.test, context.return(literal(true))];
+  const all = new Exports(2, context.variable());
+  const bodies: PlanNode[][] = [
+    [...nodes, context.return(all.result(0))],
+    [
+      ...again.right.nodes,
+      {
+        type: 'join',
+        id: context.id(),
+        kind: 'anti',
+        variable: context.variable(),
+        body: unmatched,
+      },
+      context.return(all.result(1)),
+    ],
+  ];
+  return {
+    nodes: [{ type: 'derived', id: context.id(), variable: all.variable, bodies }],
+    left: all.nullable([left, undefined]),
+    right: all.nullable([nullable, again.right]),
+  };
+}

@@ -1,0 +1,608 @@
+import { sqlNameOf } from '@themisdb/models';
+import { quoteIdentifier, quoteLiteral, sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import { scanAll } from '../plan/build.ts';
+import type { Expression } from '../plan/expression.ts';
+import type { ModifyOptions, PlanNode } from '../plan/node.ts';
+import { bindList } from './bind-expression.ts';
+import { bindFrom, relationOf } from './bind-from.ts';
+import { bindTargets } from './bind-select.ts';
+import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
+import { converted, tryFit } from './coerce.ts';
+import { mustRelation, tableColumns, tableOver, type TableColumn } from './collection-table.ts';
+import {
+  bind,
+  type BindContext,
+  type BoundSelect,
+  type Output,
+  type Relation,
+  type Scope,
+  type Site,
+} from './context.ts';
+import { fingerprint } from './grouping.ts';
+import { compare, isDistinct } from './operators.ts';
+import { Scope as NameScope, type Names, type Table } from './scope.ts';
+import { bindWith, mustHaveOneLength, selectOfRows } from './set-operations.ts';
+import { itemsOf, nodeAs, nodesAs } from './tree.ts';
+import {
+  aqlCall,
+  constant,
+  form,
+  literal,
+  member,
+  objectOf,
+  truthOf,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+/** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
+export interface BoundWrite {
+  readonly nodes: PlanNode[];
+  readonly outputs: readonly Output[] | undefined;
+}
+
+type Assignments = Map<TableColumn, Typed>;
+
+const options: ModifyOptions = {
+  ignoreErrors: false,
+  keepNull: true,
+  mergeObjects: false,
+  ignoreRevs: true,
+  overwriteMode: 'conflict',
+  versionAttribute: undefined,
+  commitEvery: undefined,
+  isStatement: true,
+};
+
+/** The table that a statement writes. */
+class Target {
+  readonly collection: CollectionInfo;
+  readonly columns: readonly TableColumn[];
+  readonly scope: Scope;
+  readonly context: BindContext;
+  readonly #name: string;
+
+  constructor({ relation, withClause }: pg.DeleteStmt, verb: string, context: BindContext) {
+    const { relname, schemaname, alias, location } = relation!;
+    if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
+      throw sqlError('42501', `permission denied for table ${relname}`);
+    this.collection = mustRelation(relation!, context.schema);
+    const { view, sequence } = this.collection.sql ?? {};
+    if (sequence !== undefined) throw sqlError('42809', `cannot change sequence "${relname}"`);
+    if (view !== undefined)
+      throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
+    this.columns = tableColumns(this.collection);
+    this.context = context;
+    this.scope = new NameScope(new NameScope());
+    this.#name = alias?.aliasname ?? relname!;
+    context.writes.add(this.collection);
+    bindWith(withClause, this.scope, context);
+  }
+
+  table(row: string, name: string = this.#name): Table {
+    return tableOver(this.collection, variable(row), name, this.context.schema);
+  }
+
+  /** Returns the loop over the table's rows, and its variable. */
+  scan(): readonly [Relation, string] {
+    const row = this.context.variable(this.#name);
+    this.context.reads.add(this.collection);
+    return [
+      relationOf([scanAll(this.context.id(), row, this.collection)], this.table(row), undefined),
+      row,
+    ];
+  }
+
+  site(clause: string, nodes: PlanNode[], names?: Names): Site {
+    return { context: this.context, scope: new NameScope(this.scope, names), nodes, clause };
+  }
+
+  mustColumn({ name, indirection, location }: pg.ResTarget): TableColumn {
+    const column = this.columns.find((each) => each.name === name);
+    if (column === undefined)
+      throw sqlError(
+        '42703',
+        `column "${name}" of relation "${sqlNameOf(this.collection)}" does not exist`,
+        { location },
+      );
+    if (indirection !== undefined)
+      throw unsupported(
+        'assigning to a part of a column',
+        'Assign the whole value, for example with jsonb_set().',
+        location,
+      );
+    if (column.isReadOnly === true)
+      throw sqlError('428C9', `column "${name}" cannot be written`, {
+        location,
+        hint: name!.startsWith('_') ? undefined : 'Write the column "doc".',
+      });
+    return column;
+  }
+
+  /** Returns the default of a column, or undefined if the collection's own rules supply the value. */
+  defaultOf(column: TableColumn, site: Site): Typed | undefined {
+    const { sql, generated, defaultExpression, default: preset } = column.spec ?? {};
+    if (generated !== undefined) return undefined;
+    const text = sql?.identity === undefined ? sql?.expression : nextvalText(sql.sequence!);
+    if (text !== undefined) {
+      const { context } = this;
+      return assigned(
+        column,
+        bind(parseExpression(text, context), {
+          ...site,
+          scope: new NameScope(),
+          clause: 'DEFAULT',
+        }),
+        context,
+      );
+    }
+    if (defaultExpression !== undefined || column.spec === undefined) return undefined;
+    const loaded = converted(
+      column.storage?.loadId,
+      constant(preset ?? null, column.type),
+      column.type,
+      this.context,
+    );
+    return { ...loaded, typmod: column.typmod };
+  }
+
+  /** Builds the document that an INSERT writes, or the patch of an UPDATE. `old` is the row that is updated. */
+  documentOf(values: Assignments, old?: string): Expression {
+    const entries = [...values]
+      .filter(([{ rest }]) => rest === undefined)
+      .map(([{ name, storage }, value]): [string, Expression] => {
+        return [
+          name,
+          storage?.storeId === undefined
+            ? value.expression
+            : form(storage.storeId, [value.expression]),
+        ];
+      });
+    const rest = [...values].find(([column]) => column.rest !== undefined)?.[1];
+    if (rest === undefined) return objectOf(entries);
+    const ends = old !== undefined && this.collection.type === 'edge' ? ['_from', '_to'] : [];
+    const kept = objectOf(ends.map((name) => [name, member(variable(old!), name)]));
+    return aqlCall('MERGE', kept, form('attributes', [rest.expression]), objectOf(entries));
+  }
+
+  returning(
+    clause: pg.ReturningClause | undefined,
+    row: string,
+    nodes: PlanNode[],
+    others?: Names,
+  ): BoundWrite {
+    if (clause === undefined) return { nodes, outputs: undefined };
+    const table = this.table(row);
+    const names = {
+      tables: [table, ...(others?.tables ?? [])],
+      columns: [...table.columns, ...(others?.columns ?? [])],
+    };
+    return { nodes, outputs: bindTargets(clause.exprs, this.site('RETURNING', nodes, names)) };
+  }
+
+  write(
+    operation: 'insert' | 'update' | 'replace' | 'remove',
+    key: Expression | undefined,
+    document: Expression | undefined,
+  ): Extract<PlanNode, { type: 'modify' }> {
+    const { context, collection } = this;
+    const rows = {
+      old: context.variable('old'),
+      new: context.variable('new'),
+      oldUsed: true,
+      newUsed: true,
+    };
+    return {
+      type: 'modify',
+      id: context.id(),
+      operation,
+      collection,
+      key,
+      document,
+      options,
+      ...rows,
+    };
+  }
+}
+
+export function nextvalText(sequence: string): string {
+  return `nextval(${quoteLiteral(quoteIdentifier(sequence))}::regclass)`;
+}
+
+export function parseExpression(
+  text: string,
+  { schema }: { readonly schema: Pick<BindContext['schema'], 'parse'> },
+): pg.Node {
+  return nodesAs(nodeAs(schema.parse(`SELECT ${text}`), 'SelectStmt')!.targetList, 'ResTarget')[0]!
+    .val!;
+}
+
+/** Converts a value for a column, as an assignment does. @throws 42804 */
+export function assigned(
+  column: TableColumn,
+  value: Typed,
+  context: BindContext,
+  what: string = 'expression',
+): Typed {
+  const result = tryFit(value, column, 'assignment', context);
+  if (result !== undefined) return result;
+  throw sqlError(
+    '42804',
+    `column "${column.name}" is of type ${column.type.displayName} but ${what} is of type ${value.type.displayName}`,
+    {
+      location: value.location,
+      hint: 'You will need to rewrite or cast the expression.',
+    },
+  );
+}
+
+function isGenerated({ spec }: TableColumn, override?: pg.OverridingKind): boolean {
+  return (
+    spec?.generated !== undefined ||
+    (spec?.sql?.identity === 'always' &&
+      (override ?? 'OVERRIDING_NOT_SET') === 'OVERRIDING_NOT_SET')
+  );
+}
+
+export function bindInsert(insert: pg.InsertStmt, context: BindContext): BoundWrite {
+  const target = new Target(insert, 'INSERT', context);
+  const listed =
+    insert.cols && nodesAs(insert.cols, 'ResTarget').map((each) => target.mustColumn(each));
+  const twice = listed?.find((column, i) => listed.indexOf(column) !== i);
+  if (twice !== undefined)
+    throw sqlError('42701', `column "${twice.name}" specified more than once`);
+  const { nodes, values } = bindInsertSource(insert, listed, target);
+  for (const column of target.columns) {
+    if (insert.override === 'OVERRIDING_USER_VALUE' && column.spec?.sql?.identity !== undefined)
+      values.delete(column);
+    const value = values.has(column)
+      ? undefined
+      : target.defaultOf(column, target.site('DEFAULT', nodes));
+    if (value !== undefined) values.set(column, value);
+  }
+  const document = target.documentOf(values);
+  const node = insert.onConflictClause
+    ? bindOnConflict(insert.onConflictClause, document, nodes, target)
+    : target.write('insert', undefined, document);
+  nodes.push(node);
+  return target.returning(insert.returningClause, node.new, nodes);
+}
+
+/** Binds the rows to insert, and converts their values to the types of the columns. */
+function bindInsertSource(
+  insert: pg.InsertStmt,
+  listed: readonly TableColumn[] | undefined,
+  target: Target,
+): { nodes: PlanNode[]; values: Assignments } {
+  const { context } = target;
+  const select = nodeAs(insert.selectStmt, 'SelectStmt');
+  if (select === undefined) return { nodes: [], values: new Map() };
+  const columnsFor = (count: number): readonly TableColumn[] => {
+    const columns =
+      listed ??
+      target.columns.filter(({ isHidden, isReadOnly }) => isHidden !== true && isReadOnly !== true);
+    if (count > columns.length)
+      throw sqlError('42601', 'INSERT has more expressions than target columns');
+    if (count < (listed?.length ?? 0))
+      throw sqlError('42601', 'INSERT has more target columns than expressions');
+    return columns.slice(0, count);
+  };
+  const given = (column: TableColumn, value: Typed): Typed => {
+    if (!isGenerated(column, insert.override)) return assigned(column, value, context);
+    throw sqlError('428C9', `cannot insert a non-DEFAULT value into column "${column.name}"`, {
+      hint:
+        column.spec!.generated === undefined
+          ? 'Use OVERRIDING SYSTEM VALUE to override.'
+          : undefined,
+    });
+  };
+  const { valuesLists, sortClause, limitCount, limitOffset, withClause } = select;
+  if (
+    valuesLists === undefined ||
+    (sortClause ?? limitCount ?? limitOffset ?? withClause) !== undefined
+  ) {
+    const { nodes, outputs }: BoundSelect = context.binders.select(select, target.scope, context);
+    return {
+      nodes,
+      values: new Map(
+        columnsFor(outputs.length).map((column, i) => [column, given(column, outputs[i]!.value)]),
+      ),
+    };
+  }
+  const site = target.site('VALUES', []);
+  const rows = valuesLists.map((list) =>
+    itemsOf(list).flatMap((node) =>
+      'SetToDefault' in node ? [undefined] : bindList([node], site),
+    ),
+  );
+  mustHaveOneLength(rows);
+  const written = [...columnsFor(rows[0]!.length).entries()].filter(([i]) =>
+    rows.some((row) => row[i] !== undefined),
+  );
+  const cells = rows.map((row) =>
+    written.map(([i, column]) =>
+      row[i] ? given(column, row[i]) : (target.defaultOf(column, site) ?? noDefault(column)),
+    ),
+  );
+  const { nodes, outputs } = selectOfRows(cells, site.nodes!, context);
+  return { nodes, values: new Map(written.map(([, column], i) => [column, outputs[i]!.value])) };
+}
+
+/** The value of DEFAULT for a column whose default, if it has one, cannot be computed here. */
+function noDefault({ name, type, spec }: TableColumn): Typed {
+  if (spec?.defaultExpression === undefined) return constant(null, type);
+  throw unsupported(
+    `DEFAULT for column "${name}", whose default is an AQL expression,`,
+    'Leave the column out of the INSERT, or give its value.',
+  );
+}
+
+/** A unique constraint or index, in the terms of SQL. */
+interface Arbiter {
+  readonly name: string;
+  readonly keys: readonly pg.Node[];
+  readonly predicate?: pg.Node | undefined;
+  readonly nullsNotDistinct?: boolean | undefined;
+}
+
+function columnNode(name: string): pg.Node {
+  return { ColumnRef: { fields: [{ String: { sval: name } }] } };
+}
+
+function arbitersOf({ collection, context, columns }: Target): Arbiter[] {
+  const declared = collection.sql?.indexes ?? [];
+  const isColumn = (field: string): boolean =>
+    columns.some(({ name, rest }) => name === field && rest === undefined);
+  const others = collection.indexes.filter(
+    ({ unique, fields }) =>
+      unique && !declared.some((each) => each.fields.join() === fields.join()),
+  );
+  return [
+    ...(columns.some(({ name, isHidden }) => name === '_key' && isHidden !== true)
+      ? [{ name: `${collection.name}_pkey`, keys: [columnNode('_key')] }]
+      : []),
+    ...declared
+      .filter(({ isUnique }) => isUnique)
+      .map(({ name, keys, predicate, nullsNotDistinct }) => ({
+        name,
+        keys: keys.map(({ text }) => parseExpression(text, context)),
+        predicate: predicate === undefined ? undefined : parseExpression(predicate, context),
+        nullsNotDistinct,
+      })),
+    ...others
+      .filter(({ fields }) => fields.every(isColumn))
+      .map(({ name, fields, sparse }) => ({
+        name,
+        keys: fields.map(columnNode),
+        nullsNotDistinct: !sparse,
+      })),
+  ];
+}
+
+function chooseArbiters(
+  { infer, action, location }: pg.OnConflictClause,
+  target: Target,
+): Arbiter[] {
+  const all = arbitersOf(target);
+  if (infer === undefined) {
+    if (action === 'ONCONFLICT_NOTHING') return all;
+    throw sqlError(
+      '42601',
+      'ON CONFLICT DO UPDATE requires inference specification or constraint name',
+      {
+        location,
+        hint: 'For example, ON CONFLICT (column_name).',
+      },
+    );
+  }
+  if (infer.conname !== undefined) {
+    const named = all.filter(({ name }) => name === infer.conname);
+    if (named.length > 0) return named;
+    throw sqlError(
+      '42704',
+      `constraint "${infer.conname}" for table "${sqlNameOf(target.collection)}" does not exist`,
+    );
+  }
+  const site = target.site('ON CONFLICT', [], relationOf([], target.table('#'), undefined));
+  const printOf = (nodes: readonly pg.Node[]): string =>
+    [...new Set(nodes.map((node) => fingerprint(node, site.scope)))].sort().join();
+  const keys = nodesAs(infer.indexElems, 'IndexElem').map(
+    ({ name, expr }) => expr ?? columnNode(name!),
+  );
+  for (const key of keys) bind(key, site);
+  const found = all.filter(
+    (each) =>
+      printOf(each.keys) === printOf(keys) &&
+      (each.predicate === undefined ||
+        (infer.whereClause !== undefined &&
+          printOf([each.predicate]) === printOf([infer.whereClause]))),
+  );
+  if (found.length > 0) return found;
+  throw sqlError(
+    '42P10',
+    'there is no unique or exclusion constraint matching the ON CONFLICT specification',
+  );
+}
+
+function bindOnConflict(
+  clause: pg.OnConflictClause,
+  document: Expression,
+  nodes: PlanNode[],
+  target: Target,
+): Extract<PlanNode, { type: 'upsert' }> {
+  const { context, collection } = target;
+  if (collection.model === 'timeseries')
+    throw unsupported(
+      'ON CONFLICT on a time series',
+      'A plain INSERT replaces the point of the same time.',
+    );
+  const proposed = context.variable('excluded');
+  nodes.push({ type: 'let', id: context.id(), variable: proposed, value: document });
+  const excluded = withGenerated(target.table(proposed, 'excluded'), target);
+  const bodies = chooseArbiters(clause, target).map(({ keys, predicate, nullsNotDistinct }) => {
+    const [existing, row] = target.scan();
+    const body = [...existing.nodes];
+    const sites = [existing, relationOf([], excluded, undefined)].map((names) =>
+      target.site('ON CONFLICT', body, names),
+    );
+    for (const key of keys) {
+      const [a, b] = sites.map((site) => bind(key, site)) as [Typed, Typed];
+      body.push(
+        context.filter(
+          nullsNotDistinct
+            ? truthOf(isDistinct(a, b, context), false)
+            : truthOf(compare('=', a, b, context)),
+        ),
+      );
+    }
+    for (const site of sites) bindCondition(predicate, site);
+    return [...body, context.return(variable(row))];
+  });
+  const [found, old] = [context.variable(), context.variable('old')];
+  const search: PlanNode[] = [
+    { type: 'derived', id: context.id(), variable: found, bodies },
+    context.return(variable(found)),
+  ];
+  const table = target.table(old);
+  const modify: PlanNode[] = [];
+  const site = target.site('UPDATE', modify, {
+    tables: [table, excluded],
+    columns: [...table.columns, ...excluded.columns],
+  });
+  if (clause.action === 'ONCONFLICT_NOTHING') modify.push(context.filter(literal(false)));
+  bindCondition(clause.whereClause, { ...site, clause: 'WHERE' });
+  const values = bindAssignments(clause.targetList, target, site);
+  modify.push(context.return(target.documentOf(values, old)));
+  const rest = { modifyKind: operationOf(values), options, old, new: context.variable('new') };
+  return {
+    type: 'upsert',
+    id: context.id(),
+    collection,
+    search,
+    insert: variable(proposed),
+    modify,
+    ...rest,
+  };
+}
+
+/** The generated columns of a proposed row are not computed yet. */
+function withGenerated(table: Table, { columns, context }: Target): Table {
+  const scope: Scope = new NameScope(undefined, { tables: [], columns: table.columns });
+  const computed = table.columns.map((column, i) => {
+    const { generated, sql } = columns[i]!.spec ?? {};
+    if (generated === undefined || sql?.expression === undefined) return column;
+    const site = { context, scope, nodes: undefined, clause: 'a generated column' };
+    return {
+      ...column,
+      get: () =>
+        assigned(columns[i]!, bind(parseExpression(sql.expression!, context), site), context),
+    };
+  });
+  return { ...table, columns: computed };
+}
+
+function operationOf(values: Assignments): 'update' | 'replace' {
+  return [...values.keys()].some(({ rest }) => rest !== undefined) ? 'replace' : 'update';
+}
+
+function bindAssignments(
+  list: readonly pg.Node[] | undefined,
+  target: Target,
+  site: Site,
+): Assignments {
+  const values: Assignments = new Map();
+  let row: (Typed | undefined)[] = [];
+  const valueOf = (node: pg.Node): Typed | undefined =>
+    'SetToDefault' in node ? undefined : bind(node, site);
+  for (const item of nodesAs(list, 'ResTarget')) {
+    const column = target.mustColumn(item);
+    const { source, colno, ncolumns } = nodeAs(item.val, 'MultiAssignRef') ?? {};
+    if (colno === 1) {
+      if (!('SubLink' in source! || 'RowExpr' in source!))
+        throw sqlError(
+          '0A000',
+          'source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression',
+        );
+      row =
+        'SubLink' in source
+          ? bindRowSubquery(source.SubLink, site)
+          : source.RowExpr.args!.map(valueOf);
+      if (row.length !== ncolumns)
+        throw sqlError('42601', 'number of columns does not match number of values');
+    }
+    const value = colno === undefined ? valueOf(item.val!) : row[colno - 1];
+    if (values.has(column))
+      throw sqlError('42601', `multiple assignments to same column "${column.name}"`);
+    if (value !== undefined && isGenerated(column))
+      throw sqlError('428C9', `column "${column.name}" can only be updated to DEFAULT`);
+    if (column.name === '_key' || column.name === target.collection.shardKey)
+      mustBeUnchanged(column, item);
+    if (column.spec?.generated !== undefined) continue;
+    values.set(
+      column,
+      value
+        ? assigned(column, value, site.context)
+        : (target.defaultOf(column, site) ?? noDefault(column)),
+    );
+  }
+  return values;
+}
+
+/** A key places its row, so only `SET key = excluded.key` is accepted, which ORMs write. The store checks the value. */
+function mustBeUnchanged({ name }: TableColumn, { val, location }: pg.ResTarget): void {
+  const fields = nodeAs(val, 'ColumnRef')?.fields;
+  if (name !== '_key' && nodeAs(fields?.at(-1), 'String')?.sval === name) return;
+  throw unsupported(
+    `updating ${name === '_key' ? '_key' : `the shard key "${name}"`}`,
+    'Delete the row, and insert a new one.',
+    location,
+  );
+}
+
+/** Binds the rows that an UPDATE or DELETE affects. */
+function bindAffected(
+  target: Target,
+  from: readonly pg.Node[] | undefined,
+  where: pg.Node | undefined,
+): { row: string; site: Site; others: Names } {
+  const [own, row] = target.scan();
+  const all = bindFrom(from, target.scope, target.context, own);
+  const site = target.site('WHERE', [...all.nodes], all);
+  bindCondition(where, site);
+  return {
+    row,
+    site,
+    others: { tables: all.tables.slice(1), columns: all.columns.slice(own.columns.length) },
+  };
+}
+
+export function bindUpdate(update: pg.UpdateStmt, context: BindContext): BoundWrite {
+  const target = new Target(update, 'UPDATE', context);
+  if (target.collection.model === 'timeseries')
+    throw unsupported(
+      'UPDATE of a time series',
+      'INSERT a point with the same time and tags, which replaces the old one.',
+    );
+  const { row, site, others } = bindAffected(target, update.fromClause, update.whereClause);
+  const values = bindAssignments(update.targetList, target, { ...site, clause: 'UPDATE' });
+  const node = target.write(
+    operationOf(values),
+    member(variable(row), '_key'),
+    target.documentOf(values, row),
+  );
+  return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
+}
+
+export function bindDelete(remove: pg.DeleteStmt, context: BindContext): BoundWrite {
+  const target = new Target(remove, 'DELETE', context);
+  const { row, site, others } = bindAffected(target, remove.usingClause, remove.whereClause);
+  const key =
+    target.collection.model === 'timeseries' ? variable(row) : member(variable(row), '_key');
+  return target.returning(
+    remove.returningClause,
+    row,
+    [...site.nodes!, target.write('remove', key, undefined)],
+    others,
+  );
+}

@@ -1,0 +1,390 @@
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import type { Expression } from '../plan/expression.ts';
+import type { PlanNode, PlanSortKey } from '../plan/node.ts';
+import { variablesOf } from '../plan/variables.ts';
+import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
+import { expandStar } from './bind-expression.ts';
+import { bindFrom } from './bind-from.ts';
+import { bindCondition } from './bind-subquery.ts';
+import { Analytic, windowBinder } from './bind-window.ts';
+import { mustBe, resolved } from './coerce.ts';
+import {
+  bind,
+  type BindContext,
+  type BoundSelect,
+  type Output,
+  type Scope,
+  type Site,
+} from './context.ts';
+import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from './grouping.ts';
+import { ownKey } from './operators.ts';
+import { Scope as NameScope, valueOf, type Column } from './scope.ts';
+import { bindSetOperation, bindValues, bindWith } from './set-operations.ts';
+import { columnNameOf, locationOf, namesOf, nodeAs, nodesAs, walk } from './tree.ts';
+import {
+  arrayOf,
+  binary,
+  constant,
+  dependence,
+  element,
+  form,
+  literal,
+  typed,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+/** An item of the select list, or a further expression that ORDER BY or DISTINCT ON needs. */
+interface Target {
+  readonly name: string;
+  /** See `fingerprint`. */
+  readonly print: () => string;
+  bind(site: Site): Typed;
+}
+
+const targetsMax = 1664;
+
+/** Binds a query. `outer` is the scope of the enclosing query, or an empty one. */
+export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect {
+  if (select.intoClause !== undefined)
+    throw sqlError('42601', 'SELECT ... INTO is not allowed here');
+  if (select.lockingClause !== undefined)
+    throw unsupported(
+      'FOR UPDATE or FOR SHARE',
+      'Transactions take no locks. Use SERIALIZABLE, or update the row, and retry after SQLSTATE 40001.',
+    );
+  const scope: Scope = new NameScope(outer);
+  bindWith(select.withClause, scope, context);
+  if (select.valuesLists === undefined && select.larg === undefined)
+    return bindPlain(select, scope, context);
+  const inner = select.valuesLists
+    ? bindValues(select.valuesLists, scope, context)
+    : bindSetOperation(select, scope, context);
+  const columns = inner.outputs.map(({ name, value }): Column => ({ name, get: () => value }));
+  scope.names = { tables: [], columns };
+  const targets = columns.map((column) => columnTarget(column, scope));
+  return finish(
+    select,
+    targets,
+    { context, scope, nodes: inner.nodes, clause: 'ORDER BY' },
+    inner.isRowByRow,
+  );
+}
+
+function bindPlain(select: pg.SelectStmt, scope: Scope, context: BindContext): BoundSelect {
+  const volatileCalls = context.volatileCalls;
+  const from = bindFrom(select.fromClause, scope, context);
+  scope.names = from;
+  const nodes = [...from.nodes];
+  const input: Site = { context, scope, nodes, clause: 'WHERE' };
+  bindCondition(select.whereClause, input);
+  const targets = targetsOf(select.targetList, input);
+  const site: Site = {
+    ...input,
+    clause: 'SELECT',
+    allowsAggregates: true,
+    window: windowBinder(select.windowClause),
+  };
+  if (!isAggregating(select, scope)) {
+    const result = finish(select, targets, site, true);
+    return { ...result, isRowByRow: result.isRowByRow && context.volatileCalls === volatileCalls };
+  }
+  const grouping = new Grouping({ ...input, clause: 'GROUP BY' });
+  for (const item of groupItems(select.groupClause)) {
+    const target =
+      findTarget(item, targets, scope, 'GROUP BY') ?? expressionTarget(item, '', scope);
+    grouping.add(target.print(), target.bind({ ...input, clause: 'GROUP BY' }));
+  }
+  scope.grouped = grouping;
+  const after: PlanNode[] = [];
+  bindCondition(select.havingClause, {
+    ...site,
+    nodes: after,
+    clause: 'HAVING',
+    window: undefined,
+  });
+  const result = finish(select, targets, { ...site, nodes: after }, false);
+  return { ...result, nodes: [...nodes, grouping.collector.node(), ...result.nodes] };
+}
+
+function isAggregating(
+  { groupClause, havingClause, targetList, sortClause, windowClause }: pg.SelectStmt,
+  scope: Scope,
+): boolean {
+  let found = groupClause !== undefined || havingClause !== undefined;
+  walk([targetList, sortClause, windowClause], (node) => {
+    const test = nodeAs(node, 'SubLink')?.testexpr;
+    found ||= test !== undefined && isAggregating({ targetList: [test] }, scope);
+    found ||=
+      'FuncCall' in node &&
+      isAggregateCall(node.FuncCall) &&
+      ownerOfAggregate(node.FuncCall, scope) === scope;
+    return !found && !('SubLink' in node);
+  });
+  return found;
+}
+
+function groupItems(items: readonly pg.Node[] = []): pg.Node[] {
+  return items.flatMap((item) => {
+    if ('RowExpr' in item && item.RowExpr.row_format === 'COERCE_IMPLICIT_CAST')
+      return groupItems(item.RowExpr.args);
+    if (!('GroupingSet' in item)) return [item];
+    if (item.GroupingSet.kind === 'GROUPING_SET_EMPTY') return [];
+    throw unsupported(
+      'ROLLUP, CUBE or GROUPING SETS',
+      'Combine the groupings with UNION ALL.',
+      item.GroupingSet.location,
+    );
+  });
+}
+
+function columnTarget(column: Column, scope: Scope, location?: number): Target {
+  const table = scope.names.tables.find(({ columns }) => columns.includes(column));
+  return {
+    name: column.name,
+    print: () => columnFingerprint(column),
+    bind: () => valueOf({ column, table, scope }, location),
+  };
+}
+
+function expressionTarget(node: pg.Node, name: string, scope: Scope): Target {
+  let print: string | undefined;
+  return {
+    name,
+    print: () => (print ??= fingerprint(node, scope)),
+    bind: (site) => bind(node, site),
+  };
+}
+
+function targetsOf(list: readonly pg.Node[] | undefined, site: Site): Target[] {
+  const { scope } = site;
+  const targets = nodesAs(list, 'ResTarget').flatMap(({ name, val }): Target[] => {
+    const { fields = [], location } = nodeAs(val, 'ColumnRef') ?? {};
+    if (nodeAs(fields.at(-1), 'A_Star') !== undefined) {
+      const found =
+        fields.length > 1 ? scope.mustTable(namesOf(fields).at(-2)!, location) : undefined;
+      if (found === undefined && scope.names.tables.length === 0)
+        throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
+      const { columns } = found?.table ?? scope.names;
+      return columns
+        .filter(({ isHidden }) => isHidden !== true)
+        .map((column) => columnTarget(column, (found?.scope ?? scope) as Scope, location));
+    }
+    const { arg, indirection = [] } = nodeAs(val, 'A_Indirection') ?? {};
+    if (nodeAs(indirection.at(-1), 'A_Star') === undefined)
+      return [expressionTarget(val!, name ?? columnNameOf(val!) ?? '?column?', scope)];
+    // `(row).*` is bound once only to learn the names of the fields.
+    const probe: Site = { ...site, nodes: [], setCall: (call) => call };
+    return expandStar(val!, probe)!.map((field) => {
+      const steps = indirection.with(-1, { String: { sval: field.name } });
+      return expressionTarget(
+        { A_Indirection: { arg: arg!, indirection: steps } },
+        field.name,
+        scope,
+      );
+    });
+  });
+  if (targets.length > targetsMax)
+    throw sqlError('54011', `target lists can have at most ${targetsMax} entries`);
+  return targets;
+}
+
+/** Binds the list of RETURNING. */
+export function bindTargets(list: readonly pg.Node[] | undefined, site: Site): Output[] {
+  return targetsOf(list, site).map((target) => ({
+    name: target.name,
+    value: resolved(target.bind(site), site.context),
+  }));
+}
+
+/** Finds the item of the select list that a position or a bare name stands for. In GROUP BY, an input column goes first. */
+function findTarget(
+  node: pg.Node,
+  targets: readonly Target[],
+  scope: Scope,
+  clause: string,
+): Target | undefined {
+  const location = locationOf(node);
+  if ('A_Const' in node) {
+    const { ival } = node.A_Const;
+    if (ival === undefined)
+      throw sqlError('42601', `non-integer constant in ${clause}`, { location });
+    const target = targets[(ival.ival ?? 0) - 1];
+    if (target === undefined)
+      throw sqlError('42P10', `${clause} position ${ival.ival ?? 0} is not in select list`, {
+        location,
+      });
+    return target;
+  }
+  const parts = namesOf(nodeAs(node, 'ColumnRef')?.fields);
+  if (
+    parts.length !== 1 ||
+    (clause === 'GROUP BY' && scope.findColumn(parts, location)?.scope === scope)
+  )
+    return undefined;
+  const named = targets.filter(({ name }) => name === parts[0]);
+  if (named.some((each) => each !== named[0] && each.print() !== named[0]!.print()))
+    throw sqlError('42702', `${clause} "${parts[0]}" is ambiguous`, { location });
+  return named[0];
+}
+
+/** Binds the select list, DISTINCT, ORDER BY and LIMIT, which work on the rows that `given.nodes` produce. */
+function finish(
+  select: pg.SelectStmt,
+  listed: readonly Target[],
+  given: Site,
+  isRowByRow: boolean,
+): BoundSelect {
+  const { context, scope } = given;
+  const nodes = given.nodes!;
+  const targets = [...listed];
+  const positionOf = (node: pg.Node, clause: string): number => {
+    const own = expressionTarget(node, '', scope);
+    const found =
+      findTarget(node, listed, scope, clause) ??
+      targets.find((each) => each.print() === own.print());
+    return found === undefined ? targets.push(own) - 1 : targets.indexOf(found);
+  };
+  const order = nodesAs(select.sortClause, 'SortBy').map((item) => ({
+    item,
+    at: positionOf(item.node!, 'ORDER BY'),
+  }));
+  const isDistinct =
+    select.distinctClause !== undefined && Object.keys(select.distinctClause[0]!).length === 0;
+  const distinctOn = isDistinct
+    ? []
+    : (select.distinctClause ?? []).map((node) => positionOf(node, 'DISTINCT ON'));
+  if (targets.length > listed.length && isDistinct)
+    throw sqlError('42P10', 'for SELECT DISTINCT, ORDER BY expressions must appear in select list');
+  const sets = new SetCalls(context);
+  const isKey = (at: number): boolean =>
+    isDistinct || distinctOn.includes(at) || order.some((each) => each.at === at);
+  // The subqueries of the other items run only for the rows that LIMIT keeps.
+  const late: PlanNode[] = [];
+  const mayWait = select.limitCount !== undefined && !hasWindowCall(select.targetList);
+  let values = targets.map((target, at) => {
+    const value = target.bind({
+      ...given,
+      nodes: mayWait && !isKey(at) ? late : nodes,
+      setCall: (call) => sets.add(call),
+    });
+    return isKey(at) ? resolved(value, context) : value;
+  });
+  if (targets.length > listed.length && select.larg !== undefined)
+    throw sqlError('0A000', 'invalid UNION/INTERSECT/EXCEPT ORDER BY clause', {
+      detail: 'Only result column names can be used, not expressions or functions.',
+    });
+  if (sets.calls.length > 0) nodes.push(...late.splice(0), sets.node());
+  values = values.map((value, at) =>
+    isKey(at) && (value.dependence === dependence.volatile || value.size > 3)
+      ? context.let(value, nodes)
+      : value,
+  );
+  if (isDistinct) {
+    const collector = new Collector(context);
+    values = values.map((value) => collector.groupBy(value));
+    nodes.push(collector.node());
+  }
+  const keys = orderKeys(order, distinctOn, values, context);
+  if (keys.length > 0) nodes.push({ type: 'sort', id: context.id(), keys, top: undefined });
+  if (distinctOn.length > 0) {
+    const partition = distinctOn.map((at) => ownKey(values[at]!, 'equality', context).expression);
+    const analytic = new Analytic(partition, [], context, true);
+    nodes.push(
+      ...analytic.nodes,
+      context.filter(binary('==', analytic.add('row_number', arrayOf([]), context), literal(1))),
+    );
+  }
+  bindLimit(select, keys, given);
+  nodes.push(...late);
+  const outputs = listed.map(({ name }, i) => ({ name, value: values[i]! }));
+  return {
+    nodes,
+    outputs,
+    isRowByRow:
+      isRowByRow &&
+      nodes.every(({ type }) => !['sort', 'limit', 'collect', 'analytic'].includes(type)),
+  };
+}
+
+function hasWindowCall(tree: unknown): boolean {
+  let found = false;
+  walk(tree, (node) => !(found ||= 'FuncCall' in node && node.FuncCall.over !== undefined));
+  return found;
+}
+
+function orderKeys(
+  order: readonly { item: pg.SortBy; at: number }[],
+  distinctOn: readonly number[],
+  values: readonly Typed[],
+  context: BindContext,
+): PlanSortKey[] {
+  const firstOther = order.findIndex(({ at }) => !distinctOn.includes(at));
+  const leading = firstOther < 0 ? order : order.slice(0, firstOther);
+  const missing = distinctOn.filter((position) => !leading.some(({ at }) => at === position));
+  if (missing.length > 0 && firstOther >= 0)
+    throw sqlError(
+      '42P10',
+      'SELECT DISTINCT ON expressions must match initial ORDER BY expressions',
+    );
+  return [...order, ...missing.map((at) => ({ item: {}, at }))].flatMap(({ item, at }) =>
+    sortKeysOf(values[at]!, item, context),
+  );
+}
+
+function bindLimit(
+  { limitCount, limitOffset, limitOption }: pg.SelectStmt,
+  keys: readonly PlanSortKey[],
+  site: Site,
+): void {
+  if ((limitCount ?? limitOffset) === undefined) return;
+  const { context, scope } = site;
+  const nodes = site.nodes!;
+  const outer: Scope = new NameScope(scope.parent);
+  for (const [name, cte] of scope.ctes) outer.ctes.set(name, cte);
+  const bound = (node: pg.Node | undefined, clause: 'LIMIT' | 'OFFSET'): Expression => {
+    // A limit is evaluated before the first row, so it cannot have nodes of its own.
+    const given =
+      node === undefined
+        ? constant(null, types.int8)
+        : bind(node, { context, scope: outer, nodes: undefined, clause });
+    return form(clause.toLowerCase(), [mustBe(types.int8, given, clause, context).expression]);
+  };
+  const [count, offset] = [bound(limitCount, 'LIMIT'), limitOffset && bound(limitOffset, 'OFFSET')];
+  if (limitOption !== 'LIMIT_OPTION_WITH_TIES')
+    return void nodes.push(context.limit(count, offset));
+  const analytic = new Analytic([], keys, context, true);
+  const end = offset === undefined ? count : binary('+', count, offset);
+  nodes.push(
+    ...analytic.nodes,
+    context.filter(binary('<=', analytic.add('rank', arrayOf([]), context), end)),
+  );
+  if (offset !== undefined) nodes.push(context.limit(bound(undefined, 'LIMIT'), offset));
+}
+
+/** The set-returning calls of a select list, which produce their rows in step. */
+class SetCalls {
+  readonly calls: Expression[] = [];
+  readonly #context: BindContext;
+  #row: string | undefined;
+
+  constructor(context: BindContext) {
+    this.#context = context;
+  }
+
+  add({ expression, type }: Typed): Typed {
+    const row = (this.#row ??= this.#context.variable());
+    if (variablesOf(expression).has(row))
+      throw unsupported('nesting set-returning functions', 'List the inner one in FROM.');
+    return typed(element(variable(row), this.calls.push(expression) - 1), type);
+  }
+
+  node(): PlanNode {
+    return {
+      type: 'function-scan',
+      id: this.#context.id(),
+      variable: this.#row!,
+      calls: this.calls,
+    };
+  }
+}

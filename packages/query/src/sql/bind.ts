@@ -1,0 +1,188 @@
+import { printExpression } from '@themisdb/aql';
+import type { Value } from '@themisdb/base';
+import { sqlError, types, type pg, type SqlType } from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
+import type { BoundPlan } from '../contract/query-engine.ts';
+import { bindExpression } from './bind-expression.ts';
+import { assigned, bindDelete, bindInsert, bindUpdate, type BoundWrite } from './bind-modify.ts';
+import { bindSelect } from './bind-select.ts';
+import { mustBe, resolved } from './coerce.ts';
+import { declaredColumn, readAttribute } from './collection-table.ts';
+import { BindContext, clockParameter, type Scope, type SqlSchema } from './context.ts';
+import { ownKey } from './operators.ts';
+import { Scope as NameScope } from './scope.ts';
+import { nodeAs } from './tree.ts';
+import { arrayOf, dependence, form, literal, variable, type Typed } from './typed.ts';
+
+const binders = { expression: bindExpression, select: bindSelect };
+
+export interface ResultColumn {
+  readonly name: string;
+  readonly type: SqlType;
+  readonly typmod: number;
+  /** 0 unless the value is a column of a table. */
+  readonly tableOid: number;
+  readonly columnNumber: number;
+}
+
+export interface BoundStatement extends BoundPlan {
+  readonly parameterTypes: readonly SqlType[];
+  /** Undefined if the statement returns no rows. */
+  readonly columns: readonly ResultColumn[] | undefined;
+  /** The tables and views that the statement names. */
+  readonly named: readonly CollectionInfo[];
+}
+
+/**
+ * The binder of SQL: translates SELECT, INSERT, UPDATE or DELETE to an unoptimized logical plan.
+ *
+ * @param declared The types of the parameters, where the client has given them.
+ * @param values The parameters. The plan is valid for all values that are null in the same places.
+ * @throws A ThemisError with PostgreSQL's SQLSTATE.
+ */
+export function bindStatement(
+  tree: pg.Node,
+  schema: SqlSchema,
+  declared: readonly (SqlType | undefined)[],
+  values?: readonly Value[],
+): BoundStatement {
+  const context = new BindContext(schema, binders, declared, values);
+  const { nodes, outputs: given }: BoundWrite =
+    'InsertStmt' in tree
+      ? bindInsert(tree.InsertStmt, context)
+      : 'UpdateStmt' in tree
+        ? bindUpdate(tree.UpdateStmt, context)
+        : 'DeleteStmt' in tree
+          ? bindDelete(tree.DeleteStmt, context)
+          : bindSelect(nodeAs(tree, 'SelectStmt')!, new NameScope(), context);
+  const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
+  const root = outputs
+    ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
+    : nodes;
+  const parameterTypes = context.parameterTypes.map((type, i) => {
+    if (type === undefined)
+      throw sqlError('42P18', `could not determine data type of parameter $${i + 1}`);
+    return type;
+  });
+  const runtimeParams = new Set([clockParameter, ...parameterTypes.map((_, i) => String(i + 1))]);
+  const { literals, reads, writes, named } = context;
+  const parameters = [...runtimeParams, ...literals.keys()];
+  return {
+    plan: {
+      root,
+      modifies: writes.size > 0,
+      parameters,
+      reads: [...reads],
+      writes: [...writes],
+      warnings: [],
+    },
+    id: () => context.id(),
+    warn() {},
+    literals,
+    runtimeParams,
+    structuralParams: new Set(),
+    parameterTypes,
+    columns: outputs?.map(({ name, value: { type, typmod, origin } }) => ({
+      name,
+      type,
+      typmod,
+      tableOid: 0,
+      columnNumber: 0,
+      ...origin,
+    })),
+    named: [...named],
+  };
+}
+
+/** Returns the parameters of a bound statement in the form that the engine takes. */
+export function statementParams(
+  values: readonly Value[],
+  { timeZone, nowMs }: SqlSchema['context'],
+): Record<string, Value> {
+  const params: Record<string, Value> = { [clockParameter]: [timeZone, nowMs] };
+  for (let i = 0; i < values.length; i++) params[i + 1] = values[i]!;
+  return params;
+}
+
+export interface CompiledExpression {
+  /** The row expression, or undefined if only an SQL session can evaluate it. */
+  readonly text: string | undefined;
+  /** The stored value, if it is a constant. */
+  readonly constant: Value | undefined;
+  readonly isImmutable: boolean;
+  /** The columns that it reads. */
+  readonly columns: readonly string[];
+}
+
+/** The purpose of an expression in the definition of a table. */
+export type ExpressionUse =
+  | { readonly kind: 'check constraint' }
+  /** The value of a column. */
+  | {
+      readonly kind: 'DEFAULT expression' | 'column generation expression' | 'transform expression';
+      readonly column: ColumnSpec;
+    }
+  /** A key of an index, which is null for the rows that do not satisfy `predicate`. */
+  | { readonly kind: 'index expression'; readonly predicate?: pg.Node | undefined };
+
+/** Compiles an expression over the columns of one row to a row expression, which the store evaluates for every writer. */
+export function compileRowExpression(
+  node: pg.Node,
+  use: ExpressionUse,
+  table: { readonly name: string; readonly columns: readonly ColumnSpec[] },
+  schema: SqlSchema,
+): CompiledExpression {
+  const context = new BindContext(schema, binders);
+  context.isRowExpression = true;
+  const read = new Set<string>();
+  const isDefault = use.kind === 'DEFAULT expression';
+  const columns = table.columns.map((spec) => ({
+    name: spec.name,
+    get(): Typed {
+      if (isDefault) throw sqlError('0A000', 'cannot use column reference in DEFAULT expression');
+      read.add(spec.name);
+      // The row is not validated yet.
+      return { ...readAttribute(declaredColumn(spec), variable(spec.name)), isNullable: true };
+    },
+  }));
+  const scope: Scope = new NameScope(undefined, {
+    tables: [{ name: table.name, columns }],
+    columns,
+  });
+  const site = { context, scope, nodes: isDefault ? [] : undefined, clause: use.kind };
+  const given = bindExpression(node, site);
+  if (site.nodes?.some(({ type }: { type: string }) => type === 'subquery'))
+    throw sqlError('0A000', 'cannot use subquery in DEFAULT expression');
+  let value: Typed;
+  let stored: Value | undefined;
+  if ('column' in use) {
+    const column = declaredColumn(use.column);
+    value = assigned(column, given, context, isDefault ? 'default expression' : 'expression');
+    const { store, storeId } = column.storage as {
+      store?: (value: Value) => Value;
+      storeId?: string;
+    };
+    stored =
+      value.constant === undefined || value.constant === null || !store
+        ? value.constant
+        : store(value.constant);
+    if (storeId !== undefined) value = { ...value, expression: form(storeId, [value.expression]) };
+  } else if (use.kind === 'check constraint') value = mustBe(types.bool, given, 'CHECK', context);
+  else {
+    value = ownKey(resolved(given, context), 'ordering', context);
+    const test =
+      use.predicate && mustBe(types.bool, bindExpression(use.predicate, site), 'WHERE', context);
+    if (test !== undefined) {
+      const expression = form('case', [test.expression, value.expression, literal(null)]);
+      value = { ...value, expression, dependence: Math.max(value.dependence, test.dependence) };
+    }
+  }
+  const text = printExpression(value.expression);
+  const needsSession = (site.nodes?.length ?? 0) > 0 || text.includes('PG_SESSION(');
+  return {
+    text: needsSession ? undefined : text,
+    constant: stored,
+    isImmutable: value.dependence === dependence.immutable && !needsSession,
+    columns: [...read],
+  };
+}

@@ -1,0 +1,211 @@
+// Every collection is a table. This file derives the columns of each data model, and the way from and to its entities.
+
+import { isObject, type Value } from '@themisdb/base';
+import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import {
+  columnStorage,
+  sqlError,
+  types,
+  type ColumnStorage,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import { vectorSpecOf, type CollectionInfo, type ColumnSpec } from '@themisdb/storage';
+import type { Expression } from '../plan/expression.ts';
+import type { SqlSchema } from './context.ts';
+import type { Table } from './scope.ts';
+import type { ModifiedType } from './tree.ts';
+import { form, literal, member, typed, type Typed } from './typed.ts';
+
+export interface TableColumn extends ModifiedType {
+  readonly name: string;
+  readonly isNotNull: boolean;
+  readonly isHidden?: boolean;
+  readonly isReadOnly?: boolean;
+  /** For a column of a relational collection. */
+  readonly spec?: ColumnSpec;
+  readonly storage?: Pick<ColumnStorage, 'storeId' | 'loadId' | 'comparableId' | 'isOrdered'>;
+  /** Set for the column that holds all attributes without a column of their own: the form that extracts them. */
+  readonly rest?: 'document' | 'tags';
+  /** For a property of a JSON Schema, which a document can violate: its type in that schema. */
+  readonly jsonType?: string;
+}
+
+const system = (name: string, more?: Partial<TableColumn>): TableColumn => ({
+  name,
+  type: types.text,
+  typmod: -1,
+  isNotNull: true,
+  ...more,
+});
+const schemaTypes: Readonly<Record<string, SqlType>> = {
+  string: types.text,
+  integer: types.int8,
+  number: types.float8,
+  boolean: types.bool,
+};
+const known = new WeakMap<CollectionInfo, readonly TableColumn[]>();
+
+/** Returns the columns of a collection. Those that `*` leaves out come last. */
+export function tableColumns(collection: CollectionInfo): readonly TableColumn[] {
+  let columns = known.get(collection);
+  if (columns === undefined) known.set(collection, (columns = findColumns(collection)));
+  return columns;
+}
+
+function findColumns(collection: CollectionInfo): TableColumn[] {
+  const { model, columns, sql } = collection;
+  if (model === 'timeseries') {
+    const storage = {
+      loadId: 'time of point',
+      storeId: 'point time',
+      comparableId: 'point time',
+      isOrdered: true,
+    };
+    return [
+      system('time', { type: types.timestamptz, storage }),
+      system('value', { type: types.float8, storage: columnStorage(types.float8, -1) }),
+      system('tags', { type: types.jsonb, rest: 'tags' }),
+    ];
+  }
+  const own = columns?.map(declaredColumn) ?? documentColumns(collection);
+  if (sql?.view !== undefined) return own;
+  const ends = collection.type === 'edge' ? [system('_from'), system('_to')] : [];
+  const derived = ['_rev', '_urn'].map((name) =>
+    system(name, { isHidden: true, isReadOnly: true }),
+  );
+  const isKeyHidden =
+    sql !== undefined &&
+    (sql.primaryKey !== undefined || columns?.every((each) => each.sql) === true);
+  if (!isKeyHidden) return [system('_key'), ...ends, ...own, ...derived];
+  return [...ends, ...own, system('_key', { isHidden: true, isReadOnly: true }), ...derived];
+}
+
+export function declaredColumn(spec: ColumnSpec): TableColumn {
+  const storage = sqlColumnType(spec);
+  return {
+    name: spec.name,
+    type: storage.type,
+    typmod: storage.typmod,
+    isNotNull: spec.notNull === true,
+    spec,
+    storage,
+  };
+}
+
+function documentColumns(collection: CollectionInfo): TableColumn[] {
+  const vector = vectorSpecOf(collection);
+  const properties = collection.schema?.rule['properties'];
+  const declared = Object.entries(isObject(properties) ? properties : {})
+    .filter(([name]) => !name.startsWith('_') && name !== 'doc' && name !== vector?.field)
+    .map(([name, rule]: [string, Value]): TableColumn => {
+      const names = [isObject(rule) ? rule['type'] : null].flat().filter((each) => each !== 'null');
+      const jsonType =
+        names.length === 1 && Object.hasOwn(schemaTypes, names[0] as string)
+          ? (names[0] as string)
+          : undefined;
+      return system(name, {
+        type: jsonType ? schemaTypes[jsonType]! : types.jsonb,
+        isNotNull: false,
+        isReadOnly: true,
+        ...(jsonType && { jsonType }),
+      });
+    });
+  if (vector !== undefined && !vector.field!.includes('.')) {
+    const storage = columnStorage(types.vector, vector.dimension);
+    declared.push({
+      name: vector.field!,
+      type: types.vector,
+      typmod: vector.dimension,
+      isNotNull: false,
+      storage,
+    });
+  }
+  return [...declared, system('doc', { type: types.jsonb, rest: 'document' })];
+}
+
+/** Computes a column from its stored attribute. */
+export function readAttribute(column: TableColumn, attribute: Expression): Typed {
+  const { type, typmod, isNotNull, storage, jsonType } = column;
+  const { loadId, comparableId, isOrdered } = storage ?? {};
+  const expression = jsonType
+    ? form('typed', [attribute, literal(jsonType)])
+    : loadId
+      ? form(loadId, [attribute])
+      : attribute;
+  const stored =
+    isOrdered === true && comparableId !== undefined
+      ? { expression: attribute, comparableId }
+      : undefined;
+  const path = type === types.jsonb ? attribute : undefined;
+  return typed(expression, type, [], {
+    typmod,
+    isNullable: !isNotNull,
+    stored,
+    path,
+    textOf: jsonType === 'string' ? attribute : undefined,
+  });
+}
+
+/** The table whose rows are the entities that `row` holds. */
+export function tableOver(
+  collection: CollectionInfo,
+  row: Expression,
+  name: string,
+  schema: SqlSchema,
+): Table {
+  const described = tableColumns(collection);
+  const columns = described.map((column, i) => ({
+    name: column.name,
+    isHidden: column.isHidden,
+    get(): Typed {
+      const origin = { tableOid: schema.oidOf(collection), columnNumber: i + 1 };
+      if (column.rest === undefined)
+        return { ...readAttribute(column, member(row, column.name)), origin };
+      return typed(form(column.rest, [row]), column.type, [], {
+        isNullable: false,
+        origin,
+        path: row,
+      });
+    },
+  }));
+  const key = collection.sql?.primaryKey?.columns ?? ['_key'];
+  const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
+  return { name, columns, primaryKey: primaryKey.includes(-1) ? undefined : primaryKey };
+}
+
+export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;
+
+/** Finds the collection of a table, view or sequence. */
+export function findRelation(
+  { catalogname, schemaname = 'public', relname }: RelationName,
+  { catalog, namespace }: SqlSchema,
+): CollectionInfo | undefined {
+  if (catalogname !== undefined && catalogname !== namespace)
+    throw sqlError(
+      '0A000',
+      `cross-database references are not implemented: "${catalogname}.${schemaname}.${relname}"`,
+    );
+  const found =
+    schemaname === 'public' ? catalog.find(namespace, collectionNameOf(relname!)) : undefined;
+  return found !== undefined && sqlNameOf(found) === relname ? found : undefined;
+}
+
+/** @throws 42P01 */
+export function mustRelation(name: RelationName, schema: SqlSchema): CollectionInfo {
+  const found = findRelation(name, schema);
+  if (found !== undefined) return found;
+  const { schemaname, relname, location } = name;
+  const other = schema.catalog
+    .collections(schema.namespace)
+    .map(sqlNameOf)
+    .find((each) => each !== relname && each.toLowerCase() === relname);
+  const hint =
+    other &&
+    `Names are folded to lower case unless they are quoted. Perhaps you meant "${other}", with the quotes.`;
+  throw sqlError(
+    '42P01',
+    `relation "${schemaname === undefined ? '' : `${schemaname}.`}${relname}" does not exist`,
+    { location, hint },
+  );
+}

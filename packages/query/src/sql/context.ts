@@ -1,0 +1,201 @@
+import type { Value } from '@themisdb/base';
+import {
+  sqlError,
+  unsupported,
+  type pg,
+  type RecordField,
+  type RoutineDefinition,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Catalog, CollectionInfo } from '@themisdb/storage';
+import type { Expression } from '../plan/expression.ts';
+import type { PlanNode } from '../plan/node.ts';
+import type { Names, Scope as NameScope } from './scope.ts';
+import {
+  aqlCall,
+  arrayOf,
+  dependence,
+  heldBy,
+  literal,
+  tooComplex,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+/** The surroundings in which a statement is bound. */
+export interface SqlSchema {
+  readonly namespace: string;
+  readonly catalog: Catalog;
+  /** For the conversion of literals. */
+  readonly context: SqlContext;
+  /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table. */
+  readonly functions: readonly RoutineDefinition[];
+  /** The names of those functions that return a promise. */
+  readonly awaitedFunctions: ReadonlySet<string>;
+  /** Returns the columns of a system table. */
+  systemTable(schema: string, name: string): readonly RecordField[] | undefined;
+  oidOf(collection: CollectionInfo): number;
+  /** Parses the stored text of a view, or of an expression after SELECT. */
+  parse(text: string): pg.Node;
+}
+
+/** The nodes that produce some rows, and the names of their columns. */
+export interface Relation extends Names {
+  /** They work row by row, so they can follow those of another relation. */
+  readonly nodes: readonly PlanNode[];
+}
+
+export interface Output {
+  readonly name: string;
+  readonly value: Typed;
+}
+
+/** A query without its final projection. Literals among its outputs may still have the type `unknown`. */
+export interface BoundSelect {
+  readonly nodes: PlanNode[];
+  readonly outputs: readonly Output[];
+  /** Whether the nodes work row by row, so that the query can be merged into an outer one. */
+  readonly isRowByRow: boolean;
+}
+
+/** A WITH query. Each reference binds it anew, unless it has to be computed only once. */
+export interface Cte {
+  use(location: number | undefined): BoundSelect;
+}
+
+export type Scope = NameScope<Cte>;
+
+/** The place of an expression in a statement. */
+export interface Site {
+  readonly context: BindContext;
+  readonly scope: Scope;
+  /** The name of the clause in messages. */
+  readonly clause: string;
+  /** Receives the nodes that have to run before the expression. Undefined in the definition of a table. */
+  readonly nodes: PlanNode[] | undefined;
+  /** The condition under which the expression is evaluated, inside CASE or COALESCE. */
+  readonly guard?: Expression | undefined;
+  /** Set where aggregates, window functions and set-returning functions are allowed. */
+  readonly allowsAggregates?: boolean | undefined;
+  readonly window?: ((call: pg.FuncCall, site: Site) => Typed) | undefined;
+  readonly setCall?: ((call: Typed) => Typed) | undefined;
+}
+
+/** The entry points by which expressions and queries bind each other. */
+export interface Binders {
+  expression(node: pg.Node, site: Site): Typed;
+  select(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect;
+}
+
+/** The name of the parameter that holds the time zone and the start of the transaction. */
+export const clockParameter = 'clock';
+
+/** Planning takes quadratic time in places, and views and WITH queries can multiply the nodes. */
+const nodesMax = 10_000;
+const sharedSizeMin = 30;
+
+/** The state shared while binding one statement. */
+export class BindContext {
+  readonly schema: SqlSchema;
+  readonly binders: Binders;
+  /** By the number of a parameter, less one. The binder fills in the types that the client left open. */
+  readonly parameterTypes: (SqlType | undefined)[];
+  /** The values of the parameters, unless the statement is only being described. A plan depends on which are null. */
+  readonly values: readonly Value[] | undefined;
+  readonly literals: Map<string, Value> = new Map();
+  readonly reads: Set<CollectionInfo> = new Set();
+  readonly writes: Set<CollectionInfo> = new Set();
+  /** The tables and views that the text of the statement names. */
+  readonly named: Set<CollectionInfo> = new Set();
+  /** Counts the calls of volatile functions. */
+  volatileCalls = 0;
+  /** The number of views that are being expanded. */
+  viewDepth = 0;
+  /** Set for an expression that is stored in the catalog, and evaluated outside any query. */
+  isRowExpression = false;
+  #nextId = 1;
+
+  constructor(
+    schema: SqlSchema,
+    binders: Binders,
+    parameterTypes: readonly (SqlType | undefined)[] = [],
+    values?: readonly Value[],
+  ) {
+    this.schema = schema;
+    this.binders = binders;
+    this.parameterTypes = [...parameterTypes];
+    this.values = values;
+  }
+
+  id(): number {
+    return this.#nextId++;
+  }
+
+  /** Returns a new variable. `hint` makes it recognizable in EXPLAIN. */
+  variable(hint?: string): string {
+    if (this.#nextId > nodesMax) throw tooComplex();
+    return hint === undefined ? `#${this.id()}` : `${hint.replace(/\W/g, '_')}~${this.id()}`;
+  }
+
+  get clock(): Expression {
+    return this.isRowExpression
+      ? arrayOf([literal('UTC'), aqlCall('DATE_NOW')])
+      : variable(`@${clockParameter}`);
+  }
+
+  /** Passes a long constant like a parameter, so that the optimizer does not have to traverse it. */
+  longLiteral(value: Value): Expression {
+    if (this.isRowExpression) return literal(value);
+    const name = `#${this.literals.size + 1}`;
+    this.literals.set(name, value);
+    return variable(`@${name}`);
+  }
+
+  filter(condition: Expression): PlanNode {
+    return { type: 'filter', id: this.id(), condition };
+  }
+
+  return(value: Expression): PlanNode {
+    return { type: 'return', id: this.id(), value, distinct: false };
+  }
+
+  limit(count: Expression, offset?: Expression): PlanNode {
+    return { type: 'limit', id: this.id(), offset, count, fullCount: false };
+  }
+
+  /** Computes a value into a new variable. */
+  let(value: Typed, nodes: PlanNode[]): Typed {
+    const name = this.variable();
+    nodes.push({ type: 'let', id: this.id(), variable: name, value: value.expression });
+    return heldBy(variable(name), value);
+  }
+}
+
+export function bind(node: pg.Node, site: Site): Typed {
+  return site.context.binders.expression(node, site);
+}
+
+/** Prepares a value for being used several times: a volatile or large one is computed once, where that is possible. */
+export function shared(value: Typed, { context, nodes, guard }: Site): Typed {
+  const isWorthIt = value.dependence === dependence.volatile || value.size >= sharedSizeMin;
+  return isWorthIt && nodes !== undefined && guard === undefined
+    ? context.let(value, nodes)
+    : value;
+}
+
+/** @throws 0A000 in the definition of a table, where no node can run. */
+export function mustNodes(
+  { nodes, clause }: Site,
+  what: string,
+  location: number | undefined,
+): PlanNode[] {
+  if (nodes !== undefined) return nodes;
+  if (what === 'subquery')
+    throw sqlError('0A000', `cannot use subquery in ${clause}`, { location });
+  throw unsupported(
+    `${what} in ${clause}`,
+    'Compute the value in the statement that writes the row.',
+    location,
+  );
+}

@@ -1,0 +1,264 @@
+import { sqlError, types, type pg } from '@themisdb/sql';
+import { sqlAggregateName } from '../functions/sql-aggregates.ts';
+import type { Expression } from '../plan/expression.ts';
+import type { NamedExpression, PlanAggregate, PlanNode, PlanSortKey } from '../plan/node.ts';
+import { bindArguments, resolveCall } from './bind-call.ts';
+import { mustBe, resolved } from './coerce.ts';
+import { bind, shared, type BindContext, type Scope, type Site } from './context.ts';
+import { ownKey } from './operators.ts';
+import type { Column, Grouped, Table } from './scope.ts';
+import { namesOf, nodesAs, unqualified } from './tree.ts';
+import {
+  arrayOf,
+  binary,
+  form,
+  heldBy,
+  isNull,
+  literal,
+  typed,
+  variable,
+  type Typed,
+} from './typed.ts';
+
+const columnIds = new WeakMap<Column, number>();
+let lastColumnId = 0;
+
+/** Returns a text that is equal for expressions that differ only in how they are written and name their columns. */
+export function fingerprint(tree: unknown, scope: Scope): string {
+  let subqueries = 0;
+  const replace = (name: string, value: unknown): unknown => {
+    if (/location$|^(rexpr_)?list_(start|end)$/.test(name)) return undefined;
+    if (name === 'SubLink') subqueries++;
+    if (name !== 'ColumnRef' || subqueries > 0) return value;
+    const { fields, location } = value as pg.ColumnRef;
+    const column =
+      'A_Star' in fields!.at(-1)! ? undefined : scope.findColumn(namesOf(fields), location)?.column;
+    return column === undefined ? value : idOf(column);
+  };
+  return JSON.stringify(tree, replace) ?? '';
+}
+
+export function columnFingerprint(column: Column): string {
+  return JSON.stringify({ ColumnRef: idOf(column) });
+}
+
+function idOf(column: Column): number {
+  if (!columnIds.has(column)) columnIds.set(column, ++lastColumnId);
+  return columnIds.get(column)!;
+}
+
+/** Returns the keys that sort a value as an item of ORDER BY says. Null is AQL's smallest value, but SQL's largest. */
+export function sortKeysOf(
+  value: Typed,
+  { sortby_dir, sortby_nulls, useOp, location }: pg.SortBy,
+  context: BindContext,
+): PlanSortKey[] {
+  const [operator] = namesOf(useOp).reverse();
+  if (operator !== undefined && operator !== '<' && operator !== '>')
+    throw sqlError('42809', `operator ${operator} is not a valid ordering operator`, { location });
+  const descending = sortby_dir === 'SORTBY_DESC' || operator === '>';
+  const nullsFirst =
+    sortby_nulls === 'SORTBY_NULLS_FIRST' || (descending && sortby_nulls !== 'SORTBY_NULLS_LAST');
+  const { expression } = ownKey(value, 'ordering', context);
+  const nulls =
+    value.isNullable && nullsFirst === descending
+      ? [{ expression: isNull(expression), descending }]
+      : [];
+  return [...nulls, { expression, descending }];
+}
+
+/** Builds a COLLECT node. */
+export class Collector {
+  readonly #context: BindContext;
+  readonly #groups: NamedExpression[] = [];
+  readonly #aggregates: PlanAggregate[] = [];
+
+  constructor(context: BindContext) {
+    this.#context = context;
+  }
+
+  /** Groups by a value, and returns it as the group has it. */
+  groupBy(value: Typed): Typed {
+    const key = ownKey(value, 'equality', this.#context).expression;
+    const name = this.#context.variable();
+    this.#groups.push({ variable: name, value: key });
+    return key === value.expression ? heldBy(variable(name), value) : this.any(value);
+  }
+
+  /** Returns a value that is the same in all rows of a group, or differs only in its representation. */
+  any(value: Typed): Typed {
+    return heldBy(this.aggregate('MIN', value.expression), value);
+  }
+
+  aggregate(name: string, argument: Expression): Expression {
+    const result = this.#context.variable();
+    this.#aggregates.push({ variable: result, function: name, argument });
+    return variable(result);
+  }
+
+  node(): PlanNode {
+    const [groups, aggregates] = [this.#groups, this.#aggregates];
+    return {
+      type: 'collect',
+      id: this.#context.id(),
+      groups,
+      aggregates,
+      into: undefined,
+      count: undefined,
+      method: 'hash',
+      ordered: false,
+    };
+  }
+}
+
+export interface BoundAggregate {
+  readonly name: string;
+  readonly argument: Expression;
+  readonly type: Typed['type'];
+  readonly isNullable: boolean;
+  /** For `count(DISTINCT …)` of one value, its key. */
+  readonly countedKey?: Typed | undefined;
+}
+
+/** Binds the call of an aggregate, with or without OVER. */
+export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
+  const { context } = site;
+  const { agg_distinct: isDistinct = false, agg_filter, agg_order, agg_star, location } = call;
+  const name = unqualified(call.funcname, location);
+  const filter = agg_filter && mustBe(types.bool, bind(agg_filter, site), 'FILTER', context);
+  const inner = filter === undefined ? site : { ...site, guard: filter.expression };
+  const { routine, operands: given } = resolveCall(
+    name,
+    bindArguments(call, inner),
+    context,
+    location,
+  );
+  if (routine.kind !== 'aggregate')
+    throw sqlError(
+      '42809',
+      `OVER specified, but ${name} is not a window function nor an aggregate function`,
+      { location },
+    );
+  if (given.length === 0 && agg_star !== true)
+    throw sqlError('42809', `${name}(*) must be used to call a parameterless aggregate function`, {
+      location,
+    });
+  const result = { type: routine.resultType, isNullable: name !== 'count' };
+  if (name === 'count' && given.length === 0 && filter === undefined)
+    return { ...result, name: 'COUNT', argument: literal(1) };
+  const operands = given.map((each) =>
+    isDistinct ? shared(resolved(each, context), inner) : each,
+  );
+  const items = nodesAs(agg_order, 'SortBy');
+  const listed = call.args?.map((node) => fingerprint(node, site.scope)) ?? [];
+  if (isDistinct && items.some(({ node }) => !listed.includes(fingerprint(node, site.scope))))
+    throw sqlError(
+      '42P10',
+      'in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list',
+      { location },
+    );
+  const keys = isDistinct ? operands.map((each) => ownKey(each, 'equality', context)) : [];
+  const order = [
+    ...items.flatMap((item) =>
+      sortKeysOf(resolved(bind(item.node!, inner), context), item, context),
+    ),
+    // PostgreSQL finds distinct values by sorting, which applications rely on.
+    ...(isDistinct ? operands.flatMap((each) => sortKeysOf(each, {}, context)) : []),
+  ];
+  const values = arrayOf(operands.map(({ expression }) => expression));
+  const input =
+    order.length === 0
+      ? values
+      : arrayOf([
+          values,
+          arrayOf(keys.map((key) => key.expression)),
+          arrayOf(order.map((key) => key.expression)),
+        ]);
+  const spec = {
+    id: routine.id,
+    ...(routine.volatility !== 'immutable' && { timeZone: context.schema.context.timeZone }),
+    ...(order.length > 0 && {
+      order: { isDistinct, descending: order.map(({ descending }) => descending) },
+    }),
+  };
+  const argument =
+    filter === undefined ? input : form('case', [filter.expression, input, literal(null)]);
+  const countedKey = name === 'count' && filter === undefined ? keys[0] : undefined;
+  return { ...result, name: sqlAggregateName(spec), argument, countedKey };
+}
+
+/** The groups and aggregates of one query level. `site` is that of its input rows. */
+export class Grouping implements Grouped {
+  readonly collector: Collector;
+  readonly #site: Site;
+  /** The values that a group has, by their fingerprints. */
+  readonly #values = new Map<string, Typed>();
+  readonly #keys = new Set<string>();
+  #hasExpressions = false;
+
+  constructor(site: Site) {
+    this.collector = new Collector(site.context);
+    this.#site = site;
+  }
+
+  /** Adds an item of GROUP BY. */
+  add(print: string, value: Typed): void {
+    if (this.#keys.has(print)) return;
+    this.#keys.add(print);
+    this.#hasExpressions ||= !print.startsWith('{"ColumnRef"');
+    this.#values.set(
+      print,
+      this.collector.groupBy(shared(resolved(value, this.#site.context), this.#site)),
+    );
+  }
+
+  column(column: Column, table: Table | undefined, location: number | undefined): Typed {
+    const print = columnFingerprint(column);
+    const isDetermined = table?.primaryKey?.every((i) =>
+      this.#keys.has(columnFingerprint(table.columns[i]!)),
+    );
+    if (isDetermined === true && !this.#values.has(print))
+      this.#values.set(print, this.collector.any(column.get()));
+    const value = this.#values.get(print);
+    if (value !== undefined) return value;
+    const name = table === undefined ? column.name : `${table.name}.${column.name}`;
+    throw sqlError(
+      '42803',
+      `column "${name}" must appear in the GROUP BY clause or be used in an aggregate function`,
+      { location },
+    );
+  }
+
+  expression(node: pg.Node): Typed | undefined {
+    if (!this.#hasExpressions || 'A_Const' in node || 'ColumnRef' in node) return undefined;
+    return this.#values.get(fingerprint(node, this.#site.scope));
+  }
+
+  aggregate(call: pg.FuncCall): Typed {
+    const { scope } = this.#site;
+    const print = fingerprint({ FuncCall: call }, scope);
+    const known = this.#values.get(print);
+    if (known !== undefined) return known;
+    scope.grouped = undefined;
+    const { name, argument, type, isNullable, countedKey } = bindAggregate(call, {
+      ...this.#site,
+      clause: 'aggregate arguments',
+    });
+    scope.grouped = this;
+    const expression =
+      countedKey === undefined
+        ? this.collector.aggregate(name, argument)
+        : this.#countDistinct(countedKey);
+    const value = typed(expression, type, [], { isNullable });
+    this.#values.set(print, value);
+    return value;
+  }
+
+  /** AQL's COUNT_DISTINCT can spill to disk, but counts null as a value. */
+  #countDistinct({ expression, isNullable }: Typed): Expression {
+    const count = this.collector.aggregate('COUNT_DISTINCT', expression);
+    if (!isNullable) return count;
+    const hasNull = this.collector.aggregate('MAX', isNull(expression));
+    return binary('-', count, form('case', [hasNull, literal(1), literal(0)]));
+  }
+}

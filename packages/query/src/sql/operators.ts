@@ -1,0 +1,319 @@
+// Operators. A comparison is not a routine: it compares sort keys, or the stored values of a column, with the engine's
+// own operators, so that indexes and hash joins serve it.
+
+import { arrayTypeOf, resolveOperator, sortKeyId, sqlError, types } from '@themisdb/sql';
+import type { Binary, Expression } from '../plan/expression.ts';
+import { coerce, constantOf, converted, invoke } from './coerce.ts';
+import { shared, type BindContext, type Site } from './context.ts';
+import {
+  arrayOf,
+  binary,
+  connective,
+  form,
+  isNull,
+  joined,
+  literal,
+  member,
+  not,
+  objectOf,
+  span,
+  twoValued,
+  typed,
+  typedForm,
+  type Typed,
+} from './typed.ts';
+
+/** Each comparison, with the operator of AQL for it and the comparison that is its negation. */
+const comparisons: Readonly<Record<string, readonly [Binary['operator'], string]>> = {
+  '=': ['==', '<>'],
+  '<>': ['!=', '='],
+  '<': ['<', '>='],
+  '<=': ['<=', '>'],
+  '>': ['>', '<='],
+  '>=': ['>=', '<'],
+};
+
+export function isComparison(name: string): boolean {
+  return Object.hasOwn(comparisons, name);
+}
+
+/** The expression by which the values of one type are compared, sorted and grouped. */
+export function sortKey(value: Typed, context: BindContext): Typed {
+  return converted(sortKeyId(value.type), value, value.type, context);
+}
+
+/** Like `sortKey`, for comparing a value only with its own values in other rows. @throws 42883 */
+export function ownKey(value: Typed, need: 'ordering' | 'equality', context: BindContext): Typed {
+  if (value.stored !== undefined)
+    return typed(value.stored.expression, value.type, [], { isNullable: value.isNullable });
+  if (value.type.isComparable) return sortKey(value, context);
+  throw sqlError(
+    '42883',
+    `could not identify an ${need} operator for type ${value.type.displayName}`,
+    { location: value.location },
+  );
+}
+
+/** Returns the key of `value`, and the function that computes the keys of values of its type that are compared with it. */
+function keysFor(value: Typed, context: BindContext): readonly [Typed, (other: Typed) => Typed] {
+  const { stored, type } = value;
+  if (stored === undefined) return [sortKey(value, context), (other) => sortKey(other, context)];
+  const keyOfOther = (other: Typed): Typed =>
+    other.stored?.comparableId === stored.comparableId
+      ? ownKey(other, 'equality', context)
+      : converted(stored.comparableId, other, type, context);
+  return [ownKey(value, 'equality', context), keyOfOther];
+}
+
+/** Converts two operands to the type in which they are compared, and returns their keys. */
+function comparedKeys(
+  name: string,
+  left: Typed,
+  right: Typed,
+  context: BindContext,
+  location?: number,
+): readonly [Typed, Typed] {
+  const [leftType, rightType] = resolveOperator(
+    name,
+    left.type,
+    right.type,
+    location,
+  ).parameterTypes;
+  const [a, b] = [coerce(left, leftType!, context), coerce(right, rightType!, context)];
+  const isSwapped = a.stored === undefined && b.stored !== undefined;
+  const [key, keyOfOther] = keysFor(isSwapped ? b : a, context);
+  return isSwapped ? [keyOfOther(a), key] : [key, keyOfOther(b)];
+}
+
+export function compare(
+  name: string,
+  left: Typed,
+  right: Typed,
+  context: BindContext,
+  location?: number,
+): Typed {
+  const [a, b] = comparedKeys(name, left, right, context, location);
+  const truth = (wanted: boolean): Expression => {
+    if (a.constant === null || b.constant === null) return literal(false);
+    const [operator] = comparisons[wanted ? name : comparisons[name]![1]]!;
+    // Null is AQL's smallest value, and equals itself. A guard on a column also lets a sparse index serve it.
+    const needsGuard = (own: Typed, other: Typed, isGreater: boolean): boolean =>
+      own.isNullable &&
+      !(isFixed(other) && (operator === '==' || isGreater)) &&
+      !(isGreater && operator.length === 1);
+    const guards = [
+      ...(needsGuard(a, b, operator.startsWith('>')) ? [a] : []),
+      ...(needsGuard(b, a, operator.startsWith('<')) ? [b] : []),
+    ].map(({ expression }) => isNull(expression, false));
+    const [text, other] = a.textOf === undefined ? [b.textOf, a] : [a.textOf, b];
+    const lookup =
+      operator === '==' && text !== undefined && isFixed(other)
+        ? [binary('IN', text, form('values with text', [other.expression]))]
+        : [];
+    return joined('&&', [...lookup, binary(operator, a.expression, b.expression), ...guards]);
+  };
+  return typedForm(name, types.bool, [a, b], { truth, isNullable: a.isNullable || b.isNullable });
+}
+
+/** Whether a value is a constant or a parameter, and not null. */
+function isFixed({ isNullable, constant, expression }: Typed): boolean {
+  return (
+    !isNullable &&
+    (constant !== undefined || (expression.type === 'Reference' && expression.name.startsWith('@')))
+  );
+}
+
+export function isDistinct(
+  left: Typed,
+  right: Typed,
+  context: BindContext,
+  location?: number,
+): Typed {
+  const [a, b] = comparedKeys('=', left, right, context, location);
+  const truth = (wanted: boolean): Expression =>
+    binary(wanted ? '!=' : '==', a.expression, b.expression);
+  return typedForm('distinct', types.bool, [a, b], { truth, isNullable: false });
+}
+
+export function applyOperator(
+  name: string,
+  left: Typed | undefined,
+  right: Typed,
+  context: BindContext,
+  location?: number,
+): Typed {
+  if (left !== undefined && isComparison(name))
+    return compare(name, left, right, context, location);
+  const routine = resolveOperator(name, left?.type, right.type, location);
+  const given = left === undefined ? [right] : [left, right];
+  const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
+  const [first, second] = operands as [Typed, Typed | undefined];
+  const key = second?.constant;
+  if (
+    first.path !== undefined &&
+    typeof key === 'string' &&
+    !key.startsWith('_') &&
+    /^->>?$/.test(name)
+  ) {
+    const path = member(first.path, key);
+    if (name === '->') return { ...invoke(routine, operands, context), path };
+    // Only the one attribute has to be decoded.
+    const part = typed(objectOf([[key, path]]), first.type);
+    return { ...invoke(routine, [part, second!], context), textOf: path };
+  }
+  const result = invoke({ ...routine, keepsValues: /^[-+*/%]$/.test(name) }, operands, context);
+  return name === '~~' && typeof key === 'string' ? withPrefixRange(result, first, key) : result;
+}
+
+/** Adds the range of a LIKE pattern's prefix to the condition, for an index to serve. */
+function withPrefixRange(like: Typed, text: Typed, pattern: string): Typed {
+  const prefix = /^[^%_\\]*/.exec(pattern)![0];
+  if (prefix === '' || text.type !== types.text || text.expression.type !== 'Member') return like;
+  const range = binary('LIKE', text.expression, literal(`${prefix}%`));
+  const truth = (wanted: boolean): Expression =>
+    wanted ? binary('&&', range, like.expression) : binary('==', like.expression, literal(false));
+  return { ...like, truth };
+}
+
+/** Compares two row constructors, field by field. */
+export function compareRows(
+  name: string,
+  left: readonly Typed[],
+  right: readonly Typed[],
+  site: Site,
+  location?: number,
+): Typed {
+  if (left.length !== right.length)
+    throw sqlError('42601', 'unequal number of entries in row expressions', { location });
+  if (left.length === 0)
+    throw sqlError('0A000', 'cannot compare rows of zero length', { location });
+  const [a, b] = [left, right].map((row) => row.map((each) => shared(each, site))) as [
+    Typed[],
+    Typed[],
+  ];
+  const field = (operator: string, i: number): Typed =>
+    applyOperator(operator, a[i], b[i]!, site.context, location);
+  if (a.length === 1) return field(name, 0);
+  if (!isComparison(name))
+    throw sqlError(
+      '0A000',
+      `could not determine interpretation of row comparison operator ${name}`,
+      { location },
+    );
+  if (name === '=' || name === '<>')
+    return connective(
+      name === '=' ? 'and' : 'or',
+      a.map((_, i) => field(name, i)),
+    );
+  let result = field(name, a.length - 1);
+  for (let i = a.length - 2; i >= 0; i--)
+    result = connective('or', [field(name[0]!, i), connective('and', [field('=', i), result])]);
+  // The redundant bound on the first field lets an index serve keyset pagination.
+  return connective('and', [field(`${name[0]!}=`, 0), result]);
+}
+
+/** Whether a key is among the keys in an array. */
+export function isIn(key: Typed, keys: Typed): Typed {
+  const result = typedForm('in', types.bool, [key, keys]);
+  const truth = (wanted: boolean): Expression => {
+    if (!wanted) return binary('==', result.expression, literal(false));
+    const test = binary('IN', key.expression, keys.expression);
+    return key.isNullable ? binary('&&', test, isNull(key.expression, false)) : test;
+  };
+  return { ...result, truth };
+}
+
+/** `value IN (items)`, for values that have the same type. */
+export function isInList(value: Typed, items: readonly Typed[], context: BindContext): Typed {
+  const [key, keyOf] = keysFor(value, context);
+  const keys = items.map(keyOf);
+  const list = keys.every((each) => each.constant !== undefined)
+    ? constantOf(
+        keys.map((each) => each.constant!),
+        types.record,
+        context,
+      )
+    : typed(arrayOf(keys.map((each) => each.expression)), types.record, keys);
+  return isIn(key, list);
+}
+
+/** Converts both sides of `value IN (subquery)` to their keys. */
+export function membershipKeys(
+  value: Typed,
+  item: Typed,
+  context: BindContext,
+  location?: number,
+): readonly [Typed, Typed] {
+  return comparedKeys('=', value, item, context, location);
+}
+
+/** Computes a value for each element of an array. The result is null if the array is. */
+export function mapElements(list: Typed, compute: (item: Expression) => Typed): Typed {
+  const item: Expression = { type: 'ExpansionItem', span };
+  const body = compute(item);
+  if (body.expression === item) return list;
+  const none = { filter: undefined, limit: undefined, projection: undefined };
+  const mapped: Expression = {
+    type: 'Expansion',
+    span,
+    source: list.expression,
+    levels: 1,
+    ...none,
+    body: body.expression,
+  };
+  const expression = list.isNullable
+    ? form('case', [isNull(list.expression), literal(null), mapped])
+    : mapped;
+  return typed(expression, types.record, [list, list, body]);
+}
+
+/** `left operator ANY (array)`, or the same with ALL. */
+export function quantified(
+  name: string,
+  isAll: boolean,
+  left: Typed,
+  array: Typed,
+  site: Site,
+  location?: number,
+): Typed {
+  const { context } = site;
+  const elementType = array.type === types.unknown ? types.unknown : array.type.element;
+  if (elementType === undefined)
+    throw sqlError('42809', 'op ANY/ALL (array) requires array on right side', { location });
+  const { parameterTypes, resultType } = resolveOperator(name, left.type, elementType, location);
+  if (resultType !== types.bool)
+    throw sqlError('42809', 'op ANY/ALL (array) requires operator to yield boolean', { location });
+  const value = shared(coerce(left, parameterTypes[0]!, context), site);
+  const list = shared(coerce(array, arrayTypeOf(parameterTypes[1]!), context), site);
+  const itemOf = (item: Expression): Typed => typed(item, parameterTypes[1]!);
+  if (name === (isAll ? '<>' : '=')) {
+    const [key, keyOf] = keysFor(value, context);
+    const found = isIn(
+      key,
+      mapElements(list, (item) => keyOf(itemOf(item))),
+    );
+    return isAll ? not(found) : found;
+  }
+  const tests = mapElements(list, (item) =>
+    applyOperator(name, value, itemOf(item), context, location),
+  );
+  return typedForm(isAll ? 'all' : 'any', types.bool, [tests]);
+}
+
+/** IS NULL or IS NOT NULL. A row is null if all its fields are, and not null if none is. */
+export function nullTest(
+  value: Typed,
+  wantsNull: boolean,
+  site: Site,
+  fieldsOf: (row: Typed) => readonly Typed[],
+): Typed {
+  const test = (each: Typed): Typed =>
+    twoValued(
+      (wanted) => isNull(each.stored?.expression ?? each.expression, wanted === wantsNull),
+      [each],
+    );
+  return connective(
+    'and',
+    (value.type.fields === undefined ? [value] : fieldsOf(shared(value, site))).map(test),
+  );
+}

@@ -1,0 +1,114 @@
+import { suggest } from '@themisdb/base';
+import { sqlError, type pg } from '@themisdb/sql';
+import type { Typed } from './typed.ts';
+
+export interface Column {
+  readonly name: string;
+  /** Returns the value. A column of a subquery or an outer join is computed only if this is called. */
+  get(): Typed;
+  /** Whether `*` leaves the column out. */
+  readonly isHidden?: boolean | undefined;
+}
+
+/** An item of FROM, under the name that qualifies its columns. */
+export interface Table {
+  readonly name: string;
+  readonly columns: readonly Column[];
+  /** The positions of the columns that determine all others. */
+  readonly primaryKey?: readonly number[] | undefined;
+  /** For a function that returns scalars: whether the table's name stands for its only column. */
+  readonly isScalar?: boolean | undefined;
+  /** On the nullable side of an outer join: returns a value that is null if the row has no match. */
+  readonly match?: (() => Typed) | undefined;
+}
+
+/** The names that part of a FROM clause makes visible. `columns` can be named without a table. */
+export interface Names {
+  readonly tables: readonly Table[];
+  readonly columns: readonly Column[];
+}
+
+/** The state of an aggregating query once its groups are formed. */
+export interface Grouped {
+  /** The value of a column in a group. @throws 42803 */
+  column(column: Column, table: Table | undefined, location: number | undefined): Typed;
+  /** The value of an expression that GROUP BY lists. */
+  expression(node: pg.Node): Typed | undefined;
+  aggregate(call: pg.FuncCall): Typed;
+}
+
+export interface FoundColumn {
+  readonly column: Column;
+  readonly table: Table | undefined;
+  readonly scope: Scope;
+}
+
+/** The names of one query level. `Cte` is the binder's record of a WITH query. */
+export class Scope<Cte = unknown> {
+  readonly parent: Scope<Cte> | undefined;
+  names: Names;
+  readonly ctes: Map<string, Cte> = new Map();
+  grouped: Grouped | undefined;
+
+  constructor(parent?: Scope<Cte>, names: Names = { tables: [], columns: [] }) {
+    this.parent = parent;
+    this.names = names;
+  }
+
+  findCte(name: string): Cte | undefined {
+    return this.ctes.get(name) ?? this.parent?.findCte(name);
+  }
+
+  findTable(name: string): { readonly table: Table; readonly scope: Scope } | undefined {
+    const table = this.names.tables.find((each) => each.name === name);
+    return table === undefined ? this.parent?.findTable(name) : { table, scope: this };
+  }
+
+  /** @throws 42P01 */
+  mustTable(
+    name: string,
+    location: number | undefined,
+  ): { readonly table: Table; readonly scope: Scope } {
+    const found = this.findTable(name);
+    if (found !== undefined) return found;
+    throw sqlError('42P01', `missing FROM-clause entry for table "${name}"`, { location });
+  }
+
+  /** Resolves `column`, `table.column` or `schema.table.column`. @throws 42702 if it is ambiguous, and 42P01. */
+  findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
+    const [name, qualifier] = parts.toReversed();
+    const { table, scope = this } =
+      qualifier === undefined ? {} : this.mustTable(qualifier, location);
+    const matches = (table ?? this.names).columns.filter((each) => each.name === name);
+    if (matches.length > 1)
+      throw sqlError('42702', `column reference "${name}" is ambiguous`, { location });
+    const [column] = matches;
+    if (column === undefined)
+      return table === undefined ? this.parent?.findColumn(parts, location) : undefined;
+    return {
+      column,
+      scope,
+      table: table ?? this.names.tables.find(({ columns }) => columns.includes(column)),
+    };
+  }
+
+  unknownColumn(parts: readonly string[], location: number | undefined): Error {
+    const [name, qualifier] = parts.toReversed();
+    const near = suggest(
+      name!,
+      this.names.columns.map((column) => column.name),
+    );
+    const shown = qualifier === undefined ? `"${name}"` : `${qualifier}.${name}`;
+    const hint =
+      near === undefined ? undefined : `Perhaps you meant to reference the column "${near}".`;
+    return sqlError('42703', `column ${shown} does not exist`, { location, hint });
+  }
+}
+
+/** The value of a column, which differs once its query level is grouped. */
+export function valueOf(
+  { column, table, scope }: FoundColumn,
+  location: number | undefined,
+): Typed {
+  return { ...(scope.grouped?.column(column, table, location) ?? column.get()), location };
+}

@@ -1,0 +1,154 @@
+// Helpers for the syntax trees of PostgreSQL's parser, in which a node is an object with one property, named after its type.
+
+import {
+  sqlError,
+  typeByName,
+  typeModifier,
+  unsupported,
+  arrayTypeOf,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+
+type KeysOf<Union> = Union extends unknown ? keyof Union : never;
+export type NodeType = KeysOf<pg.Node>;
+export type BodyOf<Type extends NodeType> = Extract<pg.Node, Record<Type, unknown>>[Type];
+
+export function typeOfNode(node: pg.Node): NodeType {
+  return Object.keys(node)[0] as NodeType;
+}
+
+/** Returns the body of a node if it has this type. */
+export function nodeAs<Type extends NodeType>(
+  node: pg.Node | undefined,
+  type: Type,
+): BodyOf<Type> | undefined {
+  return (node as Record<string, unknown> | undefined)?.[type] as BodyOf<Type> | undefined;
+}
+
+/** Returns the bodies of nodes that all have this type. */
+export function nodesAs<Type extends NodeType>(
+  nodes: readonly pg.Node[] | undefined,
+  type: Type,
+): BodyOf<Type>[] {
+  return (nodes ?? []).map((node) => nodeAs(node, type)!);
+}
+
+export function itemsOf(list: pg.Node | undefined): readonly pg.Node[] {
+  return nodeAs(list, 'List')?.items ?? [];
+}
+
+/** The parts of a qualified name. A star becomes `*`. */
+export function namesOf(nodes: readonly pg.Node[] | undefined): string[] {
+  return (nodes ?? []).map((node) => nodeAs(node, 'String')?.sval ?? '*');
+}
+
+export function locationOf(node: pg.Node): number | undefined {
+  return (Object.values(node)[0] as { readonly location?: number } | undefined)?.location;
+}
+
+/** Calls `visit` for each node of a tree, and descends into a node unless it returns false. */
+export function walk(tree: unknown, visit: (node: pg.Node) => boolean | void): void {
+  if (typeof tree !== 'object' || tree === null) return;
+  const isNode = !Array.isArray(tree) && /^[A-Z]/.test(Object.keys(tree)[0] ?? '');
+  if (isNode && visit(tree as pg.Node) === false) return;
+  for (const child of Object.values(tree)) walk(child, visit);
+}
+
+/** Returns the name of a function, operator or type without its schema. */
+export function unqualified(parts: readonly pg.Node[] | undefined, location?: number): string {
+  const [name, schema] = namesOf(parts).reverse();
+  if (schema === undefined || schemaNames.includes(schema)) return name!;
+  throw sqlError('3F000', `schema "${schema}" does not exist`, { location });
+}
+
+export const schemaNames: readonly string[] = ['pg_catalog', 'public', 'information_schema'];
+
+export interface ModifiedType {
+  readonly type: SqlType;
+  readonly typmod: number;
+}
+
+const refusedTypes =
+  /^_?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|tsvector|tsquery|\w+range|pg_lsn|regoper\w*|regprocedure|regconfig|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring)$/;
+
+/** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
+export function resolveTypeName({
+  names,
+  typmods = [],
+  arrayBounds,
+  location,
+}: pg.TypeName): ModifiedType {
+  const name = unqualified(names, location);
+  const element = typeByName(name);
+  if (element === undefined && refusedTypes.test(name))
+    throw unsupported(`type ${name}`, 'Store such values as text or jsonb.', location);
+  if (element === undefined) throw sqlError('42704', `type "${name}" does not exist`, { location });
+  const numbers = typmods.map((node) => {
+    const { ival, sval } = nodeAs(node, 'A_Const') ?? {};
+    if (ival !== undefined || /^-?\d+$/.test(sval?.sval ?? ''))
+      return Number(sval?.sval ?? ival!.ival ?? 0);
+    throw sqlError('42601', 'type modifiers must be simple constants or identifiers', { location });
+  });
+  return {
+    type: arrayBounds ? arrayTypeOf(element) : element,
+    typmod: typeModifier(element, numbers),
+  };
+}
+
+/** The name that PostgreSQL gives an output column without an alias, or undefined if it is `?column?`. */
+export function columnNameOf(node: pg.Node): string | undefined {
+  return nameOf(node)?.name;
+}
+
+/** A weak name, such as that of a type, yields to the name of an operand. */
+function nameOf(
+  node: pg.Node | undefined,
+): { readonly name: string; readonly isWeak?: true } | undefined {
+  if (node === undefined) return undefined;
+  const named = (name: string | undefined): { name: string } | undefined =>
+    name === undefined ? undefined : { name };
+  const strong = (inner: pg.Node | undefined): ReturnType<typeof nameOf> => {
+    const found = nameOf(inner);
+    return found?.isWeak === true ? undefined : found;
+  };
+  const lastName = (parts: readonly pg.Node[] = []): string | undefined =>
+    parts.map((part) => nodeAs(part, 'String')?.sval).findLast((name) => name !== undefined);
+  if ('ColumnRef' in node) return named(lastName(node.ColumnRef.fields));
+  if ('A_Indirection' in node)
+    return named(lastName(node.A_Indirection.indirection)) ?? nameOf(node.A_Indirection.arg);
+  if ('FuncCall' in node) return named(lastName(node.FuncCall.funcname));
+  if ('A_Expr' in node) return named(node.A_Expr.kind === 'AEXPR_NULLIF' ? 'nullif' : undefined);
+  if ('TypeCast' in node)
+    return (
+      strong(node.TypeCast.arg) ?? { name: lastName(node.TypeCast.typeName!.names)!, isWeak: true }
+    );
+  if ('CollateClause' in node) return nameOf(node.CollateClause.arg);
+  if ('CaseExpr' in node) return strong(node.CaseExpr.defresult) ?? { name: 'case', isWeak: true };
+  if ('MinMaxExpr' in node) return named(node.MinMaxExpr.op === 'IS_LEAST' ? 'least' : 'greatest');
+  if ('SQLValueFunction' in node)
+    return named(node.SQLValueFunction.op!.replace(/^SVFOP_|_N$/g, '').toLowerCase());
+  if ('SubLink' in node) {
+    const { subLinkType, subselect } = node.SubLink;
+    if (subLinkType !== 'EXPR_SUBLINK')
+      return named(
+        subLinkType === 'EXISTS_SUBLINK'
+          ? 'exists'
+          : subLinkType === 'ARRAY_SUBLINK'
+            ? 'array'
+            : undefined,
+      );
+    let select = nodeAs(subselect, 'SelectStmt')!;
+    while (select.larg !== undefined) select = select.larg;
+    const [first] = nodesAs(select.targetList, 'ResTarget');
+    return named(
+      select.valuesLists ? 'column1' : (first?.name ?? nameOf(first?.val)?.name ?? '?column?'),
+    );
+  }
+  const constructs: Partial<Record<NodeType, string>> = {
+    A_ArrayExpr: 'array',
+    RowExpr: 'row',
+    CoalesceExpr: 'coalesce',
+  };
+  return named(constructs[typeOfNode(node)]);
+}

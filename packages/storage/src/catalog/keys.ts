@@ -1,0 +1,41 @@
+import type { CollectionInfo, ForeignKeySpec } from '../contract/catalog.ts';
+import { isPersistent } from './persistent-index.ts';
+
+/** Returns the columns of a foreign key, each with the column that it refers to. The shard key is not included. */
+export function columnPairsOf({
+  column,
+  references,
+  moreColumns = [],
+}: ForeignKeySpec): readonly { readonly column: string; readonly references: string }[] {
+  return [{ column, references: references.column ?? '_key' }, ...moreColumns];
+}
+
+/** Returns the field by which an index names a column, quoted if it would read as a path or a call. */
+export function fieldOfColumn(name: string): string {
+  return /[.[\]()]/.test(name) ? `(\`${name.replace(/[`\\]/g, '\\$&')}\`)` : name;
+}
+
+/** Whether the primary key or a unique index consists of exactly these columns, and possibly `optional`. */
+export function isUniqueOn(
+  { indexes, sql }: Pick<CollectionInfo, 'indexes' | 'sql'>,
+  columns: readonly string[],
+  optional?: string,
+): boolean {
+  const matches = (names: readonly (string | undefined)[]): boolean =>
+    columns.every((column) => names.includes(column)) &&
+    names.every((name) => name !== undefined && (name === optional || columns.includes(name)));
+  if (sql?.primaryKey !== undefined && matches(sql.primaryKey.columns)) return true;
+  return indexes.some(
+    (index) =>
+      index.state === 'ready' &&
+      index.unique &&
+      isPersistent(index) &&
+      (matches(index.fields) ||
+        sql?.indexes?.some(
+          ({ fields, keys, predicate }) =>
+            predicate === undefined &&
+            fields.join() === index.fields.join() &&
+            matches(keys.map(({ column }) => column)),
+        ) === true),
+  );
+}

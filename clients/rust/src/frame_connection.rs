@@ -1,6 +1,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub(crate) struct FrameConnection {
 struct Shared {
     outgoing: mpsc::UnboundedSender<Frame>,
     calls: Mutex<Calls>,
+    /// Whether the server has declared that it never started the calls that are still waiting.
+    is_drained: AtomicBool,
 }
 
 #[derive(Default)]
@@ -48,7 +51,7 @@ impl FrameConnection {
         let mut input = BufReader::new(input);
         let peer = frames::decode_hello(Frame::read(&mut input).await.ok()?.body.into())?;
         let (outgoing, queue) = mpsc::unbounded_channel();
-        let shared = Arc::new(Shared { outgoing, calls: Mutex::default() });
+        let shared = Arc::new(Shared { outgoing, calls: Mutex::default(), is_drained: AtomicBool::new(false) });
         shared.send(frames::hello());
         let reader = Reader(shared.clone());
         let task = tokio::spawn(async move {
@@ -68,9 +71,10 @@ impl FrameConnection {
         let call = self.register(sender)?;
         self.shared.send(Frame { kind: frames::REQUEST, flags: frames::END, call, body });
         let _cancel = CancelOnDrop(&self.shared, call);
-        Some(
-            response.await.unwrap_or_else(|_| Err(no_response(request.origin, "the connection broke", true))),
-        )
+        Some(response.await.unwrap_or_else(|_| {
+            let sent = !self.shared.is_drained.load(Ordering::Acquire);
+            Err(no_response(request.origin, "the connection broke", sent))
+        }))
     }
 
     fn register(&self, sender: oneshot::Sender<Result<Response>>) -> Option<u32> {
@@ -152,7 +156,11 @@ impl Reader {
                     let error = Error::of_body(serde_json::from_slice(&frame.body).ok()?, 503);
                     self.finish(frame.call, Err(error))?;
                 }
-                // A GOODBYE frame or an unexpected frame type.
+                frames::GOODBYE if frame.body.first() == Some(&frames::DRAINED) => {
+                    self.0.is_drained.store(true, Ordering::Release);
+                    return None;
+                }
+                // Another GOODBYE frame, or an unexpected frame type.
                 _ => return None,
             }
         }

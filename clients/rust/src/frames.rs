@@ -10,6 +10,7 @@ use crate::transport::{Request, Response};
 
 pub const PROTOCOL: &str = "themis-frames";
 const HELLO: u8 = 0x01;
+pub const GOODBYE: u8 = 0x02;
 pub const PING: u8 = 0x03;
 pub const PONG: u8 = 0x04;
 pub const CONTINUATION: u8 = 0x05;
@@ -19,6 +20,8 @@ pub const RESPONSE: u8 = 0x20;
 pub const ERROR: u8 = 0x22;
 pub const END: u8 = 0x01;
 pub const MORE: u8 = 0x02;
+/// The reason of a goodbye after which calls without a response were never started.
+pub const DRAINED: u8 = 10;
 
 const BODY_BYTES_MAX: u32 = 1 << 20;
 const MAGIC: &[u8] = b"ThemisDB";

@@ -680,6 +680,17 @@ function closings(check: Check): void {
     await b.close();
   });
 
+  check(
+    'a call that crosses the close of an idle peer counts as not sent',
+    async ({ open, settle }) => {
+      const [a, b] = await open({}, { handlers: { call: { hang: forever } } });
+      while (b.stats().bufferedBytes > 0) await settle();
+      const call = a.call('hang', bytes());
+      void b.close();
+      await expect(call).rejects.toMatchObject(lost(false));
+    },
+  );
+
   check('in-flight calls fail, and later ones are not sent', async ({ open, settle }) => {
     const reasons: Promise<unknown>[] = [];
     const hang = (_: Uint8Array, { signal }: CallContext): Promise<Uint8Array> => {

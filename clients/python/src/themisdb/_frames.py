@@ -12,6 +12,8 @@ PROTOCOL = "themis-frames"
 HELLO, GOODBYE, PING, PONG = 0x01, 0x02, 0x03, 0x04
 REQUEST, RESPONSE, ERROR = 0x11, 0x20, 0x22
 END, MORE = 0x01, 0x02
+#: The reason of a goodbye after which calls without a response were never started.
+DRAINED = b"\x0a"
 BODY_BYTES_MAX = 1 << 20
 
 #: The frame header: length, type, flags and call ID. The length covers the body and the last three

@@ -45,7 +45,8 @@ const deadlineMaxMs = 0xffff_ffff;
  * `cancel`.
  *
  * If the link fails before step 1, the call rejects with `details.sent` false and had no effect. After
- * that, the outcome is unknown to the caller. The channel never retries.
+ * that, the outcome is unknown to the caller, unless the other side closes with the reason `drained`.
+ * The channel never retries.
  *
  * Invariants:
  *
@@ -164,7 +165,8 @@ export class ChannelEnd implements ShardChannel, FrameSink {
   close(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.onClose(() => resolve()));
     if (this.#isOpen) {
-      this.#link.close('closing', '');
+      const isDrained = this.#served.size === 0 && this.#link.bufferedBytes === 0;
+      this.#link.close(isDrained ? 'drained' : 'closing', '');
       this.#shut('closed by this side');
     }
     return closed;
@@ -217,8 +219,8 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     }
   }
 
-  closed(error: ThemisError | undefined): void {
-    this.#shut(error?.message ?? 'closed by the other side');
+  closed(error: ThemisError | undefined, isPeerDrained: boolean): void {
+    this.#shut(error?.message ?? 'closed by the other side', !isPeerDrained);
     this.#close = { error };
     const listeners = this.#listeners;
     this.#listeners = [];
@@ -364,11 +366,11 @@ export class ChannelEnd implements ShardChannel, FrameSink {
     return themisError('CONNECTION_FAILED', { message, details: { nodeId, sent } });
   }
 
-  #shut(why: string): void {
+  #shut(why: string, mayHaveStarted = true): void {
     if (!this.#isOpen) return;
     this.#isOpen = false;
     this.#deadlines.clear();
-    for (const call of this.#calls.values()) call.onClosed(this.#lost(why, true));
+    for (const call of this.#calls.values()) call.onClosed(this.#lost(why, mayHaveStarted));
     for (const call of this.#served.values()) call.abort(this.#lost(why, true));
     this.#calls.clear();
     this.#served.clear();

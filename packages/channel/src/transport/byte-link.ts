@@ -8,7 +8,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { ChannelLimits } from '../limits.ts';
 import { FrameDecoder, readU16, readU32 } from '../wire/decoder.ts';
-import { FrameFault, protocolError, type GoodbyeReason } from '../wire/faults.ts';
+import { FrameFault, isOrderly, protocolError, type GoodbyeReason } from '../wire/faults.ts';
 import { fixedBytesOf, frameFlags, frameTypes } from '../wire/frame.ts';
 import { decodeGoodbye, encodeGoodbye } from '../wire/goodbye.ts';
 import { decodeHello, encodeHello, helloBytesMax, type Hello } from '../wire/hello.ts';
@@ -46,6 +46,7 @@ export class ByteLink implements FrameLink {
   #timer: TimerHandle | undefined;
   /** Whether a goodbye was sent or received. Incoming data is ignored from then on. */
   #isClosing = false;
+  #isPeerDrained = false;
   /** Why the link closes; undefined for an orderly close. */
   #reason: ThemisError | undefined;
 
@@ -92,7 +93,7 @@ export class ByteLink implements FrameLink {
 
   close(reason: GoodbyeReason, text: string): void {
     if (this.#isClosing) return;
-    if (reason !== 'closing') this.#reason = protocolError(reason, text, 'us');
+    if (!isOrderly(reason)) this.#reason = protocolError(reason, text, 'us');
     this.#writer.send(frameTypes.goodbye, 0, 0, 0, 0, encodeGoodbye(reason, text));
     this.#isClosing = true;
     this.#writer.flush();
@@ -193,20 +194,21 @@ export class ByteLink implements FrameLink {
 
   #goodbye(body: Uint8Array): void {
     const { reason, text } = decodeGoodbye(body);
-    if (reason !== 'closing') this.#reason = protocolError(reason, text, 'peer');
+    if (!isOrderly(reason)) this.#reason = protocolError(reason, text, 'peer');
+    this.#isPeerDrained = reason === 'drained';
     this.#isClosing = true;
     this.#end();
   }
 
   #closed(error: ThemisError | undefined): void {
-    const isOrderly = this.#isClosing;
+    const hadGoodbye = this.#isClosing;
     this.#isClosing = true;
     this.#keepAlive?.stop();
     this.#timer?.cancel();
     const why = (): ThemisError =>
       error ?? connectionFailed(this.#connection, 'the connection ended without a goodbye');
-    const reason = this.#reason ?? (isOrderly ? undefined : why());
-    if (this.#sink !== undefined) this.#sink.closed(reason);
+    const reason = this.#reason ?? (hadGoodbye ? undefined : why());
+    if (this.#sink !== undefined) this.#sink.closed(reason, this.#isPeerDrained);
     else
       this.#options.refused(reason ?? connectionFailed(this.#connection, 'the other side closed'));
   }

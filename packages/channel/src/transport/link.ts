@@ -36,6 +36,6 @@ export interface FrameSink {
     value: number,
     body: Uint8Array,
   ): void;
-  /** Called once, after the last frame. */
-  closed(error: ThemisError | undefined): void;
+  /** Called once, after the last frame. If `isPeerDrained`, the peer never started the pending calls. */
+  closed(error: ThemisError | undefined, isPeerDrained: boolean): void;
 }

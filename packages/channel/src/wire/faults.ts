@@ -21,9 +21,15 @@ export const goodbyeReasons = {
   'slow-peer': 8,
   /** Reserved for authentication. */
   denied: 9,
+  /** Orderly close after the last response: calls without a response were never started. */
+  drained: 10,
 } as const;
 
 export type GoodbyeReason = keyof typeof goodbyeReasons;
+
+export function isOrderly(reason: string): boolean {
+  return reason === 'closing' || reason === 'drained';
+}
 
 /**
  * Thrown within this package when the peer sends something invalid. It ends the connection, never

@@ -1,6 +1,5 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasCode } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { ServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
@@ -70,15 +69,9 @@ describe.skipIf(!isCommandBuilt())('a rolling upgrade under load', () => {
       client.query('FOR a IN accounts UPDATE a WITH { n: a.n + 1 } IN accounts').all(),
     // Cluster version 2 drops a collection with a log command that version 1 lacks.
     async drop(n) {
-      await client.createCollection({ name: `scratch${n}` }, { ifNotExists: true });
-      await client.collection(`scratch${n}`).put('a', {});
-      await client
-        .collection(`scratch${n}`)
-        .drop()
-        .catch((error: unknown) => {
-          // A drop has no idempotency key, so the SDK does not repeat one whose outcome is unknown.
-          if (!hasCode(error, 'CONNECTION_FAILED', 'UNKNOWN_OUTCOME', 'SHUTTING_DOWN')) throw error;
-        });
+      const scratch = await client.createCollection({ name: `scratch${n}` });
+      await scratch.put('a', {});
+      await scratch.drop();
     },
   };
 

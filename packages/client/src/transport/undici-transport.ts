@@ -54,6 +54,7 @@ export class UndiciTransport implements Transport {
         headersTimeout: 0,
         bodyTimeout: 0,
       });
+      pool.on('connectionError', (_origin, _targets, error) => connectErrors.add(error));
       this.#pools.set(key, pool);
     }
     return pool;
@@ -116,6 +117,9 @@ const neverSent = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
+/** The errors that occurred while connecting, such as a reset during the TLS handshake. */
+const connectErrors = new WeakSet<object>();
+
 /** OpenSSL error codes for untrusted certificates. */
 const untrustedCertificateCodes = /CERT|SIGNATURE|SELF_SIGNED|ALTNAME/;
 
@@ -125,13 +129,15 @@ function connectionFailed(request: TransportRequest, cause: unknown): Error {
     const message = `the request cannot be sent: ${(cause as Error).message}`;
     return themisError('INVALID_FIELD', { message, cause });
   }
+  const isInterrupted = code === 'ECONNRESET' && connectErrors.has(cause as object);
+  const sent = !neverSent.has(code) && !isInterrupted;
   const advice = neverSent.has(code) ? '' : schemeAdvice(request.origin);
   const why = untrustedCertificateCodes.test(code)
     ? `the certificate of ${request.origin} is not trusted (${code}): specify its certificate authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
     : `no response from ${request.origin} (${code}); is the server running there?${advice}`;
   return themisError('CONNECTION_FAILED', {
     message: why,
-    details: { origin: request.origin, reason: code, sent: !neverSent.has(code) },
+    details: { origin: request.origin, reason: code, sent },
     cause,
   });
 }

@@ -86,6 +86,8 @@ class FrameConnection:
                 raise ValueError(f"a frame claims a length of {length} bytes")
             body = self._take(length - 6, deadline)
             if kind == frames.GOODBYE:
+                if body[:1] == frames.DRAINED:
+                    raise httpx.ConnectError("the server is stopping")
                 raise ConnectionError(f"the server closed the connection: {body[1:].decode()}")
             if kind == frames.PING:
                 self._stream.write(frames.frame(frames.PONG), deadline.socket_timeout)

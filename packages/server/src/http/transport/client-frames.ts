@@ -22,6 +22,7 @@ export interface ClientFramesOptions {
 
 /** The liveness timeout. It is generous because a busy client may not reply to pings for a while. */
 const deadAfterMs = 30_000;
+const flushPollMs = 10;
 
 /** Headers that apply only to the upgrade request, and that later requests do not inherit. */
 const handshakeHeaders = ['connection', 'upgrade', 'content-length', 'transfer-encoding', 'expect'];
@@ -120,7 +121,11 @@ export class ClientFrames {
   }
 
   #closeIfIdle(channel: ShardChannel): void {
-    if (channel.stats().callsIn === 0) void channel.close();
+    const { callsIn, bufferedBytes } = channel.stats();
+    if (callsIn > 0 || !channel.isOpen) return;
+    // With all responses sent, the goodbye tells the client that its other calls were never started.
+    if (bufferedBytes === 0) void channel.close();
+    else this.#options.env.timers.after(flushPollMs, () => this.#closeIfIdle(channel));
   }
 }
 

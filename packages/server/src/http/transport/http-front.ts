@@ -6,7 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import type { AddressInfo, Socket } from 'node:net';
+import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { Quota, type Env, type Timers } from '@themisdb/base';
 import { nameOf, type Principal } from '@themisdb/database';
@@ -17,6 +17,7 @@ import { isReceiving } from './body.ts';
 import { BrowserPolicy } from './browser-policy.ts';
 import { StaticFiles } from './static-files.ts';
 import { ClientFrames } from './client-frames.ts';
+import { HttpConnections } from './http-connections.ts';
 import { HttpTransport, type RequestTransport } from './request-transport.ts';
 import { principalOf } from './client-certificate.ts';
 import { refuseMalformed } from './malformed.ts';
@@ -25,6 +26,8 @@ import { postgresAlpn, SharedPort, type PostgresSocket } from './shared-port.ts'
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
+/** How long a stopping server waits for the first request of a connection that it has just accepted. */
+const firstRequestMs = 500;
 
 /** Receives the clients of a port. */
 export interface FrontHandlers {
@@ -38,20 +41,25 @@ export class HttpFront {
   readonly #server: Server;
   readonly #frames: ClientFrames;
   readonly #shared: SharedPort;
+  readonly #connections: HttpConnections;
   readonly #timers: Pick<Timers, 'after'>;
   readonly url: string;
   readonly port: number;
 
   private constructor(
     server: Server,
-    frames: ClientFrames,
-    shared: SharedPort,
+    {
+      frames,
+      shared,
+      connections,
+    }: { frames: ClientFrames; shared: SharedPort; connections: HttpConnections },
     config: Pick<ServerConfig, 'host' | 'certs'>,
     timers: Pick<Timers, 'after'>,
   ) {
     this.#server = server;
     this.#frames = frames;
     this.#shared = shared;
+    this.#connections = connections;
     this.#timers = timers;
     this.port = (server.address() as AddressInfo).port;
     this.url = urlOf(config, this.port);
@@ -79,8 +87,9 @@ export class HttpFront {
     const files = new StaticFiles();
     const policy = new BrowserPolicy(config);
     const pipelines = new Pipelines();
+    const connections = new HttpConnections(server, env.timers);
     const take = (request: IncomingMessage, response: ServerResponse): void => {
-      if (!pipelines.admit(request, response)) return;
+      if (!connections.admit(request, response) || !pipelines.admit(request, response)) return;
       const head = policy.headFor(request.headers);
       if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
       const principal = principals.get(request.socket);
@@ -102,13 +111,14 @@ export class HttpFront {
     const shared = new SharedPort(server, {
       timers: env.timers,
       accept,
+      onHttp: (socket) => connections.add(socket),
       principalOf: (socket) => principals.get(socket),
       isPostgresOnly: handlers.handle === undefined,
     });
     await bind(server, config);
     const frames = new ClientFrames({ env, handle });
     frames.attach(server, (socket) => principals.get(socket));
-    return new HttpFront(server, frames, shared, config, env.timers);
+    return new HttpFront(server, { frames, shared, connections }, config, env.timers);
   }
 
   /**
@@ -117,9 +127,10 @@ export class HttpFront {
    */
   async close(graceMs: number): Promise<void> {
     const server = this.#server;
-    const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-    server.closeIdleConnections();
-    this.#shared.closeIdle();
+    // The HTTP server's own `close` would destroy the idle connections without notice.
+    const closed = new Promise((resolve) => NetServer.prototype.close.call(server, resolve));
+    this.#connections.drain();
+    const silence = this.#timers.after(firstRequestMs, () => this.#shared.closeIdle());
     this.#frames.drain();
     const timer = this.#timers.after(graceMs, () => {
       server.closeAllConnections();
@@ -127,6 +138,8 @@ export class HttpFront {
       this.#shared.closeAll();
     });
     await closed;
+    server.close();
+    silence.cancel();
     timer.cancel();
   }
 }

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Timers } from '@themisdb/base';
+import { problemType } from './media-type.ts';
 
 const lingerMs = 2000;
 
@@ -21,18 +22,22 @@ export function refuseMalformed(
 }
 
 /**
- * Sends a status line and closes the connection. Input is drained for a short time, because closing a
- * socket with unread data resets the connection and the client would lose the response.
+ * Sends a status line, optionally with a problem document, and closes the connection. Input is drained for a
+ * short time, because closing a socket with unread data resets the connection and the client would lose the
+ * response.
  */
 export function refuseConnection(
   socket: Socket,
   status: string,
   timers: Pick<Timers, 'after'>,
+  problem = '',
 ): void {
   if (!socket.writable) return void socket.destroy();
   // Removes the parser, which would fail again on every chunk.
   socket.removeAllListeners('data').on('data', () => undefined);
   const timer = timers.after(lingerMs, () => socket.destroy());
   socket.once('close', () => timer.cancel());
-  socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
+  const head =
+    problem && `content-type: ${problemType}\r\ncontent-length: ${Buffer.byteLength(problem)}\r\n`;
+  socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\n${head}\r\n${problem}`);
 }

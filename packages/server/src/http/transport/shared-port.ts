@@ -22,6 +22,8 @@ export interface PostgresSocket {
 export interface SharedPortOptions {
   readonly timers: Pick<Timers, 'after'>;
   readonly accept: (client: PostgresSocket) => void;
+  /** Called after a connection has been given to the HTTP server. */
+  readonly onHttp: (socket: Socket) => void;
   readonly principalOf: (socket: Socket) => Principal | undefined;
   /** Whether to close all connections that are not PostgreSQL's. */
   readonly isPostgresOnly: boolean;
@@ -44,11 +46,14 @@ export class SharedPort {
   constructor(server: Server, options: SharedPortOptions) {
     const [connection] = server.listeners('connection') as [Listener];
     const [secureConnection] = server.listeners('secureConnection') as Listener[];
-    const { timers, accept, principalOf, isPostgresOnly } = options;
+    const { timers, accept, onHttp, principalOf, isPostgresOnly } = options;
     const isSecured = secureConnection !== undefined;
     // The server emits a socket again after it has declined a protocol upgrade.
     const decided = new WeakSet<Socket>();
-    const pass = (socket: Socket): void => connection.call(server, socket);
+    const pass = (socket: Socket): void => {
+      connection.call(server, socket);
+      if (!isSecured) onHttp(socket);
+    };
     server.off('connection', connection).on('connection', (socket: Socket) => {
       if (decided.has(socket)) return pass(socket);
       if (socket.destroyed) return;
@@ -72,7 +77,10 @@ export class SharedPort {
         this.#track(socket);
         accept({ socket, principal: principalOf(socket) });
       } else if (isPostgresOnly) socket.destroy();
-      else secureConnection.call(server, socket);
+      else {
+        secureConnection.call(server, socket);
+        onHttp(socket);
+      }
     });
   }
 

@@ -7,6 +7,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
 import java.net.Socket;
@@ -130,7 +131,10 @@ final class FrameConnection {
     pause = Deadline.after(wait);
     close();
     opening.complete(null);
-    IOException broken = new IOException("the connection broke: " + reason, reason);
+    IOException broken =
+        reason instanceof ConnectException unsent
+            ? unsent
+            : new IOException("the connection broke: " + reason, reason);
     calls.values().forEach(response -> response.completeExceptionally(broken));
   }
 
@@ -225,7 +229,10 @@ final class FrameConnection {
         JsonNode error = Json.parse(new String(body, StandardCharsets.UTF_8));
         finished(call).completeExceptionally(ThemisException.of(error, 503, error));
       }
-      case Frames.GOODBYE -> throw new IOException("the server closed the connection");
+      case Frames.GOODBYE ->
+          throw body.length > 0 && body[0] == Frames.DRAINED
+              ? new ConnectException("the server is stopping")
+              : new IOException("the server closed the connection");
       default -> throw new ProtocolException("a frame of type " + type + " was not expected");
     }
   }

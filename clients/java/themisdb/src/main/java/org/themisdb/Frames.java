@@ -27,6 +27,9 @@ final class Frames {
   static final int END = 0x01;
   static final int MORE = 0x02;
 
+  /** The reason of a goodbye after which calls without a response were never started. */
+  static final int DRAINED = 10;
+
   private static final int BODY_BYTES_MAX = 1 << 20;
   private static final String MAGIC = "ThemisDB";
   private static final List<String> methods =

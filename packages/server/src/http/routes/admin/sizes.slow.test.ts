@@ -1,5 +1,6 @@
+import { Coordinator } from '@themisdb/coordinator';
 import type { SizesBody } from '@themisdb/protocol';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { TestResponse } from '../../../testing/test-server.ts';
 import { sleep, TestCluster, type TestNode } from '../../../testing/test-cluster.ts';
 
@@ -58,6 +59,18 @@ test('every node reports each row once, however many replicas it has', async () 
     for (const { disk, replicas } of nodes)
       expect([replicas, disk!.free_bytes > 0]).toEqual([3, true]);
   }
+});
+
+test('the topology of a stable cluster needs no snapshot, which would write to the log of every shard', async () => {
+  const refreshes = vi.spyOn(Coordinator.prototype, 'refreshMap');
+  onTestFinished(() => refreshes.mockRestore());
+  // The manager may refresh the map at the same time.
+  const refreshesOfRequest = async (): Promise<number> => {
+    refreshes.mockClear();
+    expect((await cluster.nodes[1]!.send('GET', '/api/admin/cluster')).json.shards).toHaveLength(3);
+    return refreshes.mock.calls.length;
+  };
+  await expect.poll(refreshesOfRequest, { timeout: 120_000 }).toBe(0);
 });
 
 test('statements are summed over the nodes, a dead node is named, and a restart loses nothing', async () => {

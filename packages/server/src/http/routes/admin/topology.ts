@@ -75,7 +75,14 @@ export async function topologyOf(services: Services): Promise<Topology> {
   const { cluster, config } = services;
   const own = ownStatus(services);
   const { role, term, leader } = own;
-  const [nodes] = await Promise.all([allNodes(cluster.nodes, own), refreshShardMap(services)]);
+  const [nodes] = await Promise.all([
+    allNodes(cluster.nodes, own),
+    refreshShardMapIfMoved(services),
+  ]);
+  // A move that this node has not heard of yet may have finished.
+  const known = own.state?.version ?? 0;
+  if (nodes.some((node) => node.is_reachable && (node.state?.version ?? 0) > known))
+    await refreshShardMap(services);
   return {
     cluster_id: cluster.nodes.hasOthers ? config.cluster.id : undefined,
     node: own.id,

@@ -1,6 +1,7 @@
 // Compares the server's CPU time in two builds, for the requests of W1 to W6. Linux only.
 // `node bench/compare-builds.mjs OLD_CHECKOUT NEW_CHECKOUT [request ...]` runs one server from each built checkout, and
-// sends them short bursts in turn. Drift in the machine's speed then affects both alike.
+// sends them short bursts in turn. Drift in the machine's speed then affects both alike. OLD_FLAGS and NEW_FLAGS in the
+// environment give the servers additional flags, so that the same build can be compared with and without a setting.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -32,10 +33,11 @@ function lines(first, count) {
   );
 }
 
-async function start(checkout, port) {
+async function start(checkout, port, more = '') {
   const folder = mkdtempSync(join(tmpdir(), 'themis-compare-'));
   const command = resolve(checkout, 'packages/cli/dist/bin/themis.js');
   const flags = ['--port', String(port), '--data', folder, '--log-level', 'warn'];
+  flags.push(...more.split(' ').filter(Boolean));
   const server = spawn(
     process.execPath,
     ['--disallow-code-generation-from-strings', command, 'start', ...flags],
@@ -97,7 +99,10 @@ const bursts = {
 };
 
 const ports = await freePorts(2);
-const builds = await Promise.all([start(oldCheckout, ports[0]), start(newCheckout, ports[1])]);
+const builds = await Promise.all([
+  start(oldCheckout, ports[0], process.env.OLD_FLAGS),
+  start(newCheckout, ports[1], process.env.NEW_FLAGS),
+]);
 for (const name of wanted.length > 0 ? wanted : Object.keys(bursts)) {
   const ratios = [];
   for (let round = -warmUps; round < rounds; round++) {

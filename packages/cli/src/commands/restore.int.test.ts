@@ -30,6 +30,7 @@ beforeAll(async () => {
     client.request('POST', '/collections', { json });
   await create({ name: 'people', encryption: { fields: { email: ['equality'] } } });
   await client.collection('people').createIndex({ fields: ['email'], unique: true });
+  await client.collection('people').createIndex({ name: 'plain', fields: ['email', '_key'] });
   await create({
     name: 'orders',
     model: 'relational',
@@ -80,6 +81,9 @@ test('a dropped collection is restored with the writes that preceded the drop', 
   expect(await client.namespace('shop').request('GET', '/collections/orders')).toMatchObject({
     indexes: expect.arrayContaining([expect.objectContaining({ type: 'text' })]),
   });
+  expect(await client.namespace('shop').collection('people').indexes()).toContainEqual(
+    expect.objectContaining({ name: 'plain', state: 'ready' }),
+  );
   expect(await rows('FOR p IN cpu RETURN p.value', 'shop')).toEqual([7]);
   await expect(rows('INSERT { email: "ada@x" } INTO people', 'shop')).rejects.toMatchObject({
     code: 'UNIQUE_VIOLATION',

@@ -271,7 +271,10 @@ async function* documentsOf(
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    for await (const batch of inSmallBatches(transaction.scan(collection, { ringRanges }))) {
+    const batchRows = await batchRowsOf(transaction, collection, ringRanges);
+    for await (const batch of inSmallBatches(
+      transaction.scan(collection, { ringRanges, batchRows }),
+    )) {
       let piece = '';
       for (const record of batch) piece += line(withoutDerived(record.document()));
       count += batch.length;
@@ -279,6 +282,21 @@ async function* documentsOf(
     }
   }
   return { count };
+}
+
+/**
+ * Returns the number of rows that make up about 1 MiB. Each batch passes through three other threads, to be read,
+ * compressed and written, and a scan of ring ranges would otherwise use very small ones.
+ */
+async function batchRowsOf(
+  transaction: Transaction,
+  collection: CollectionInfo,
+  ringRanges: readonly TokenRange[] | undefined,
+): Promise<number> {
+  let rowBytes = 512;
+  for await (const sample of transaction.scan(collection, { ringRanges, limit: 32 }))
+    for (const { byteLength } of sample) rowBytes = Math.max(rowBytes, byteLength);
+  return Math.ceil(2 ** 20 / rowBytes);
 }
 
 async function* pointsOf(

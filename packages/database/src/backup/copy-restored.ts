@@ -21,6 +21,7 @@ import {
   type Catalog,
   type CollectionInfo,
   type CollectionSpec,
+  type IndexSpec,
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
@@ -45,6 +46,8 @@ export interface CopyRequest {
   readonly name?: string | undefined;
   /** Whether the placement of the namespace is restored too. */
   readonly isWholeNamespace: boolean;
+  /** Returns the indexes that the copy gets in addition to those that the scratch database has built. */
+  readonly unbuiltIndexesOf?: (source: CollectionInfo) => readonly IndexSpec[];
   readonly ledger: CopyLedger;
   readonly signal: AbortSignal;
   /** Called with the number of documents or points in each batch that was copied. */
@@ -129,7 +132,10 @@ class CollectionCopy {
     try {
       await live.store.migrateCollection(empty, {
         spec,
-        indexes: source.indexes.map(indexSpecOf),
+        indexes: [
+          ...source.indexes.map(indexSpecOf),
+          ...(request.unbuiltIndexesOf?.(source) ?? []),
+        ],
         keptColumns: new Map(),
         changedColumns: new Set(),
         rewrites: true,

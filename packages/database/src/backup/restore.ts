@@ -73,8 +73,12 @@ export interface RestoreOptions {
   readonly onGap?: ((collection: string, version: string) => void) | undefined;
   /** Called for each foreign key that is left out, because the collection that it refers to is not restored. */
   readonly onForeignKeyOmitted?: ((collection: string, column: string) => void) | undefined;
-  /** Decides whether an index is built. Default: all are. */
-  readonly buildsIndex?: ((collection: CollectionInfo, index: IndexSpec) => boolean) | undefined;
+  /**
+   * Decides whether an index is built. Default: all are. `canWait` is false if a foreign key may need the index, or if
+   * the index may have been created after `upTo`, so that the documents may violate it.
+   */
+  readonly buildsIndex?:
+    ((collection: CollectionInfo, index: IndexSpec, canWait: boolean) => boolean) | undefined;
   /** Called for each replayed drop of a collection. */
   readonly onDrop?: ((collection: string, version: string) => void) | undefined;
   /** Called with the number of documents and changes written so far. */
@@ -173,10 +177,12 @@ export class Restore implements NdjsonSink {
         JSON.stringify(one),
       );
       for (const index of indexes) {
+        const isOlder = earlier?.includes(JSON.stringify(index)) === true;
         // A TTL index that was created after `upTo` would remove the entities that are being recovered.
-        if (index.type === 'ttl' && earlier?.includes(JSON.stringify(index)) !== true) continue;
+        if (index.type === 'ttl' && !isOlder) continue;
         const collection = this.#find(namespace, spec.name)!;
-        if (this.#options.buildsIndex?.(collection, index) === false) continue;
+        const canWait = isOlder && (spec.foreignKeys ?? []).length === 0;
+        if (this.#options.buildsIndex?.(collection, index, canWait) === false) continue;
         onIndex?.(`${spec.name}.${index.name}`);
         await this.#createIndex(collection, index);
       }

@@ -159,6 +159,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Private file with the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`, which is read for every backup. Without it, the environment variables of these names are used.',
   },
+  'backup.bytesPerSecond': {
+    type: 'bytes',
+    default: 100_000_000,
+    min: 64 * 1024,
+    max: 64 * GiB,
+    summary:
+      'Rate limit for the data that a node writes to `backup.target`, before compression. Lower it if backups slow down clients.',
+  },
   logLevel: {
     type: 'choice',
     default: 'info',

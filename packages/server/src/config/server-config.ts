@@ -69,6 +69,7 @@ export interface BackupConfig {
   readonly target: string;
   readonly passphraseFile: string;
   readonly credentialsFile: string;
+  readonly bytesPerSecond: number;
 }
 
 export interface StoreConfig {

@@ -80,6 +80,7 @@ export function restoreOnline(
       warnings,
       droppedMs,
       deferred,
+      unbuilt,
     } = await replay(deps, { scratch, plan, request });
     const catalog = scratch.store.catalog();
     if (namespace !== undefined && catalog.collections(namespace).length === 0)
@@ -93,6 +94,8 @@ export function restoreOnline(
         ...names,
         from,
         isWholeNamespace,
+        unbuiltIndexesOf: ({ id }) =>
+          unbuilt.filter(({ source }) => source.id === id).map(({ index }) => index),
         ledger,
         signal,
         onCopied,
@@ -127,6 +130,8 @@ interface Replayed {
   readonly droppedMs: number | undefined;
   /** The indexes that are too expensive to build twice, and are built only in the cluster. */
   readonly deferred: { readonly source: CollectionInfo; readonly index: IndexSpec }[];
+  /** The indexes that the scratch database does not need, and that the copy fills as it inserts the documents. */
+  readonly unbuilt: Replayed['deferred'];
 }
 
 async function replay(
@@ -136,14 +141,18 @@ async function replay(
   const { namespace, collection } = request;
   const warnings: string[] = [];
   const deferred: Replayed['deferred'] = [];
+  const unbuilt: Replayed['unbuilt'] = [];
   let droppedMs: number | undefined;
   const restore = new Restore(scratch, {
     ...plan.bounds,
     only: namespace === undefined ? undefined : { namespace, collection },
     onProgress: (done) => onProgress('replaying', done, plan.count),
-    buildsIndex(source, index) {
-      if (index.type !== 'text' && index.type !== 'vector') return true;
-      deferred.push({ source, index });
+    buildsIndex(source, index, canWait) {
+      const isPlain = index.type === 'persistent' && index.unique !== true;
+      if (index.type === 'text' || index.type === 'vector') deferred.push({ source, index });
+      else if (isPlain && canWait && source.encryption === undefined)
+        unbuilt.push({ source, index });
+      else return true;
       return false;
     },
     onDrop: (_, version) => (droppedMs = msOf(version)),
@@ -155,7 +164,7 @@ async function replay(
       ),
   });
   for (const part of plan.parts) await restore.read(part);
-  return { count: await restore.finish(), warnings, droppedMs, deferred };
+  return { count: await restore.finish(), warnings, droppedMs, deferred, unbuilt };
 }
 
 /** Explains that the writes to a collection are missing from a version on. */

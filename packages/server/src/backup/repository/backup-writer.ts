@@ -10,6 +10,7 @@ import { encodeManifest, type Manifest } from './manifest.ts';
 export interface BackupWriterDeps {
   readonly target: BackupTarget;
   readonly chain: string;
+  readonly bytesPerSecond: number;
   readonly keys: BackupKeys | undefined;
   /** The backup that an incremental backup continues. */
   readonly previous: Manifest | undefined;
@@ -42,11 +43,11 @@ export class BackupWriter {
 
   /** Stores one file, whose name contains `label`. Several files may be written at once. */
   write(label: string, lines: BackupLines, options: WriteOptions = {}): Promise<WrittenFile> {
-    const { target, chain, keys } = this.#deps;
+    const { target, chain, keys, bytesPerSecond } = this.#deps;
     const stem = `${String(this.#number).padStart(6, '0')}-${label}-${randomBytes(8).toString('hex')}`;
     const name = `${chain}/${stem}.jsonl.gz${keys === undefined ? '' : '.enc'}`;
     const protection = keys?.forFile(name) ?? unencrypted;
-    return writeFile({ target, name, protection }, lines, options);
+    return writeFile({ target, name, protection }, lines, { ...options, bytesPerSecond });
   }
 
   /**

@@ -1,4 +1,5 @@
 import { pipeline, Readable, type Transform } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import type { BackupEnd, BackupHead } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -23,6 +24,8 @@ export interface WriteOptions {
 
 const tailBytes = 256;
 const newline = 10;
+/** How far a writer may get ahead of its rate limit, or make up for lost time. */
+const burstMs = 20;
 /** The fastest level. Higher ones take several times as long, and save little. */
 const compression = { level: 1, chunkSize: 256 * 1024 };
 
@@ -30,16 +33,19 @@ const compression = { level: 1, chunkSize: 256 * 1024 };
 export async function writeFile(
   { target, name, protection }: { target: BackupTarget; name: string; protection: FileProtection },
   lines: BackupLines,
-  { onLines, signal }: WriteOptions,
+  { onLines, signal, bytesPerSecond }: WriteOptions & { readonly bytesPerSecond: number },
 ): Promise<WrittenFile> {
   let end: BackupEnd | undefined;
   async function* inspected(): AsyncGenerator<Uint8Array> {
     let tail = Buffer.alloc(0);
+    let dueMs = performance.now();
     for await (const piece of lines) {
       signal?.throwIfAborted();
       const chunk = typeof piece === 'string' ? Buffer.from(piece) : piece;
       tail = Buffer.concat([tail, chunk.subarray(-tailBytes)]).subarray(-tailBytes);
       onLines?.(countLines(chunk));
+      dueMs = Math.max(dueMs, performance.now() - burstMs) + (1000 * chunk.length) / bytesPerSecond;
+      for (; dueMs > performance.now() + burstMs; signal?.throwIfAborted()) await sleep(burstMs);
       yield chunk;
     }
     const last = tail.toString().trimEnd().split('\n').at(-1)!;
@@ -87,7 +93,7 @@ export async function* readFile(
     for await (const chunk of checkedBytes(target, file, protection)) yield cipher(chunk);
   }
   try {
-    yield* through(decrypted(), createGunzip({ chunkSize: 64 * 1024 }));
+    yield* through(decrypted(), createGunzip({ chunkSize: 512 * 1024 }));
   } catch (error) {
     if (!String((error as NodeJS.ErrnoException).code).startsWith('Z_')) throw error;
     throw damagedFile(target, file.name, 'is damaged: it cannot be decompressed');

@@ -20,8 +20,9 @@ export function openRepository(
     target,
     passphraseFile,
     credentialsFile,
+    bytesPerSecond,
   }: { readonly target: string } & {
-    readonly [Key in keyof BackupConfig]?: string | undefined;
+    readonly [Key in keyof BackupConfig]?: BackupConfig[Key] | undefined;
   },
   options: Omit<TargetOptions, 'isEncrypted'>,
 ): BackupRepository {
@@ -33,6 +34,7 @@ export function openRepository(
   return new BackupRepository(
     openTarget(target, { ...options, variables, isEncrypted }),
     passphrase,
+    bytesPerSecond,
   );
 }
 

@@ -52,6 +52,15 @@ async function partsFor(repository: BackupRepository, toMs?: number): Promise<nu
   return Promise.all(parts.map(async (part) => Number.parseInt(await text(part))));
 }
 
+test('a backup keeps to its rate limit', async () => {
+  const repository = openRepository({ target: folder, bytesPerSecond: 1e6 }, { variables: {} });
+  const version = formatTimestamp(timestampOfMs(1));
+  const writer = await repository.begin({ to: version, version } as BackupHead, undefined);
+  const startMs = performance.now();
+  await writer.write('test', [...Array<string>(30).fill('\n'.repeat(10_000)), '{"$end":{}}\n']);
+  expect(performance.now() - startMs).toBeGreaterThan(250);
+});
+
 test('a restore reads one chain, up to the first backup after the wanted time', async () => {
   const repository = open();
   await writeChain(repository, [100, 200, 300, 450]);

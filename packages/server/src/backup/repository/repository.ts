@@ -78,8 +78,15 @@ const unfinishedMsMax: number = 2 * 24 * 3_600_000;
 export class BackupRepository {
   readonly target: BackupTarget;
   readonly #passphrase: string | undefined;
+  readonly #bytesPerSecond: number;
 
-  constructor(target: BackupTarget, passphrase: string | undefined) {
+  /** @param bytesPerSecond The rate limit for writing each file. */
+  constructor(
+    target: BackupTarget,
+    passphrase: string | undefined,
+    bytesPerSecond: number = Infinity,
+  ) {
+    this.#bytesPerSecond = bytesPerSecond;
     this.target = target;
     this.#passphrase = passphrase;
   }
@@ -131,6 +138,7 @@ export class BackupRepository {
     const { target } = this;
     if (previous !== undefined)
       return new BackupWriter({
+        bytesPerSecond: this.#bytesPerSecond,
         target,
         chain: previous.chain,
         keys: await this.#keysOf(previous),
@@ -142,7 +150,13 @@ export class BackupRepository {
       this.#passphrase === undefined
         ? undefined
         : await BackupKeys.derive(this.#passphrase, randomBytes(16).toString('hex'));
-    return new BackupWriter({ target, chain, keys, previous });
+    return new BackupWriter({
+      bytesPerSecond: this.#bytesPerSecond,
+      target,
+      chain,
+      keys,
+      previous,
+    });
   }
 
   /**
@@ -153,7 +167,13 @@ export class BackupRepository {
     const chain = header.name.split('/')[0]!;
     const keys = await this.#keysOf({ chain, encryption });
     await this.#verifyFile(header, keys?.forFile(header.name) ?? unencrypted);
-    return new BackupWriter({ target: this.target, chain, keys, previous: undefined });
+    return new BackupWriter({
+      bytesPerSecond: this.#bytesPerSecond,
+      target: this.target,
+      chain,
+      keys,
+      previous: undefined,
+    });
   }
 
   /**

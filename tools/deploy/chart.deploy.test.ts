@@ -137,6 +137,18 @@ step('a node that has lost its volume is rebuilt', async () => {
   expect(kubelet.runsOf('shop-1')).toHaveLength(2);
 });
 
+step('a router serves reads and writes, but no administration', async () => {
+  await upgrade('--set=routers.replicas=1', ...waiting);
+  const host = kubelet.runsOf('shop-router-1001')[0]!.host!;
+  const atRouter = (...args: readonly string[]): Promise<string> =>
+    containers.complete(host, onLaptop({ args: [...args, '--url=https://shop-router-1001:8080'] }));
+  expect(
+    await atRouter('shell', '--json', '-e', 'UPDATE "e0" WITH { n: 7 } IN events RETURN NEW.n'),
+  ).toBe('7\n');
+  await expect(atRouter('user', 'list')).rejects.toThrow('PERMISSION_DENIED');
+  expect(kubelet.runsOf('shop-1')).toHaveLength(2);
+});
+
 step('no request has failed, and no write is lost', async () => {
   expect(await writer.stop(), writer.log).toBe(0);
   const { written, found } = JSON.parse(writer.log.split('\n')[1]!) as Record<string, number>;

@@ -44,6 +44,8 @@ describe.skipIf(!isInstalled('helm'))('the Helm chart', () => {
     const pod = async (...values: readonly string[]): Promise<unknown> =>
       (await rendered(...values))['StatefulSet']!.spec!.template;
     expect(await pod('replicas=5', 'join=true')).toEqual(await pod());
+    const issuer = 'certManager.issuerRef.name=ca';
+    expect(await pod(issuer, 'replicas=5')).toEqual(await pod(issuer));
     expect(await pod('settings.logLevel=debug')).not.toEqual(await pod());
   });
 
@@ -51,6 +53,8 @@ describe.skipIf(!isInstalled('helm'))('the Helm chart', () => {
     ['replicas=2', 'replicas'],
     ['replica=5', 'replica'],
     ['settings.port=9090', 'port is set by the chart'],
+    ['certManager.issuerRef.name=ca,routers.replicas=1', 'cannot restrict a certificate'],
+    ['certManager.issuerRef.name=ca,replicas=19', 'certManager.nodesMax'],
     ['serviceMonitor.enabled=true', 'serviceMonitor.keySecret is required'],
   ])('refuses %s', async (value, message) => {
     await expect(rendered(value)).rejects.toMatchObject({

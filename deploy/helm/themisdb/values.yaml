@@ -21,6 +21,19 @@ certificates:
   # Additional names at which clients reach the nodes, such as that of a load balancer.
   hosts: []
 
+certManager:
+  # If set, cert-manager issues and renews the certificates of the nodes. Example: { name: themisdb, kind: Issuer }.
+  issuerRef: {}
+  # The most nodes that the cluster can grow to. A change restarts the nodes one by one.
+  nodesMax: 18
+
+# Routers hold no data, and forward each request to the best node. Their Service is <release>-router.
+routers:
+  replicas: 0
+  resources:
+    requests: { cpu: 500m, memory: 512Mi }
+    limits: { memory: 1Gi }
+
 # Settings of the server, with dotted keys; see docs/reference/configuration.md. A change restarts the nodes one by one.
 settings:
   # Only used for a new cluster. With more shards than nodes, added nodes take over a part of the data.

@@ -112,3 +112,60 @@ template:
           secretName: {{ $root.Values.certificates.operatorSecret | default (printf "%s-admin" $root.Release.Name) }}
           defaultMode: 0440
 {{- end }}
+
+{{- define "themisdb.probes" -}}
+startupProbe:
+  {{- include "themisdb.probe" "/startupz" | nindent 2 }}
+  periodSeconds: 5
+  failureThreshold: 720
+readinessProbe:
+  {{- include "themisdb.probe" "/readyz" | nindent 2 }}
+  periodSeconds: 5
+livenessProbe:
+  {{- include "themisdb.probe" "/livez" | nindent 2 }}
+  periodSeconds: 15
+  failureThreshold: 8
+{{- end }}
+
+{{- define "themisdb.volumes" -}}
+- name: config
+  configMap: { name: {{ .Release.Name }} }
+- name: ca
+  secret:
+    secretName: {{ include "themisdb.caSecret" . }}
+    defaultMode: 0440
+- name: certs
+  emptyDir: { medium: Memory, sizeLimit: 1Mi }
+{{- end }}
+
+{{/* A container that installs the certificate from cert-manager. Takes a list of the root context and a script that calls `copy`. */}}
+{{- define "themisdb.copyCertificate" -}}
+{{ include "themisdb.container" (first .) }}
+resources:
+  requests: { cpu: 10m, memory: 16Mi }
+  limits: { memory: 64Mi }
+command:
+  - sh
+  - -c
+  - |
+    copy() { install --compare --mode=600 /ca/*.crt "/issued/$(hostname)/node.crt" "/issued/$(hostname)/node.key" /certs; }
+    {{ last . }}
+volumeMounts:
+  - { name: ca, mountPath: /ca, readOnly: true }
+  - { name: issued, mountPath: /issued, readOnly: true }
+  - { name: certs, mountPath: /certs }
+{{- end }}
+
+{{- define "themisdb.routerLabels" -}}
+app.kubernetes.io/name: themisdb
+app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/component: router
+{{- end }}
+
+{{- define "themisdb.routerConfig" -}}
+{{- $name := printf "%s-router" .Release.Name }}
+{{- $service := printf "%s.%s" $name .Release.Namespace }}
+{{- $names := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) }}
+{{- $own := dict "roles" (list "router") "hosts" (concat $names .Values.certificates.hosts) }}
+{{- toJson (merge $own (omit (include "themisdb.config" . | fromJson) "memoryBytes")) }}
+{{- end }}

@@ -6,3 +6,5 @@ metadata:
 data:
   themis.json: |
     {{- set (include "themisdb.config" . | fromJson) "cluster.join" .Values.join | toPrettyJson | nindent 4 }}
+  router.json: |
+    {{- include "themisdb.routerConfig" . | fromJson | toPrettyJson | nindent 4 }}

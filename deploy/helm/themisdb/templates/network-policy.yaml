@@ -6,10 +6,12 @@ metadata:
   labels: {{- include "themisdb.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "themisdb.nodeLabels" . | nindent 6 }}
+    matchLabels:
+      app.kubernetes.io/name: themisdb
+      app.kubernetes.io/instance: {{ .Release.Name }}
   policyTypes: [Ingress]
   ingress:
-    # The nodes and the jobs of this release.
+    # The nodes, routers and jobs of this release.
     - from:
         - podSelector:
             matchLabels:

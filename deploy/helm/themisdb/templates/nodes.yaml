@@ -37,6 +37,10 @@ spec:
                 matchLabels: {{- include "themisdb.nodeLabels" . | nindent 18 }}
       {{- end }}
       initContainers:
+        {{- if .Values.certManager.issuerRef }}
+        - name: certificate
+          {{- include "themisdb.copyCertificate" (list . "until copy; do sleep 2; done") | nindent 10 }}
+        {{- else }}
         - name: certificate
           {{- include "themisdb.container" . | nindent 10 }}
           {{- include "themisdb.commandResources" . | nindent 10 }}
@@ -45,6 +49,7 @@ spec:
             - { name: config, mountPath: /config, readOnly: true }
             - { name: ca, mountPath: /ca, readOnly: true }
             - { name: certs, mountPath: /certs }
+        {{- end }}
       containers:
         - name: themisdb
           {{- include "themisdb.container" . | nindent 10 }}
@@ -53,33 +58,35 @@ spec:
           ports:
             - { name: https, containerPort: 8080 }
             - { name: peers, containerPort: 7080 }
-          startupProbe:
-            {{- include "themisdb.probe" "/startupz" | nindent 12 }}
-            periodSeconds: 5
-            failureThreshold: 720
-          readinessProbe:
-            {{- include "themisdb.probe" "/readyz" | nindent 12 }}
-            periodSeconds: 5
-          livenessProbe:
-            {{- include "themisdb.probe" "/livez" | nindent 12 }}
-            periodSeconds: 15
-            failureThreshold: 8
+          {{- include "themisdb.probes" . | nindent 10 }}
           volumeMounts:
             - { name: config, mountPath: /config, readOnly: true }
             - { name: certs, mountPath: /certs, readOnly: true }
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+        {{- if .Values.certManager.issuerRef }}
+        # The server loads a renewed certificate without a restart.
+        - name: renewal
+          {{- include "themisdb.copyCertificate" (list . "trap exit TERM; while copy; do sleep 60 & wait; done") | nindent 10 }}
+        {{- end }}
       volumes:
-        - name: config
-          configMap: { name: {{ .Release.Name }} }
-        - name: ca
-          secret:
-            secretName: {{ include "themisdb.caSecret" . }}
-            defaultMode: 0440
-        - name: certs
-          emptyDir: { medium: Memory, sizeLimit: 1Mi }
+        {{- include "themisdb.volumes" . | nindent 8 }}
         - name: tmp
           emptyDir: {}
+        {{- if .Values.certManager.issuerRef }}
+        # The list does not depend on `replicas`, so scaling restarts no node.
+        - name: issued
+          projected:
+            defaultMode: 0440
+            sources:
+              {{- range untilStep 1 (int (add1 .Values.certManager.nodesMax)) 1 }}
+              {{- $pod := printf "%s-%d" $.Release.Name . }}
+              - secret:
+                  name: {{ $pod }}-tls
+                  optional: true
+                  items: [{ key: tls.crt, path: {{ $pod }}/node.crt }, { key: tls.key, path: {{ $pod }}/node.key }]
+              {{- end }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { authorityNames, decryptKey, nodeFiles, type Authorities } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { loadConfig } from '@themisdb/server';
+import { profileOf } from '../secure/node-profile.ts';
 import { writeFiles } from '../secure/write-files.ts';
 import type { Setup } from './index.ts';
 
@@ -24,20 +26,24 @@ export const setupIssueCertificate: Setup = (command, terminal) => {
       `
 Writes a key and a certificate to the folder in the setting certs. The certificate is valid for one year, for the
 node's own address, for the names in the setting hosts, and for localhost. The Helm chart runs this command in an
-init container, so that the server itself never sees the key of the certificate authority.`,
+init container, so that the server itself never sees the key of the certificate authority. If the setting
+roles is router, the certificate is restricted to that role, with the capabilities read and write.`,
     )
     .action(({ config: file, ca }: Flags) => {
-      const { certs, cluster, hosts } = loadConfig({ file, variables: terminal.variables }).config;
+      const { config } = loadConfig({ file, variables: terminal.variables });
+      const { certs, cluster, hosts, roles } = config;
+      const isRouter = roles.every((role) => role === 'router');
       const own = cluster.peers.find(({ id }) => id === cluster.node);
-      if (certs === '' || own === undefined)
+      if (certs === '' || (own === undefined && !isRouter))
         throw refused(
           `${file} must set certs, and either cluster.hostPattern or cluster.peers with this node`,
         );
-      const host = new URL(own.url).hostname.replaceAll(/[[\]]/g, '');
+      const host = own ? new URL(own.url).hostname.replaceAll(/[[\]]/g, '') : hostname();
       const files = nodeFiles(readAuthorities(ca, cluster.id), {
         cluster: cluster.id,
         node: cluster.node,
         hosts: [...new Set([host, ...hosts, 'localhost', '127.0.0.1', '::1'])],
+        profile: isRouter ? profileOf({ role: 'router' }) : undefined,
         nowMs: Date.now(),
       });
       writeFiles(certs, files);

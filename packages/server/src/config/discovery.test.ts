@@ -23,6 +23,11 @@ test('a later node waits to be added', () => {
   expect([node, join, peers.map(({ id }) => id)]).toEqual([12, true, [1, 2, 3, 12]]);
 });
 
+test('a router takes its ID from the end of its host name, and is not its own peer', () => {
+  const { node, peers } = clusterOn('db-router-1001.svc', { roles: 'router' });
+  expect([node, peers.map(({ id }) => id)]).toEqual([1001, [1, 2, 3]]);
+});
+
 test('explicit settings take precedence', () => {
   const flags = { 'cluster.node': 1, 'cluster.join': true, 'cluster.listen': '[::]:9000' };
   const { node, join, peers } = clusterOn('laptop', flags);
@@ -31,6 +36,7 @@ test('explicit settings take precedence', () => {
 
 test.each([
   ['db-0', {}, 'the host name "db-0" does not match db-{node}'],
+  ['router-2', { roles: 'router' }, 'a node ID that no member uses'],
   ['web-1', {}, 'rename the host, or set cluster.node'],
   ['db-1', { 'cluster.hostPattern': 'db.peers' }, 'contains {node} once'],
   ['db-1', { 'cluster.hostPattern': 'db-({node}' }, 'contains {node} once'],

@@ -1,5 +1,6 @@
 import type { NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
+import { isRouter } from './cluster.ts';
 import { isAddress } from './peers.ts';
 import type { ServerConfig } from './server-config.ts';
 
@@ -29,6 +30,10 @@ export function withDiscovery(config: ServerConfig, hostname: string): ServerCon
   const initial = Array.from({ length: cluster.initialNodes }, (_, n) =>
     discoveredAddress(config, n + 1),
   );
+  if (isRouter(config)) {
+    const node = cluster.node || routerOfHost(hostname, cluster.initialNodes);
+    return { ...config, cluster: { ...cluster, node, peers: initial } };
+  }
   const node = cluster.node || nodeOfHost(cluster.hostPattern, hostname);
   const isInitial = node <= cluster.initialNodes;
   const peers = isInitial ? initial : [...initial, discoveredAddress(config, node)];
@@ -62,6 +67,15 @@ function nodeOfHost(pattern: string, hostname: string): number {
   if (digits !== undefined) return Number(digits);
   throw refused(
     `the host name ${JSON.stringify(hostname)} does not match ${label} with a node ID of 1 or higher: rename the host, or set cluster.node`,
+  );
+}
+
+/** No node connects to a router, so its host name need not match the pattern. It only has to end in a number. */
+function routerOfHost(hostname: string, initialNodes: number): number {
+  const id = Number(/\d{1,9}$/.exec(hostname.split('.')[0]!)?.[0] ?? 0);
+  if (id > initialNodes) return id;
+  throw refused(
+    `the host name ${JSON.stringify(hostname)} of a router must end in a node ID that no member uses: rename the host, or set cluster.node`,
   );
 }
 

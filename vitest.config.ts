@@ -16,8 +16,8 @@ export default defineConfig({
       'bench/**/*.test.ts',
       'tools/**/*.test.ts',
     ],
-    // `npm run test:slow` and `npm run test:deploy` run these.
-    exclude: [...configDefaults.exclude, '**/*.slow.test.ts', '**/*.deploy.test.ts'],
+    // `npm run test:slow`, `test:deploy` and `test:operations` run these.
+    exclude: [...configDefaults.exclude, '**/*.{slow,deploy,operations}.test.ts'],
     pool: 'forks',
     maxWorkers: 2,
     // Test files in a worker share modules, because reloading them for each file took half of the run time.

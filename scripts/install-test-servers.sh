@@ -14,6 +14,7 @@ wanted=(
   'redis-server redis-server the example of a read-through cache'
   'promtool prometheus the alert rules and the dashboard'
   'softhsm2-util softhsm2 a root key in an HSM'
+  'jq jq the tests of the how-to pages'
   'pkcs11-tool opensc signing with that key'
   'cc gcc the shim for disk faults'
   'mkfs.ext4 e2fsprogs power cuts on a disk image'

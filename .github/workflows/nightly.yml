@@ -37,6 +37,17 @@ jobs:
       # Network partitions and power cuts need root, for network namespaces and disk images.
       - run: sudo env "PATH=$PATH" npm run conformance:faults -- --shards ${{ matrix.shards }}
 
+  operations:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: sudo bash scripts/install-test-servers.sh
+      - run: npm ci
+      - run: sudo env "PATH=$PATH" npm run test:operations
+
   audit:
     runs-on: ubuntu-latest
     timeout-minutes: 10

@@ -1,35 +1,31 @@
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { freePorts } from '@themisdb/testing/server-process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   sleep,
   TestCluster,
   type TestNode,
 } from '../../packages/server/src/testing/test-cluster.ts';
+import { deployFolder, firing, Prometheus, readDeployed } from '../operations/prometheus.ts';
 import { panels } from './dashboard.ts';
 
-const deploy = fileURLToPath(new URL('../../deploy/prometheus', import.meta.url));
-const read = (name: string): string => readFileSync(join(deploy, name), 'utf8');
 const hasPrometheus = ['promtool', 'prometheus'].every(
   (name) => spawnSync(name, ['--version']).status === 0,
 );
-const patiently = { timeout: 240_000, interval: 200 };
 
 test('every alert has a runbook and a case in which it fires', () => {
   const runbooks = readFileSync(
     new URL('../../docs/how-to/troubleshoot.md', import.meta.url),
     'utf8',
   );
-  const names = (file: string): string[] => read(file).match(/(?<=alert: )\w+/g)!;
+  const names = (file: string): string[] => readDeployed(file).match(/(?<=alert: )\w+/g)!;
   for (const name of [...names('alerts.yaml'), ...names('security-alerts.yaml')])
     expect(runbooks).toContain(`### ${name}\n`);
   for (const name of names('alerts.yaml'))
-    expect(read('alerts.test.yaml')).toContain(`alertname="${name}"`);
+    expect(readDeployed('alerts.test.yaml')).toContain(`alertname="${name}"`);
 });
 
 describe.skipIf(!hasPrometheus)(
@@ -37,28 +33,8 @@ describe.skipIf(!hasPrometheus)(
   () => {
     let folder: string;
     let cluster: TestCluster;
-    let prometheus: ChildProcess;
-    let url: string;
+    let prometheus: Prometheus;
     let clockErrorMs = 0;
-
-    /** Returns the labels of the series of an expression. There are none while Prometheus starts. */
-    async function query(expression: string): Promise<Record<string, string>[]> {
-      const response = await fetch(
-        `${url}/api/v1/query?query=${encodeURIComponent(expression)}`,
-      ).catch(() => undefined);
-      if (response === undefined || response.status === 503) return [];
-      const body = (await response.json()) as {
-        error?: string;
-        data: { result: { metric: Record<string, string> }[] };
-      };
-      expect(body.error, expression).toBeUndefined();
-      return body.data.result.map(({ metric }) => metric);
-    }
-
-    async function fires(alert: string): Promise<void> {
-      const firing = `ALERTS{alertname="${alert}", alertstate="firing"}`;
-      await expect.poll(() => query(firing), patiently).not.toEqual([]);
-    }
 
     async function untilDone(
       node: TestNode,
@@ -82,26 +58,11 @@ describe.skipIf(!hasPrometheus)(
       await untilDone(node, 'PUT', '/entity/c/a', { n: 1 });
       await untilDone(node, 'PUT', '/api/admin/backups/schedule', {});
       await node.aql('RETURN unknown');
-      // The files as shipped, but with these nodes, short intervals, and no waiting before an alert fires.
-      const targets = JSON.stringify(cluster.nodes.map((each) => new URL(each.url).host));
-      const config = read('prometheus.yml')
-        .replaceAll('15s', '1s')
-        .replace(/(?<=targets: ).*/, targets);
-      writeFileSync(join(folder, 'prometheus.yml'), config);
-      for (const name of ['alerts.yaml', 'security-alerts.yaml'])
-        writeFileSync(join(folder, name), read(name).replaceAll(/^ +for: .*\n/gm, ''));
-      const address = `127.0.0.1:${(await freePorts(1))[0]!}`;
-      url = `http://${address}`;
-      const flags = [
-        '--config.file=prometheus.yml',
-        '--storage.tsdb.path=data',
-        `--web.listen-address=${address}`,
-      ];
-      prometheus = spawn('prometheus', flags, { cwd: folder, stdio: 'ignore' });
+      prometheus = await Prometheus.start(cluster.nodes.map(({ url }) => url));
     });
 
     afterAll(async () => {
-      if (prometheus.kill('SIGKILL')) await once(prometheus, 'exit');
+      await prometheus.stop();
       await cluster.stop();
       rmSync(folder, { recursive: true });
     });
@@ -110,7 +71,7 @@ describe.skipIf(!hasPrometheus)(
       'promtool %s succeeds',
       async (command) => {
         const promtool = spawn('promtool', command.split(' '), {
-          cwd: deploy,
+          cwd: deployFolder,
           stdio: ['ignore', 'ignore', 'pipe'],
         });
         let complaints = '';
@@ -124,16 +85,15 @@ describe.skipIf(!hasPrometheus)(
         .flatMap(({ series }) => Object.values(series))
         .map((text) => text.replaceAll('$job', 'themisdb').replaceAll('$__rate_interval', '5m'));
       for (const expression of [
-        ...new Set(read('alerts.yaml').match(/themis_\w+/g)),
+        ...new Set(readDeployed('alerts.yaml').match(/themis_\w+/g)),
         ...expressions,
       ])
-        await expect
-          .poll(() => query(expression), { ...patiently, message: expression })
-          .not.toEqual([]);
+        await prometheus.until(expression);
     });
 
     test('a wrong clock, a dead node and a lost majority fire their alerts', async () => {
       const [, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+      const fires = (alert: string): Promise<void> => prometheus.until(firing(alert));
       clockErrorMs = -30_000;
       await fires('ClockOffset');
       await cluster.stopNode(third);

@@ -1,0 +1,5 @@
+themisdb start
+films
+run 1
+run 1
+shows '"cached":true'

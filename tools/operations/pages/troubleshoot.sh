@@ -1,0 +1,3 @@
+themisdb start
+run 1
+test -s ./*.zip

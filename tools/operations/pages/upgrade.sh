@@ -1,0 +1,6 @@
+# upgrade.slow.test.ts follows this page with two builds, and under load.
+cluster 3
+export THEMIS_URL=http://127.0.0.1:8001
+eventually themisdb doctor
+for block in 1 2 3; do run $block; done
+shows 'The cluster version is'

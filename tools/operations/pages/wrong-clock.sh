@@ -1,0 +1,4 @@
+themisdb start
+run 1
+shows running
+run 2

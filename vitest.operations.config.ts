@@ -1,0 +1,13 @@
+import { configDefaults, defineConfig } from 'vitest/config';
+import usual from './vitest.config.ts';
+
+// Follows the how-to pages, and causes the fault of every alert. See tools/operations/README.md.
+export default defineConfig({
+  ...usual,
+  test: {
+    ...usual.test,
+    include: ['tools/operations/*.operations.test.ts'],
+    exclude: configDefaults.exclude,
+    maxWorkers: 1,
+  },
+});

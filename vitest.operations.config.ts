@@ -9,5 +9,6 @@ export default defineConfig({
     include: ['tools/operations/*.operations.test.ts'],
     exclude: configDefaults.exclude,
     maxWorkers: 1,
+    testTimeout: 600_000,
   },
 });

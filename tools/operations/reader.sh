@@ -1,6 +1,7 @@
 # The functions with which the scripts in pages/ follow a how-to page. See README.md.
 set -Eeo pipefail
 ip link set lo up
+export NODE_COMPILE_CACHE=$root/node_modules/.cache/how-to
 out=$page/output
 servers=()
 json='content-type: application/json'

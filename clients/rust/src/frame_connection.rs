@@ -51,7 +51,8 @@ impl FrameConnection {
         let mut input = BufReader::new(input);
         let peer = frames::decode_hello(Frame::read(&mut input).await.ok()?.body.into())?;
         let (outgoing, queue) = mpsc::unbounded_channel();
-        let shared = Arc::new(Shared { outgoing, calls: Mutex::default(), is_drained: AtomicBool::new(false) });
+        let shared =
+            Arc::new(Shared { outgoing, calls: Mutex::default(), is_drained: AtomicBool::new(false) });
         shared.send(frames::hello());
         let reader = Reader(shared.clone());
         let task = tokio::spawn(async move {

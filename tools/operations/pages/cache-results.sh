@@ -2,4 +2,4 @@ themisdb start
 films
 run 1
 run 1
-shows '"cached":true'
+shows '"resultCache":"hit"'

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** `npm run test:deploy` follows these pages, as far as that is possible without Docker and Kubernetes. */
@@ -43,7 +43,8 @@ test.each(pages)('every command of %s works', async (page) => {
   shell.stdin.end();
   let output = '';
   for (const stream of [shell.stdout, shell.stderr]) stream.on('data', (text) => (output += text));
-  expect((await once(shell, 'close'))[0], output).toBe(0);
+  onTestFailed(() => console.log(output));
+  expect((await once(shell, 'close'))[0]).toBe(0);
 
   const covered = readFileSync(join(folder, 'covered'), 'utf8').split('\n');
   const lines = [...blocks].flatMap(([name, code]) =>

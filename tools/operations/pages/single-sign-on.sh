@@ -12,4 +12,4 @@ ssh 10.0.0.1 'cd themis && npx themisdb start --config themis.yaml'
 export THEMIS_CERTS=shop/admin
 cp shop/admin/root.crt .
 run 1
-shows '"name":"7f3a9c52-anna"'
+shows '"user":"7f3a9c52-anna"'

@@ -23,10 +23,11 @@ wanted=(
   'chromium-headless-shell chromium-headless-shell the same with less processor time'
   'javac default-jdk-headless the Java client'
   'mvn maven the Java client'
+  '/usr/share/java/postgresql.jar libpostgresql-jdbc-java the JDBC driver as a client of SQL'
 )
 
 is_installed() {
-  command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || compgen -G "/usr/lib/postgresql/*/bin/$1" >/dev/null
+  [[ $1 = /* && -e $1 ]] || command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || compgen -G "/usr/lib/postgresql/*/bin/$1" >/dev/null
 }
 
 # Installs packages from conda-forge into a folder of their own. Arguments: the folder, a program, the packages.
@@ -47,6 +48,8 @@ from_conda /opt/themisdb-postgis initdb postgis
 # SeaweedFS is the S3 server for the tests of backups.
 from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
+# The Python clients of SQL.
+from_conda /opt/themisdb-sql-clients python 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg
 if [ "${1:-}" = --deploy ]; then
   from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
   wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')

@@ -32,3 +32,4 @@ export {
 } from './sql/collection-table.ts';
 export type { SqlSchema } from './sql/context.ts';
 export * as sqlTree from './sql/tree.ts';
+export { catalogKey } from './results/catalog-key.ts';

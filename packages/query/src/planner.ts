@@ -7,6 +7,7 @@ import type { Catalog, CollectionInfo, Store } from '@themisdb/storage';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import { engineValue } from './params.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
+import { catalogKey } from './results/catalog-key.ts';
 import { Samples } from './samples.ts';
 import { bindQuery } from './aql/bind.ts';
 import { checkCopies } from './aql/copies.ts';
@@ -107,7 +108,7 @@ export class Planner {
   /** Returns a cached plan for this request, if one is still valid. */
   findCached(request: StepRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
-    const variants = catalog.isPartial === true ? undefined : this.#cache.get(this.#keyOf(request));
+    const variants = this.#cache.get(forCatalog(this.#keyOf(request), catalog));
     if (variants === undefined) return undefined;
     const params = engineParams(request.params);
     const hit = variants.find((entry) => this.#fits(entry, catalog, params));
@@ -122,8 +123,7 @@ export class Planner {
       request.sql === undefined ? yield* this.#trees.read(request.text) : { ...noClauses };
     yield;
     const made = yield* this.#plan(tree, catalog, request, params);
-    if (catalog.isPartial !== true && made.unsampled.length === 0)
-      this.#remember(planKey(request), made);
+    if (made.unsampled.length === 0) this.#remember(forCatalog(planKey(request), catalog), made);
     return { ...made, params: allParams(params, made, request), cached: false };
   }
 
@@ -267,6 +267,11 @@ function plansBytes(variants: CachedPlan[], key: string): number {
 function allParams(params: Params, { literals }: CachedPlan, { step }: StepRequest): Params {
   if (step?.type === 'write') return { ...params, ...literals, [keysParameter]: step.keys };
   return literals === undefined ? params : { ...params, ...literals };
+}
+
+/** A plan for a partial catalog is shared only by callers who see the same collections. */
+function forCatalog(key: string, catalog: Catalog): string {
+  return catalog.isPartial === true ? `\u0001${catalogKey(catalog)}\u0001${key}` : key;
 }
 
 /** The maximum number of plans cached per query text, for different parameters. */

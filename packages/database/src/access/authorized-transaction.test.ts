@@ -43,6 +43,7 @@ const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null
   pin: null,
   isDistributed: null,
   refreshCatalog: null,
+  savepoint: null,
   commit: null,
   rollback: null,
 };

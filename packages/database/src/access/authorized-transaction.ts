@@ -17,6 +17,7 @@ import type {
   PutOptions,
   RefusedRow,
   IdempotencyRecord,
+  Savepoint,
   ScanRequest,
   SearchHit,
   SearchRequest,
@@ -300,6 +301,10 @@ export class AuthorizedTransaction implements Transaction {
 
   get isDistributed(): boolean {
     return this.inner.isDistributed;
+  }
+
+  savepoint(): Savepoint {
+    return this.inner.savepoint();
   }
 
   refreshCatalog(): void {

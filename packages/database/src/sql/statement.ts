@@ -5,6 +5,7 @@ import { LRUCache } from 'lru-cache';
 import { isThemisError, type Abortable, type Value } from '@themisdb/base';
 import {
   bindStatement,
+  catalogKey,
   sqlTree,
   statementParams,
   type BoundStatement,
@@ -168,10 +169,10 @@ async function describe(
         sizeCalculation: (_, key) => key.length,
       })),
     );
-  const keyFor = ({ version }: Catalog): string =>
-    `${namespace} ${version} ${typesKey(declared)} ${text}`;
+  const keyFor = (catalog: Catalog): string =>
+    `${namespace} ${catalogKey(catalog)} ${typesKey(declared)} ${text}`;
   let catalog = catalogNow();
-  const known = catalog.isPartial === true ? undefined : cache.get(keyFor(catalog));
+  const known = cache.get(keyFor(catalog));
   if (known !== undefined) return { ...known };
   let bound: BoundStatement;
   try {
@@ -185,7 +186,7 @@ async function describe(
   }
   const { parameterTypes, columns, plan } = bound;
   const description = { parameterTypes, columns, modifies: plan.modifies, unused: undefined };
-  if (catalog.isPartial !== true) cache.set(keyFor(catalog), description);
+  cache.set(keyFor(catalog), description);
   return {
     ...description,
     unused:

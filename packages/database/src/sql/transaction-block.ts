@@ -1,15 +1,16 @@
 import { hasCode } from '@themisdb/base';
-import { sqlError, unsupported } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
+import { sqlError } from '@themisdb/sql';
+import type { Savepoint, Transaction } from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
 import type { OpenTransaction } from '../session/open-transactions.ts';
 import type { Session } from '../session/session.ts';
 import { beginTransaction } from '../transactions/transactions.ts';
 import { durationMs, type SettingValues, type SqlSettings } from './settings.ts';
 
-interface Savepoint {
+interface NamedSavepoint {
   readonly name: string;
-  readonly writes: number;
+  /** Undefined until the next statement uses the transaction. */
+  writes: Savepoint | undefined;
   readonly settings: SettingValues;
 }
 
@@ -25,7 +26,7 @@ export class TransactionBlock {
   readonly #session: Session;
   readonly #settings: SqlSettings;
   #open: OpenTransaction | undefined;
-  #savepoints: Savepoint[] = [];
+  #savepoints: NamedSavepoint[] = [];
 
   constructor(session: Session, settings: SqlSettings) {
     this.#session = session;
@@ -54,9 +55,12 @@ export class TransactionBlock {
     if (this.#open === undefined) return work(undefined);
     const { caller, database, authorize } = this.#session;
     if (this.#open.state === 'expired') return Promise.reject(expired());
-    return database.transactions.use(caller, this.#open.id, (transaction) =>
-      work(authorize(transaction)),
-    );
+    return database.transactions.use(caller, this.#open.id, (transaction) => {
+      const all = this.#savepoints;
+      for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
+        all[i]!.writes = transaction.savepoint();
+      return work(authorize(transaction));
+    });
   }
 
   /** Commits the database's transaction. The next statement that needs one begins another. */
@@ -96,11 +100,11 @@ export class TransactionBlock {
   addSavepoint(name: string): void {
     if (this.#savepoints.length >= savepointsMax)
       throw sqlError('54000', `a transaction can have at most ${savepointsMax} savepoints`);
-    this.#savepoints.push({ name, writes: this.#writes, settings: this.#settings.values });
+    this.#savepoints.push({ name, writes: undefined, settings: this.#settings.values });
   }
 
   release(name: string): void {
-    this.#savepoints.length = this.#indexOf(name);
+    this.#releaseFrom(this.#indexOf(name));
   }
 
   rollbackTo(name: string): void {
@@ -110,18 +114,14 @@ export class TransactionBlock {
       throw sqlError('40001', 'the transaction has ended, so its savepoints are gone', {
         hint: 'Roll it back and run it again.',
       });
-    if (writes !== this.#writes)
-      throw unsupported(
-        'undoing writes with ROLLBACK TO SAVEPOINT',
-        'Roll back the whole transaction.',
-      );
-    this.#savepoints.length = index + 1;
+    this.#releaseFrom(index + 1);
+    writes?.rollback();
     this.#settings.values = settings;
     this.state = 'explicit';
   }
 
-  get #writes(): number {
-    return this.#open?.transaction.writes ?? 0;
+  #releaseFrom(index: number): void {
+    for (const { writes } of this.#savepoints.splice(index)) writes?.release();
   }
 
   #indexOf(name: string): number {

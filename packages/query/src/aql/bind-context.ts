@@ -13,6 +13,18 @@ export interface BindInput {
   readonly namespace: string;
   readonly catalog: Catalog;
   readonly params: Readonly<Record<string, Value>>;
+  readonly host?: Host;
+}
+
+/** The SQL statement into whose plan a query is bound. */
+export interface Host {
+  id(): number;
+  variable(hint?: string): string;
+  readonly literals: Map<string, Value>;
+  /** Returns the expression that computes a bind parameter. */
+  parameter(key: string): Expression;
+  /** If false, `params` is empty, because the statement computes the values. */
+  readonly knowsParams: boolean;
 }
 
 const subqueriesMax = 1_000;
@@ -22,7 +34,7 @@ const ambiguousWarningsMax = 5;
 /** The state shared while binding one query. */
 export class BindContext {
   readonly input: BindInput;
-  readonly names: Names = new Names();
+  readonly names: Pick<Names, 'declare' | 'temporary'>;
   readonly reads: Map<string, CollectionInfo> = new Map();
   readonly writes: Map<string, CollectionInfo> = new Map();
   readonly warnings: PlanWarning[] = [];
@@ -38,7 +50,7 @@ export class BindContext {
   readonly runtimeParams: Set<string> = new Set();
   readonly structuralParams: Set<string> = new Set();
   /** Long literals, which the plan references like parameters. */
-  readonly literals: Map<string, Value> = new Map();
+  readonly literals: Map<string, Value>;
   /** LET variables that depend only on parameters and other constants, not on rows. */
   readonly constants: Map<string, Expression> = new Map();
   /** The options of a write that has `commitEvery`. */
@@ -50,11 +62,15 @@ export class BindContext {
   #embeddings = 0;
 
   constructor(input: BindInput) {
-    this.input = input;
+    const { host } = (this.input = input);
+    this.names = host
+      ? { declare: (name) => host.variable(name), temporary: () => host.variable() }
+      : new Names();
+    this.literals = host?.literals ?? new Map<string, Value>();
   }
 
   id(): number {
-    return this.#nextId++;
+    return this.input.host?.id() ?? this.#nextId++;
   }
 
   position(span: Span): TextPosition {
@@ -129,6 +145,11 @@ export class BindContext {
 
   /** The value of a parameter, by its key (`@name` for `@@name`). */
   param(key: string, span: Span, use: 'runtime' | 'structural'): Value {
+    if (this.input.host?.knowsParams === false) {
+      // The binder looks at run-time parameters only to choose special cases, and a number has none.
+      if (use === 'runtime') return 1;
+      throw this.notImplemented(span, `A variable value for @${key} in this place`);
+    }
     const value = Object.hasOwn(this.input.params, key) ? this.input.params[key] : undefined;
     if (value === undefined) {
       const near = suggest(key, Object.keys(this.input.params));
@@ -160,6 +181,7 @@ export class BindContext {
    * keep plans small.
    */
   mayEmbed(value: Value): boolean {
+    if (this.input.host?.knowsParams === false) return false;
     return ++this.#embeddings <= embeddingsMax && isSmall(value);
   }
 

@@ -54,7 +54,13 @@ function bindUntyped(node: Expression, site: BindSite): Expression {
       return bindReference(node, site);
     case 'BindParameter':
       site.context.param(node.name, node.span, 'runtime');
-      return { type: 'Reference', span: node.span, name: `@${node.name}` };
+      return (
+        site.context.input.host?.parameter(node.name) ?? {
+          type: 'Reference',
+          span: node.span,
+          name: `@${node.name}`,
+        }
+      );
     case 'CollectionParameter':
       throw collectionInExpression(site, node, site.context.collectionName(node));
     case 'BoundMember':

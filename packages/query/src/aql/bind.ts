@@ -60,7 +60,7 @@ export function bindQuery(query: Query, input: BindInput): BoundQuery {
     context.mustCollection(context.collectionName(ref), ref.span);
   }
   const root = bindPipeline(query.clauses, new Scope(), context);
-  refuseUnusedParams(context, query.span);
+  if (input.host === undefined) refuseUnusedParams(context, query.span);
   return {
     context,
     plan: {

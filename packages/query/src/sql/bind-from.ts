@@ -4,6 +4,7 @@ import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
+import { bindAqlFunction } from './bind-aql.ts';
 import { bindArguments, invokeCall, isAggregateCall, resolveCall } from './bind-call.ts';
 import { coalesce } from './bind-expression.ts';
 import { bindCondition } from './bind-subquery.ts';
@@ -307,6 +308,17 @@ function bindFunctions(range: pg.RangeFunction, scope: Scope, context: BindConte
     const isSpread = namesOf(call?.funcname).at(-1) === 'unnest' && call!.args !== undefined;
     return isSpread ? call!.args!.map((arg) => ({ FuncCall: { ...call, args: [arg] } })) : [node!];
   });
+  const only = items.length === 1 ? nodeAs(items[0], 'FuncCall') : undefined;
+  const fromAql = only && bindAqlFunction(only, site);
+  if (fromAql !== undefined) {
+    if (ordinality === true)
+      throw unsupported('WITH ORDINALITY for this function', 'Use row_number().');
+    return relationOf(
+      nodes,
+      { name: columnNameOf(items[0]!)!, columns: fromAql, isScalar: fromAql.length === 1 },
+      alias,
+    );
+  }
   const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
   const calls: Expression[] = [];
   const columns = items.flatMap((node): Column[] => {

@@ -26,6 +26,7 @@ import {
   binary,
   constant,
   dependence,
+  isNull,
   element,
   form,
   literal,
@@ -275,8 +276,18 @@ function finish(
       detail: 'Only result column names can be used, not expressions or functions.',
     });
   if (sets.calls.length > 0) nodes.push(...late.splice(0), sets.node());
+  // As with pgvector, a search in the index is approximate, and leaves out the rows without a vector.
+  const isSearch =
+    order.length === 1 &&
+    order[0]!.item.sortby_dir !== 'SORTBY_DESC' &&
+    select.limitCount !== undefined &&
+    select.distinctClause === undefined;
+  const nearest = isSearch ? values[order[0]!.at]!.nearest : undefined;
+  if (nearest !== undefined) nodes.push(context.filter(isNull(nearest.expression, false)));
   values = values.map((value, at) =>
-    isKey(at) && (value.dependence === dependence.volatile || value.size > 3)
+    nearest === undefined &&
+    isKey(at) &&
+    (value.dependence === dependence.volatile || value.size > 3)
       ? context.let(value, nodes)
       : value,
   );
@@ -285,7 +296,7 @@ function finish(
     values = values.map((value) => collector.groupBy(value));
     nodes.push(collector.node());
   }
-  const keys = orderKeys(order, distinctOn, values, context);
+  const keys = nearest ? [nearest] : orderKeys(order, distinctOn, values, context);
   if (keys.length > 0) nodes.push({ type: 'sort', id: context.id(), keys, top: undefined });
   if (distinctOn.length > 0) {
     const partition = distinctOn.map((at) => ownKey(values[at]!, 'equality', context).expression);

@@ -1,7 +1,7 @@
 // Every collection is a table. This file derives the columns of each data model, and the way from and to its entities.
 
 import { isObject, type Value } from '@themisdb/base';
-import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { collectionNameOf, sqlColumnType, sqlNameOf, vectorIndex } from '@themisdb/models';
 import {
   columnStorage,
   sqlError,
@@ -160,8 +160,12 @@ export function tableOver(
     isHidden: column.isHidden,
     get(): Typed {
       const origin = { tableOid: schema.oidOf(collection), columnNumber: i + 1 };
-      if (column.rest === undefined)
-        return { ...readAttribute(column, member(row, column.name)), origin };
+      const attribute = member(row, column.name);
+      const vector =
+        column.type === types.vector
+          ? { attribute, metrics: metricsOf(collection, column.name) }
+          : undefined;
+      if (column.rest === undefined) return { ...readAttribute(column, attribute), origin, vector };
       return typed(form(column.rest, [row]), column.type, [], {
         isNullable: false,
         origin,
@@ -172,6 +176,12 @@ export function tableOver(
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
   const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
   return { name, columns, primaryKey: primaryKey.includes(-1) ? undefined : primaryKey };
+}
+
+function metricsOf({ indexes }: CollectionInfo, field: string): string[] {
+  return indexes
+    .filter(({ type, fields }) => type === vectorIndex.type && fields[0] === field)
+    .map(({ params }) => params['metric'] as string);
 }
 
 export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;

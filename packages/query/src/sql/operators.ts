@@ -7,7 +7,9 @@ import { coerce, constantOf, converted, invoke } from './coerce.ts';
 import { shared, type BindContext, type Site } from './context.ts';
 import {
   arrayOf,
+  aqlCall,
   binary,
+  dependence,
   connective,
   form,
   isNull,
@@ -162,8 +164,24 @@ export function applyOperator(
     return { ...invoke(routine, [part, second!], context), textOf: path };
   }
   const result = invoke({ ...routine, keepsValues: /^[-+*/%]$/.test(name) }, operands, context);
+  const [metric, search] = vectorSearches[name] ?? [];
+  const [stored, target] = first.vector === undefined ? [second, first] : [first, second];
+  if (
+    stored?.vector?.metrics.includes(metric!) === true &&
+    target!.dependence < dependence.volatile
+  ) {
+    const expression = aqlCall(search!, stored.vector.attribute, target!.expression);
+    return { ...result, nearest: { expression, descending: metric !== 'l2' } };
+  }
   return name === '~~' && typeof key === 'string' ? withPrefixRange(result, first, key) : result;
 }
+
+/** The metric and the function of AQL for each distance operator of pgvector. */
+const vectorSearches: Readonly<Record<string, readonly [string, string]>> = {
+  '<=>': ['cosine', 'APPROX_NEAR_COSINE'],
+  '<->': ['l2', 'APPROX_NEAR_L2'],
+  '<#>': ['innerProduct', 'APPROX_NEAR_INNER_PRODUCT'],
+};
 
 /** Adds the range of a LIKE pattern's prefix to the condition, for an index to serve. */
 function withPrefixRange(like: Typed, text: Typed, pattern: string): Typed {

@@ -99,8 +99,10 @@ export class Scope<Cte = unknown> {
       this.names.columns.map((column) => column.name),
     );
     const shown = qualifier === undefined ? `"${name}"` : `${qualifier}.${name}`;
-    const hint =
-      near === undefined ? undefined : `Perhaps you meant to reference the column "${near}".`;
+    const table = this.names.tables.find(({ columns }) =>
+      columns.some((each) => each.name === near),
+    );
+    const hint = table && `Perhaps you meant to reference the column "${table.name}.${near}".`;
     return sqlError('42703', `column ${shown} does not exist`, { location, hint });
   }
 }

@@ -31,6 +31,11 @@ export interface Typed {
   /** For a jsonb value within a document: the attribute that holds it. For its text, `textOf` has that attribute. */
   readonly path?: Expression | undefined;
   readonly textOf?: Expression | undefined;
+  /** For a vector column: its attribute, and the metrics of its vector indexes. */
+  readonly vector?:
+    { readonly attribute: Expression; readonly metrics: readonly string[] } | undefined;
+  /** For a distance that a vector index can serve: the equivalent sort key of AQL. */
+  readonly nearest?: { readonly expression: Expression; readonly descending: boolean } | undefined;
   /** For a column of a table. */
   readonly origin?: { readonly tableOid: number; readonly columnNumber: number } | undefined;
 }

@@ -327,7 +327,7 @@ export interface Catalog {
   readonly version: number;
   /**
    * True if collections that the reader may not see were filtered out. Anything derived from such a
-   * catalog must not be shared with other users.
+   * catalog may be shared only with users who see the same collections.
    */
   readonly isPartial?: boolean;
   namespaces(): readonly string[];

@@ -397,9 +397,11 @@ export interface Transaction {
   /**
    * Begins the writes of an SQL statement to a collection. Until it ends, foreign keys and their actions are
    * deferred, and an update may change the primary key, which moves the row to another `_key`. A write that fails
-   * can leave part of its effect, so the transaction must then be rolled back.
+   * can leave part of its effect, so the transaction must then be rolled back, at least to a savepoint.
    */
   beginStatement(collection: CollectionInfo): WriteStatement;
+  /** Marks the writes so far. Savepoints nest: use one only after all later ones have been released. */
+  savepoint(): Savepoint;
 
   /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */
   commit(): Promise<Timestamp>;
@@ -495,3 +497,13 @@ export type Consistency = Pick<
   TransactionOptions,
   'beforeRemoteRead' | 'maxLagMs' | 'after' | 'isStrict' | 'arrivedMs'
 >;
+
+/** A state of the write buffer to which a transaction can return. Its reads are validated in any case. */
+export interface Savepoint {
+  /**
+   * Undoes the writes since the savepoint, which stays valid.
+   * @throws NOT_IMPLEMENTED if the transaction has written points of a time series.
+   */
+  rollback(): void;
+  release(): void;
+}

@@ -3,7 +3,12 @@ import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { KvSnapshot } from '@themisdb/kv';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { IdempotencyRecord, Timestamp, TransactionOptions } from '../contract/transaction.ts';
+import type {
+  IdempotencyRecord,
+  Savepoint,
+  Timestamp,
+  TransactionOptions,
+} from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
 import type { VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
@@ -171,6 +176,22 @@ export class TransactionState {
     const { leaseMax, used } = memory.quota;
     if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
     throw tooLarge(`${memory.used} bytes of memory after ${this.writes} writes`);
+  }
+
+  savepoint(): Savepoint {
+    const { writeBuffer, writes } = this;
+    const counts = new Map(this.counts);
+    let mark = writeBuffer.mark();
+    return {
+      rollback: () => {
+        writeBuffer.rollbackTo(mark);
+        mark = writeBuffer.mark();
+        this.counts.clear();
+        for (const [id, count] of counts) this.counts.set(id, count);
+        this.writes = writes;
+      },
+      release: () => writeBuffer.forgetMark(),
+    };
   }
 
   addCount(collectionId: number, change: number): void {

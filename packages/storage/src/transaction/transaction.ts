@@ -1,5 +1,5 @@
 import { type Value, type ValueObject, type Lease } from '@themisdb/base';
-import type { Uuid } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
@@ -22,6 +22,7 @@ import type {
   InsertOptions,
   PutOptions,
   RefusedRow,
+  Savepoint,
   ScanRequest,
   FragmentReads,
   NodeRows,
@@ -234,6 +235,24 @@ export class StoreTransaction implements Transaction {
 
   beginStatement(): WriteStatement {
     return this.#writer().beginStatement();
+  }
+
+  savepoint(): Savepoint {
+    const state = this.#state;
+    state.mustBeOpen();
+    const { writes } = state;
+    const { rollback, release } = state.savepoint();
+    return {
+      release,
+      rollback() {
+        state.mustBeOpen();
+        if (state.points === undefined || state.writes === writes) return rollback();
+        throw themisError('NOT_IMPLEMENTED', {
+          message:
+            'a transaction that writes to a time series cannot undo writes with a savepoint; roll it back as a whole',
+        });
+      },
+    };
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {

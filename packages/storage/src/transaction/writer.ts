@@ -523,23 +523,19 @@ export class TransactionWriter {
     const state = this.#state;
     if (state.deferred !== undefined)
       return this.#defer(rules, draft.operation, this.#buffer(draft, stored));
-    const mark = state.writeBuffer.mark();
-    const counts = new Map(state.counts);
-    const { writes, reads } = state;
+    const savepoint = state.savepoint();
+    const { reads } = state;
     state.reads ??= state.constraintReads ??= new ReadSet();
     try {
       const result = this.#buffer(draft, stored);
       const { before, after } = result;
       await rules.afterWrite!(this.#transaction, { operation: draft.operation, before, after });
-      state.writeBuffer.forgetMark();
       return result;
     } catch (error) {
-      state.writeBuffer.rollbackTo(mark);
-      state.counts.clear();
-      for (const [id, count] of counts) state.counts.set(id, count);
-      state.writes = writes;
+      savepoint.rollback();
       throw error;
     } finally {
+      savepoint.release();
       state.reads = reads;
     }
   }

@@ -96,6 +96,8 @@ define('current_schemas', '(bool) → name[]', ([withImplicit]) =>
 );
 define('current_user session_user', '() → name', (_, { userName }) => userName);
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
+// Connection pools call this function. No session holds an advisory lock, because none can be taken.
+define('pg_advisory_unlock_all', '() → void', () => '');
 define('pg_is_in_recovery', '() → bool', () => false);
 define('pg_my_temp_schema', '() → oid', () => 0);
 define('pg_is_other_temp_schema', '(oid) → bool', () => false);

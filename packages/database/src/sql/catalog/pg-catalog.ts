@@ -46,12 +46,13 @@ function collationOf(type: SqlType): number {
       : 0;
 }
 
-function layoutOf({ length }: SqlType): { byValue: boolean; align: string; storage: string } {
+function layoutOf(type: SqlType): { byValue: boolean; align: string; storage: string } {
+  const { length } = type;
   const byValue = [1, 2, 4, 8].includes(length);
   return {
     byValue,
     align: length === 8 ? 'd' : length === 2 ? 's' : length === 1 ? 'c' : 'i',
-    storage: length === -1 ? 'x' : 'p',
+    storage: length !== -1 ? 'p' : type === types.numeric ? 'm' : 'x',
   };
 }
 
@@ -174,7 +175,11 @@ function attributeRows({ relations }: SessionCatalog): SystemRow[] {
         });
       }),
       ...table.indexes.flatMap(({ oid, keys }) =>
-        keyTypes(table, keys).map((type, i) => attribute(oid, i, keys[i]!.column ?? 'expr', type)),
+        keyTypes(table, keys).map((type, i) =>
+          attribute(oid, i, keys[i]!.column ?? 'expr', type, {
+            atttypmod: table.columns.find(({ name }) => name === keys[i]!.column)?.typmod ?? -1,
+          }),
+        ),
       ),
     ]),
   ];

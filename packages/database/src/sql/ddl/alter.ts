@@ -1,4 +1,4 @@
-import { isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import { isThemisError, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
 import {
   bindStatement,
@@ -7,7 +7,7 @@ import {
   sqlTree,
   tableColumns,
 } from '@themisdb/query';
-import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import {
   columnPairsOf,
   indexOfSql,
@@ -375,12 +375,14 @@ async function renameIndex(index: Index, to: string, ddl: Ddl): Promise<void> {
 export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void> {
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table'])!;
-  if (accessMethod !== 'btree' && accessMethod !== 'hash')
+  if (!['btree', 'hash', 'hnsw'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
-      'Create text, vector and geospatial indexes with themisdb index create, and query them in AQL.',
+      'Use hnsw for vectors. Create text and geospatial indexes with themisdb index create, and query them with aql().',
     );
   if (idxname !== undefined && !ddl.isNew({ relname: idxname }, if_not_exists)) return;
+  if (accessMethod === 'hnsw')
+    return void (await ddl.collections.createIndex(table.name, hnswIndex(create, table, ddl)));
   // A collection that was declared over HTTP stays that way if it can.
   const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return void (await ddl.collections.createIndex(table.name, plain));
@@ -393,6 +395,47 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const rest = new TableChange(ddl.collections.get(table.name), ddl);
   rest.draft.indexes.push(built);
   await rest.commit();
+}
+
+const metricOfOperatorClass: Readonly<Record<string, string>> = {
+  vector_cosine_ops: 'cosine',
+  vector_l2_ops: 'l2',
+  vector_ip_ops: 'innerProduct',
+};
+
+/** Translates pgvector's `USING hnsw (embedding vector_cosine_ops)`. Like other storage parameters, `m` has no effect. */
+function hnswIndex(
+  { idxname, indexParams, unique, whereClause }: pg.IndexStmt,
+  table: CollectionInfo,
+  ddl: Ddl,
+): IndexSpec {
+  const [key, ...others] = nodesAs(indexParams, 'IndexElem');
+  if (key!.name === undefined || others.length > 0 || unique === true || whereClause !== undefined)
+    throw unsupported(
+      'a unique, partial, multicolumn or expression index of the method hnsw',
+      'Index one column of type vector(n).',
+    );
+  const column = tableColumns(table).find(({ name }) => name === key!.name);
+  if (column === undefined) throw sqlError('42703', `column "${key!.name}" does not exist`);
+  if (column.type !== types.vector || column.typmod < 0)
+    throw sqlError('42804', `column "${column.name}" does not have the type vector(n)`);
+  const operatorClass = namesOf(key!.opclass).at(-1) ?? '';
+  if (!Object.hasOwn(metricOfOperatorClass, operatorClass))
+    throw sqlError(
+      '42704',
+      `operator class "${operatorClass}" does not exist for access method "hnsw"`,
+      {
+        hint: `Write one of ${Object.keys(metricOfOperatorClass).join(', ')} after the column.`,
+      },
+    );
+  return {
+    name: collectionNameOf(
+      idxname ?? ddl.freeName([sqlNameOf(table), column.name], 'idx', () => false),
+    ),
+    type: 'vector',
+    fields: [column.name],
+    params: objectFrom({ dimension: column.typmod, metric: metricOfOperatorClass[operatorClass]! }),
+  };
 }
 
 /** Returns the index on attributes that a statement asks for, if its keys are columns or paths such as `doc->>'city'`. */

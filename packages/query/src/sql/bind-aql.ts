@@ -1,0 +1,148 @@
+// The table functions aql() and traverse(). Their AQL is bound into the plan of the SQL statement.
+
+import { parse } from '@themisdb/aql';
+import { isObject, isThemisError, type Value } from '@themisdb/base';
+import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import { bindQuery } from '../aql/bind.ts';
+import { checkCopies } from '../aql/copies.ts';
+import { checkSize } from '../aql/size.ts';
+import type { Expression } from '../plan/expression.ts';
+import { bindArguments } from './bind-call.ts';
+import { mustBe } from './coerce.ts';
+import type { Site } from './context.ts';
+import type { Column } from './scope.ts';
+import { namesOf } from './tree.ts';
+import { element, literal, member, typed, variable, type Typed } from './typed.ts';
+
+/** The parameters of each function, of which the first `required` must be given. */
+const signatures: Readonly<
+  Record<string, { types: readonly SqlType[]; required: number; usage: string }>
+> = {
+  aql: {
+    types: [types.text, types.jsonb],
+    required: 1,
+    usage: 'aql(query text [, parameters jsonb])',
+  },
+  traverse: {
+    types: [types.text, types.text, types.int4, types.int4, types.text],
+    required: 2,
+    usage:
+      'traverse(graph text, start text [, min_depth integer [, max_depth integer [, direction text]]])',
+  },
+};
+
+const embeddedLengthMax = 20_000;
+
+/** Binds a call of one of these functions in FROM, and returns its columns. Returns undefined for other functions. */
+export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undefined {
+  const name = namesOf(call.funcname).join('.');
+  if (!Object.hasOwn(signatures, name)) return undefined;
+  const { context } = site;
+  const { location } = call;
+  const { types: wanted, required, usage } = signatures[name]!;
+  const given = bindArguments(call, site);
+  if (given.length < required || given.length > wanted.length)
+    throw sqlError('42883', `function ${name} does not take ${given.length} arguments`, {
+      hint: `The function is ${usage}.`,
+      location,
+    });
+  const values = given.map((value, i) => mustBe(wanted[i]!, value, name, context));
+  const constantAt = (i: number, otherwise?: Value): Value => {
+    const value = i < values.length ? values[i]!.constant : otherwise;
+    if (value !== undefined && value !== null) return value;
+    throw unsupported(
+      `a null or variable argument ${i + 1} of ${name}()`,
+      'Write it as a literal, because the plan depends on it.',
+      location,
+    );
+  };
+  const held = (value: Typed): Expression => context.let(value, site.nodes!).expression;
+
+  if (name === 'aql') {
+    const known = values[1] === undefined ? {} : values[1].constant;
+    if (known !== undefined && !isObject(known))
+      throw sqlError('22023', 'the parameters of aql() must be a JSON object', { location });
+    const all = known === undefined ? held(values[1]!) : undefined;
+    const parameter = (key: string): Expression =>
+      all === undefined ? context.longLiteral(known![key]!) : member(all, key);
+    const row = embed(constantAt(0) as string, known, parameter, site, location);
+    return [{ name: 'value', get: () => typed(row, types.jsonb, [], { path: row }) }];
+  }
+
+  const graph = constantAt(0) as string;
+  const [depthMin, direction] = [
+    constantAt(2, 1) as number,
+    (constantAt(4, 'outbound') as string).toUpperCase(),
+  ];
+  if (!['OUTBOUND', 'INBOUND', 'ANY'].includes(direction))
+    throw sqlError('22023', `invalid direction "${constantAt(4) as string}"`, {
+      hint: 'Use outbound, inbound or any.',
+      location,
+    });
+  const { catalog, namespace } = context.schema;
+  const source = catalog.findGraph(namespace, graph) === undefined ? '@@edges' : 'GRAPH @graph';
+  const text = `FOR v, e, p IN ${depthMin}..${constantAt(3, depthMin) as number} ${direction} @start ${source} RETURN [LENGTH(p.edges), v, e]`;
+  const start = held(values[1]!);
+  const parameter = (key: string): Expression => (key === 'start' ? start : literal(graph));
+  const row = embed(text, { '@edges': graph, graph, start: '' }, parameter, site, location);
+  return ['depth', 'vertex', 'edge'].map((column, i) => ({
+    name: column,
+    get: () =>
+      i === 0
+        ? typed(element(row, 0), types.int4, [], { isNullable: false })
+        : typed(element(row, i), types.jsonb, [], { path: element(row, i) }),
+  }));
+}
+
+/**
+ * Appends the nodes of an AQL query to the site, and returns the variable that holds its rows.
+ *
+ * @param params Undefined if the values are known only at run time.
+ */
+function embed(
+  text: string,
+  params: Readonly<Record<string, Value>> | undefined,
+  parameter: (key: string) => Expression,
+  { context, nodes }: Site,
+  location: number | undefined,
+): Expression {
+  if (text.length > embeddedLengthMax)
+    throw sqlError('54001', `the query of aql() is longer than ${embeddedLengthMax} characters`, {
+      hint: 'Pass long values as parameters.',
+      location,
+    });
+  const { catalog, namespace } = context.schema;
+  try {
+    const query = parse(text);
+    checkSize(query, text);
+    checkCopies(query, text);
+    const host = {
+      id: () => context.id(),
+      variable: (hint?: string) => context.variable(hint),
+      literals: context.literals,
+      parameter,
+      knowsParams: params !== undefined,
+    };
+    const { plan } = bindQuery(query, { text, namespace, catalog, params: params ?? {}, host });
+    if (plan.modifies)
+      throw unsupported('a write in aql()', 'Use INSERT, UPDATE or DELETE.', location);
+    for (const collection of plan.reads)
+      for (const set of [context.reads, context.named]) set.add(collection);
+    const row = context.variable('aql');
+    nodes!.push({ type: 'derived', id: context.id(), variable: row, bodies: [plan.root] });
+    return variable(row);
+  } catch (error) {
+    if (!isThemisError(error) || error.position === undefined) throw error;
+    // The position refers to the AQL text, which the client would take for a position in the statement.
+    const { line, column } = error.position;
+    const sqlstate = /NOT_FOUND$/.test(error.code)
+      ? '42P01'
+      : error.code === 'NOT_IMPLEMENTED'
+        ? '0A000'
+        : '42601';
+    throw sqlError(sqlstate, error.message, {
+      detail: `At line ${line}, column ${column} of the AQL query: ${text.slice(0, 200)}`,
+      location,
+    });
+  }
+}

@@ -1,6 +1,6 @@
 import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, chownSync, existsSync, mkdirSync, readdirSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, statSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -104,9 +104,10 @@ export class PostgresProcess {
     mkdirSync(this.#folder, { recursive: true });
     if (uid !== undefined) {
       chownSync(this.#folder, uid, gid!);
-      // The server runs as the PostgreSQL user, who must be able to traverse the parent folder. That folder
-      // was created with access for its owner only.
-      chmodSync(dirname(this.#folder), 0o711);
+      // The server runs as the PostgreSQL user, who must be able to traverse the parent folder. No
+      // permission is removed, because the parent may be the system's temporary folder.
+      const parent = dirname(this.#folder);
+      chmodSync(parent, statSync(parent).mode | 0o011);
     }
     chmodSync(this.#folder, 0o700);
     await this.#run('initdb', [

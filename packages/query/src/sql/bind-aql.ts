@@ -135,7 +135,7 @@ function embed(
     if (!isThemisError(error) || error.position === undefined) throw error;
     // The position refers to the AQL text, which the client would take for a position in the statement.
     const { line, column } = error.position;
-    const sqlstate = /NOT_FOUND$/.test(error.code)
+    const sqlstate = error.code.endsWith('NOT_FOUND')
       ? '42P01'
       : error.code === 'NOT_IMPLEMENTED'
         ? '0A000'

@@ -142,12 +142,8 @@ export function bindFuncCall(call: pg.FuncCall, site: Site): Typed {
   }
   if (windowFunctionNames.includes(name) && call.agg_within_group !== true)
     throw sqlError('42809', `window function ${name} requires an OVER clause`, { location });
-  if (call.agg_within_group === true)
-    throw unsupported(
-      'WITHIN GROUP',
-      'Use a window function, or index the result of array_agg(… ORDER BY …).',
-      location,
-    );
+  if (call.agg_within_group === true && windowFunctionNames.includes(name))
+    throw unsupported(`${name} with WITHIN GROUP`, 'Use it as a window function.', location);
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
   const operands = bindArguments(call, site);
   if (name === 'pg_typeof' && operands.length === 1)
@@ -191,6 +187,19 @@ function resolveOrCast(
 function bindAggregateCall(call: pg.FuncCall, site: Site): Typed {
   const { location } = call;
   const owner = ownerOfAggregate(call, site.scope);
+  let hasSubquery = false;
+  walk(call.args, (node) => void (hasSubquery ||= 'SubLink' in node));
+  // Such an aggregate belongs to an outer query if the subquery reads that query's columns.
+  if (
+    hasSubquery &&
+    owner.names.tables.length === 0 &&
+    (owner.parent?.names.tables.length ?? 0) > 0
+  )
+    throw unsupported(
+      'an aggregate of a subquery in a subquery without FROM',
+      'Move the aggregate to the outer query.',
+      location,
+    );
   if (owner.grouped !== undefined && (owner !== site.scope || site.allowsAggregates === true))
     return owner.grouped.aggregate(call);
   if (site.clause === 'aggregate arguments')

@@ -120,6 +120,9 @@ export interface BoundAggregate {
   readonly countedKey?: Typed | undefined;
 }
 
+/** The routine of `f(x) WITHIN GROUP (ORDER BY y)` has the arguments `x, y`. */
+const orderedSetAggregates = ['percentile_cont', 'percentile_disc', 'mode'];
+
 /** Binds the call of an aggregate, with or without OVER. */
 export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   const { context } = site;
@@ -127,9 +130,26 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   const name = unqualified(call.funcname, location);
   const filter = agg_filter && mustBe(types.bool, bind(agg_filter, site), 'FILTER', context);
   const inner = filter === undefined ? site : { ...site, guard: filter.expression };
+  const items = nodesAs(agg_order, 'SortBy');
+  const isOrderedSet = orderedSetAggregates.includes(name);
+  if (isOrderedSet !== (call.agg_within_group === true))
+    throw sqlError(
+      '42809',
+      isOrderedSet
+        ? `WITHIN GROUP is required for ordered-set aggregate ${name}`
+        : `${name} is not an ordered-set aggregate, so it cannot have WITHIN GROUP`,
+      { location },
+    );
+  if (isOrderedSet && call.over !== undefined)
+    throw sqlError('0A000', `OVER is not supported for ordered-set aggregate ${name}`, {
+      location,
+    });
   const { routine, operands: given } = resolveCall(
     name,
-    bindArguments(call, inner),
+    [
+      ...bindArguments(call, inner),
+      ...(isOrderedSet ? items.map(({ node }) => resolved(bind(node!, inner), context)) : []),
+    ],
     context,
     location,
   );
@@ -149,7 +169,6 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
   const operands = given.map((each) =>
     isDistinct ? shared(resolved(each, context), inner) : each,
   );
-  const items = nodesAs(agg_order, 'SortBy');
   const listed = call.args?.map((node) => fingerprint(node, site.scope)) ?? [];
   if (isDistinct && items.some(({ node }) => !listed.includes(fingerprint(node, site.scope))))
     throw sqlError(

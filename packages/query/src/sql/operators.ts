@@ -163,7 +163,16 @@ export function applyOperator(
     const part = typed(objectOf([[key, path]]), first.type);
     return { ...invoke(routine, [part, second!], context), textOf: path };
   }
-  const result = invoke({ ...routine, keepsValues: /^[-+*/%]$/.test(name) }, operands, context);
+  // Concatenation depends on settings only through the text forms of its operands.
+  const isFixed =
+    name === '||' &&
+    operands.every(({ type }) => /[SNB]/.test(type.category) && !type.name.startsWith('reg'));
+  const volatility = isFixed ? 'immutable' : routine.volatility;
+  const result = invoke(
+    { ...routine, volatility, keepsValues: /^[-+*/%]$/.test(name) },
+    operands,
+    context,
+  );
   const [metric, search] = vectorSearches[name] ?? [];
   const [stored, target] = first.vector === undefined ? [second, first] : [first, second];
   if (

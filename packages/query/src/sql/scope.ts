@@ -1,5 +1,5 @@
 import { suggest } from '@themisdb/base';
-import { sqlError, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { Typed } from './typed.ts';
 
 export interface Column {
@@ -94,6 +94,12 @@ export class Scope<Cte = unknown> {
 
   unknownColumn(parts: readonly string[], location: number | undefined): Error {
     const [name, qualifier] = parts.toReversed();
+    if (/^(ctid|[cx]min|[cx]max|tableoid)$/.test(name!))
+      return unsupported(
+        `the system column ${name}`,
+        'The column _key identifies a row, and _rev its version.',
+        location,
+      );
     const near = suggest(
       name!,
       this.names.columns.map((column) => column.name),

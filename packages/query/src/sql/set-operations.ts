@@ -1,6 +1,7 @@
 import { commonType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
+import { isUncorrelated } from '../plan/variables.ts';
 import { bindList } from './bind-expression.ts';
 import { coerce, resolved, unified } from './coerce.ts';
 import type { BindContext, BoundSelect, Output, Scope } from './context.ts';
@@ -185,7 +186,8 @@ export function bindWith(
   scope: Scope,
   context: BindContext,
 ): void {
-  for (const cte of nodesAs(clause?.ctes, 'CommonTableExpr')) {
+  const all = nodesAs(clause?.ctes, 'CommonTableExpr');
+  for (const [i, cte] of all.entries()) {
     const { ctename, ctequery, location } = cte;
     const name = ctename!;
     const query = nodeAs(ctequery, 'SelectStmt');
@@ -199,6 +201,17 @@ export function bindWith(
       );
     if (cte.search_clause ?? cte.cycle_clause)
       throw unsupported('SEARCH or CYCLE in WITH', 'Carry the path in an array column.', location);
+    if (
+      clause!.recursive === true &&
+      all
+        .slice(i + 1)
+        .some((later) => later.ctename !== name && mentions(query, later.ctename!) > 0)
+    )
+      throw unsupported(
+        'a reference to a later WITH query',
+        'Define each query before those that use it.',
+        location,
+      );
     const visible: Scope = new NameScope(scope.parent);
     for (const [earlier, each] of scope.ctes) visible.ctes.set(earlier, each);
     const isRecursive = clause!.recursive === true && mentions(query, name) > 0;
@@ -208,11 +221,15 @@ export function bindWith(
         : renamed(context.binders.select(query, visible, context), cte, context);
     const volatileCalls = context.volatileCalls;
     let unused: BoundSelect | undefined = bindOnce();
-    const once =
-      context.volatileCalls > volatileCalls && scope.parent?.parent === undefined
-        ? materialized(unused, context)
-        : undefined;
+    const isVolatile = context.volatileCalls > volatileCalls;
+    const once = isVolatile ? materialized(unused, context) : undefined;
     const use = (): BoundSelect => {
+      if (isVolatile && (once ?? unused) === undefined)
+        throw unsupported(
+          'a second reference to a correlated WITH query with volatile functions',
+          'Compute the query in a LATERAL subquery.',
+          location,
+        );
       const select = once?.() ?? unused ?? bindOnce();
       unused = undefined;
       return select;
@@ -257,8 +274,14 @@ function renamed(
   };
 }
 
-/** A query with volatile functions runs once. All references have the same node id, and so share its result. */
-function materialized({ nodes, outputs }: BoundSelect, context: BindContext): () => BoundSelect {
+/**
+ * A query with volatile functions runs once. All references have the same node id, and so share its result. Returns
+ * undefined if the query depends on an outer row.
+ */
+function materialized(
+  { nodes, outputs }: BoundSelect,
+  context: BindContext,
+): (() => BoundSelect) | undefined {
   const body = [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))];
   const node: PlanNode = {
     type: 'subquery',
@@ -269,6 +292,7 @@ function materialized({ nodes, outputs }: BoundSelect, context: BindContext): ()
     once: true,
     modifies: false,
   };
+  if (!isUncorrelated(node)) return undefined;
   return () => fromArray([node], variable(node.variable), outputs, context);
 }
 
@@ -290,10 +314,14 @@ function bindRecursive(
     );
   if (mentions(query.rarg, name!) > 1)
     throw invalid(`recursive reference to query "${name}" must not appear more than once`);
-  if (query.sortClause ?? query.limitCount ?? query.limitOffset)
-    throw sqlError('0A000', 'ORDER BY, LIMIT and OFFSET in a recursive query are not implemented', {
-      location,
-    });
+  if (query.sortClause ?? query.limitCount ?? query.limitOffset ?? query.lockingClause)
+    throw sqlError(
+      '0A000',
+      'ORDER BY, LIMIT, OFFSET and FOR UPDATE in a recursive query are not implemented',
+      {
+        location,
+      },
+    );
   const scope: Scope = new NameScope(outer);
   bindWith(query.withClause, scope, context);
   const initial = renamed(context.binders.select(query.larg!, scope, context), cte, context);

@@ -75,6 +75,11 @@ class TableChange {
       case 'AT_DropNotNull':
         if (draft.primaryKey?.columns.includes(name))
           throw sqlError('42P16', `column "${name}" is in a primary key`);
+        if (draft.column(name).sql?.identity !== undefined)
+          throw sqlError(
+            '42601',
+            `column "${name}" of relation "${draft.name}" is an identity column`,
+          );
         return draft.change(name, { notNull: undefined });
       case 'AT_AlterColumnType':
         return this.#setType(name, nodeAs(def, 'ColumnDef')!);
@@ -144,6 +149,11 @@ class TableChange {
     const before = draft.column(name);
     const { precision, scale, type, sql } = columnOfType(name, sqlTree.resolveTypeName(typeName!));
     draft.change(name, { type, precision, scale }, sql);
+    if (
+      before.sql?.identity !== undefined &&
+      !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
+    )
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
     if (before.sql === undefined && before.default !== undefined)
       draft.change(name, { default: undefined });
     if (before.generated !== undefined) return void this.#changed.add(name);

@@ -24,9 +24,18 @@ export function defineSequence(
       : BigInt(types.int8.input(text, undefined as never) as number);
   };
   const increment = number('increment', before?.increment, 1n);
-  const kept = before?.type === type.name ? before : undefined;
-  const min = number('minvalue', kept?.min, increment > 0n ? 1n : -limit);
-  const max = number('maxvalue', kept?.max, increment > 0n ? limit - 1n : -1n);
+  // A bound that was the limit of the old type becomes that of the new one.
+  const oldLimit = before && 2n ** BigInt(8 * typeByName(before.type)!.length - 1);
+  const moved = (bound: string | undefined): string | undefined =>
+    bound === undefined
+      ? undefined
+      : BigInt(bound) === -oldLimit!
+        ? String(-limit)
+        : BigInt(bound) === oldLimit! - 1n
+          ? String(limit - 1n)
+          : bound;
+  const min = number('minvalue', moved(before?.min), increment > 0n ? 1n : -limit);
+  const max = number('maxvalue', moved(before?.max), increment > 0n ? limit - 1n : -1n);
   const start = number('start', before?.start, increment > 0n ? min : max);
   if (increment === 0n) throw invalid('INCREMENT must not be zero');
   if (min < -limit || max >= limit)

@@ -163,3 +163,9 @@ SELECT table_name, constraint_name, column_name FROM information_schema.key_colu
 SELECT obj_description('items'::regclass, 'pg_class'), pg_get_serial_sequence('items', 'id'), to_regclass('nothing'), 'int'::regtype, pg_table_is_visible('items'::regclass);
 DROP TABLE items, lines;
 SELECT count(*) FROM pg_class WHERE relname LIKE 'items%';
+CREATE TABLE labelled (id int GENERATED ALWAYS AS IDENTITY, label text GENERATED ALWAYS AS (id || ' of many') STORED);
+INSERT INTO labelled DEFAULT VALUES RETURNING *;
+ALTER TABLE labelled ALTER id DROP NOT NULL;
+CREATE SEQUENCE widened AS smallint MINVALUE -5;
+ALTER SEQUENCE widened AS bigint;
+SELECT min_value, max_value FROM pg_sequences WHERE sequencename = 'widened';

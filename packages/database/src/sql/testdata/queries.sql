@@ -138,4 +138,4 @@ SELECT * FROM sizes;
 SELECT count(*) FROM (WITH q AS (SELECT random() FROM generate_series(1, 5)) SELECT * FROM q UNION SELECT * FROM q) s;
 SELECT n % 2, percentile_cont(0.3) WITHIN GROUP (ORDER BY n), percentile_disc(ARRAY[0.1, 0.9]) WITHIN GROUP (ORDER BY n DESC), mode() WITHIN GROUP (ORDER BY n / 4) FILTER (WHERE n > 2) FROM generate_series(1, 20) n GROUP BY 1;
 SELECT percentile_cont(0.5, 1);
-SELECT sum(1) WITHIN GROUP (ORDER BY 1);
+SELECT sum() WITHIN GROUP (ORDER BY 1);

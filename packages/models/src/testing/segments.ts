@@ -30,7 +30,7 @@ export function writeSegment(
   );
   return kind.open(index, {
     count,
-    cache: new Map<string, Cached>(),
+    cache: new Map<string | number, Cached>(),
     read: (section, numbers) => immediately(numbers.map((each) => blockAt(section, each))),
     cached: (section, numbers, decode) =>
       immediately(numbers.map((each) => decode(blockAt(section, each)))),

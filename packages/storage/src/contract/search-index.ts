@@ -94,13 +94,13 @@ export interface SegmentBlocks {
   ): Reads<T[]>;
   /** Returns a function that reads the blocks of a section in order, and reads ahead. */
   sequence(section: number): () => Reads<Uint8Array>;
-  /** The node's cache, for values that are computed from blocks. Keys must not begin with a digit. */
+  /** The node's cache, for values that are computed from blocks. Numbers are the keys of blocks. */
   readonly cache: SegmentCache;
 }
 
 export interface SegmentCache {
-  get(key: string): Cached | undefined;
-  set(key: string, value: Cached): void;
+  get(key: string | number): Cached | undefined;
+  set(key: string | number, value: Cached): void;
 }
 
 export interface Cached {

@@ -27,9 +27,9 @@ export class IndexedText implements InvertedText {
   readonly vocabulary: Vocabulary = new Vocabulary();
   readonly postings: Postings = new Postings();
   readonly forward: SlotWords = new SlotWords();
-  readonly #cache = new LRUCache<string, Cached>({
+  readonly #cache = new LRUCache<string | number, Cached>({
     maxSize: cacheBytesMax,
-    sizeCalculation: ({ byteLength }, key) => byteLength + key.length,
+    sizeCalculation: ({ byteLength }, key) => byteLength + String(key).length,
   });
   readonly cache: SegmentCache = this.#cache;
   /** Caches the id of each written word; 0 for a word that the analyzer drops. */

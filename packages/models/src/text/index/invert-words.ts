@@ -13,7 +13,8 @@ export function* invertWords(
   newSlots: Int32Array,
   meter: Meter,
 ): Steps<StoredWord[]> {
-  const order = Array.from(newSlots.keys()).filter((slot) => newSlots[slot]! >= 0);
+  const order: number[] = [];
+  for (let slot = 0; slot < newSlots.length; slot++) if (newSlots[slot]! >= 0) order.push(slot);
   order.sort((a, b) => newSlots[a]! - newSlots[b]!);
   const { lengths } = forward;
   /** For each word, first the number of its occurrences, then their start, and finally their end. */
@@ -27,12 +28,13 @@ export function* invertWords(
     ends[word] = total;
     total += count;
   });
-  const [slots, positions] = [new Uint32Array(total), new Uint32Array(total)];
+  /** The slot and the position of each occurrence. They are adjacent to save cache misses. */
+  const cells = new Uint32Array(2 * total);
   for (const slot of order) {
     forward.read(slot, (word, position) => {
       const at = ends[word]!++;
-      slots[at] = slot;
-      positions[at] = position;
+      cells[2 * at] = slot;
+      cells[2 * at + 1] = position;
     });
     if (meter.work(5 + lengths[slot]!)) yield;
   }
@@ -40,9 +42,10 @@ export function* invertWords(
   const encode = (start: number, end: number): void => {
     encoder.begin(true);
     for (let at = start; at < end;) {
-      const [first, slot] = [at, slots[at]!];
-      for (; at < end && slots[at] === slot; at++)
-        encoder.positions.varint(positions[at]! - (at === first ? 0 : positions[at - 1]!));
+      const first = at;
+      const slot = cells[2 * at]!;
+      for (; at < end && cells[2 * at] === slot; at++)
+        encoder.positions.varint(cells[2 * at + 1]! - (at === first ? 0 : cells[2 * at - 1]!));
       encoder.add(newSlots[slot]!, at - first, lengths[slot]!);
     }
   };

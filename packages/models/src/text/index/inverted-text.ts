@@ -8,7 +8,7 @@ import type { StoredWord } from './stored-words.ts';
 export interface InvertedText {
   /** The number of documents that are indexed. */
   readonly slots: number;
-  /** Holds the postings of recent searches. */
+  /** Holds the postings of recent searches. The attributes of a segment may share it. */
   readonly cache: SegmentCache;
   /** Finds the words for which `acceptsWord` holds, in the documents below `end`. */
   select(test: TermTest, end: number, meter: Meter): Reads<SelectedWords>;

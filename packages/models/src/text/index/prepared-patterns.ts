@@ -35,8 +35,8 @@ function compile(given: AttributePattern, analyzer: Analyzer): CompiledPattern {
   const pattern = patternOf(given.pattern, analyzer);
   const leafKeys = pattern.leaves.map((leaf, i) =>
     leaf.type === 'terms' && leaf.test.terms !== undefined && leaf.test.forms === undefined
-      ? JSON.stringify(leaf.test.terms)
-      : `${i} ${key}`,
+      ? JSON.stringify([given.path, leaf.test.terms])
+      : JSON.stringify([given.path, i, key]),
   );
   compiled.set(given, { analyzer, key, pattern, leafKeys });
   return compiled.get(given)!;
@@ -60,7 +60,8 @@ export class PreparedPatterns {
     const { key, pattern, leafKeys } = compile(given, this.#analyzer);
     const sources: PostingList[] = [];
     for (const [i, leaf] of pattern.leaves.entries()) {
-      const leafKey = `${end} ${leafKeys[i]}`;
+      // Only a segment in memory grows.
+      const leafKey = text.totals === undefined ? `${end} ${leafKeys[i]}` : leafKeys[i]!;
       const known = text.cache.get(leafKey) as PostingList | undefined;
       sources.push(known ?? (yield* leafPostings(leaf, text, end, meter)));
       if (known === undefined) text.cache.set(leafKey, sources[i]!);

@@ -44,11 +44,7 @@ export class StoredText implements InvertedText {
     this.#blocks = blocks;
     this.#sections = sectionsOf(attribute);
     this.slots = blocks.count;
-    const { cache } = blocks;
-    this.cache = {
-      get: (key) => cache.get(`t${attribute} ${key}`),
-      set: (key, value) => cache.set(`t${attribute} ${key}`, value),
-    };
+    this.cache = blocks.cache;
   }
 
   *select(test: TermTest, _end: number, meter: Meter): Reads<SelectedWords> {

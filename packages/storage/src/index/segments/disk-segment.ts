@@ -76,12 +76,12 @@ export class DiskSegment implements Segment, SegmentBlocks {
     numbers: readonly number[],
     decode: (bytes: Uint8Array) => T,
   ): Reads<T[]> {
-    const found = numbers.map((number) => this.cache.get(`${of} ${number}`) as T | undefined);
+    const found = numbers.map((number) => this.cache.get(number * 256 + of) as T | undefined);
     if (!found.includes(undefined)) return found as T[];
     const missing = [...new Set(numbers.filter((_, i) => found[i] === undefined))];
     const blocks = yield* this.read(of, missing);
     const decoded = new Map(missing.map((number, i) => [number, decode(blocks[i]!)]));
-    for (const [number, value] of decoded) this.cache.set(`${of} ${number}`, value);
+    for (const [number, value] of decoded) this.cache.set(number * 256 + of, value);
     return found.map((value, i) => value ?? decoded.get(numbers[i]!)!);
   }
 

@@ -9,24 +9,41 @@ const mergedMax = 16;
 /**
  * Chooses the segments to merge next: several of similar size, or else one of which a third is deleted. Returns an
  * empty list if no merge is due.
+ *
+ * @param isIdle Whether the index receives no writes. Each segment slows down searches, so more merges are then due.
  */
 export function chooseMerge(
   layers: readonly Layer<DiskSegment>[],
   limits: SegmentLimits,
+  isIdle: boolean,
 ): Layer<DiskSegment>[] {
   const tiers = new Map<number, Layer<DiskSegment>[]>();
-  for (const layer of layers.toSorted((a, b) => livingIn(a) - livingIn(b))) {
-    if (shareOf(layer, limits) > 1 / 2) continue;
+  const small = layers
+    .filter((layer) => shareOf(layer, limits) <= 1 / 2)
+    .sort((a, b) => livingIn(a) - livingIn(b));
+  for (const layer of small) {
     const growth = Math.log(livingIn(layer) / limits.memoryEntities) / Math.log(factor);
     const tier = Math.max(0, Math.round(growth));
     tiers.set(tier, [...(tiers.get(tier) ?? []), layer]);
   }
-  const due = [...tiers.values()].find(({ length }) => length >= factor);
+  const due =
+    (isIdle ? smallestGroup(small) : undefined) ??
+    [...tiers.values()].find(({ length }) => length >= factor);
   let share = 0;
   return (
     due?.slice(0, mergedMax).filter((layer) => (share += shareOf(layer, limits)) <= 1) ??
     layers.filter(({ segment, deletions }) => 3 * deletions.count >= segment.count).slice(0, 1)
   );
+}
+
+/** Returns the most segments from the start of a sorted list of which the largest is at most twice the others. */
+function smallestGroup<Of extends Layer>(sorted: readonly Of[]): readonly Of[] | undefined {
+  let [sum, end] = [0, 0];
+  for (const [i, layer] of sorted.entries()) {
+    if (livingIn(layer) <= 2 * sum) end = i + 1;
+    sum += livingIn(layer);
+  }
+  return end > 0 ? sorted.slice(0, end) : undefined;
 }
 
 export function livingIn({ segment, deletions }: Layer): number {

@@ -1,5 +1,4 @@
 import { Serial, type MemoryBudget } from '@themisdb/base';
-import { LRUCache } from 'lru-cache';
 import type { Cached, SegmentCache } from '../../contract/search-index.ts';
 
 /** The memory for the key and the bookkeeping of a cache entry. */
@@ -7,18 +6,26 @@ const entryBytes = 256;
 const writeBytesMax: number = 64 * 2 ** 20;
 const byBudget = new WeakMap<MemoryBudget, NodeResources>();
 
+interface Entry {
+  readonly byKey: Map<string | number, Entry>;
+  readonly key: string | number;
+  readonly value: Cached;
+  readonly bytes: number;
+  isUsed: boolean;
+}
+
 /** The cache and the merge queue that the search indexes of all shards with one memory budget share. */
 export class NodeResources {
   /** Merges run one at a time, because each needs `writeBytes` of memory. */
   readonly merges: Serial = new Serial();
   readonly writeBytes: number;
   readonly #budget: MemoryBudget;
-  readonly #cache = new LRUCache<string, Cached>({
-    maxSize: Number.MAX_SAFE_INTEGER,
-    sizeCalculation: (value, key) => Math.ceil(value.byteLength) + key.length + entryBytes,
-  });
+  /** All entries, oldest first. They are evicted by the clock algorithm, so a hit only sets a flag. */
+  readonly #entries = new Set<Entry>();
+  /** It never reaches the end, because it removes each entry that it passes. */
+  #hand: Iterator<Entry, undefined> | undefined;
+  #cachedBytes = 0;
   #cacheBytesMax = 0;
-  #segments = 0;
 
   private constructor(budget: MemoryBudget) {
     this.#budget = budget;
@@ -31,16 +38,25 @@ export class NodeResources {
   }
 
   get cachedBytes(): number {
-    return this.#cache.calculatedSize;
+    return this.#cachedBytes;
   }
 
   /** Returns the part of the cache for a new segment. Its entries age out after the segment is deleted. */
   newCache(): SegmentCache {
-    const prefix = `${this.#segments++} `;
+    const byKey: Entry['byKey'] = new Map();
     return {
-      get: (key) => this.#cache.get(prefix + key),
+      get(key) {
+        const entry = byKey.get(key);
+        if (entry !== undefined) entry.isUsed = true;
+        return entry?.value;
+      },
       set: (key, value) => {
-        this.#cache.set(prefix + key, value);
+        const bytes = value.byteLength + String(key).length + entryBytes;
+        if (byKey.has(key) || bytes > this.#cacheBytesMax) return;
+        const entry = { byKey, key, value, bytes, isUsed: false };
+        byKey.set(key, entry);
+        this.#entries.add(entry);
+        this.#cachedBytes += bytes;
         this.#evict();
       },
     };
@@ -54,6 +70,15 @@ export class NodeResources {
   }
 
   #evict(): void {
-    while (this.#cache.calculatedSize > this.#cacheBytesMax) this.#cache.pop();
+    while (this.#cachedBytes > this.#cacheBytesMax) {
+      const entry = (this.#hand ??= this.#entries.values()).next().value!;
+      this.#entries.delete(entry);
+      if (entry.isUsed) this.#entries.add(entry);
+      else {
+        entry.byKey.delete(entry.key);
+        this.#cachedBytes -= entry.bytes;
+      }
+      entry.isUsed = false;
+    }
   }
 }

@@ -65,12 +65,17 @@ export interface PinnedLayout {
 }
 
 const waitingMaxDefault = 1000;
-/** A build does not depend on the journal, so its segments can be larger than those that writes fill. */
+/**
+ * A build does not depend on the journal, so its segments can be larger than those that writes fill. They may take only
+ * twice the memory, however.
+ */
 const buildFactor = 4;
 /** A smaller segment is not sealed for its memory use, because even an empty segment takes some memory. */
 const sealedWritesMin = 256;
 const readBatchEntries = 256;
-const tidyMs = 5000;
+/** An index without writes for this long is idle. It then also seals segments with `idleFill` of the usual size. */
+const tidyMs = 2000;
+const idleFill = 1 / 8;
 const retryMsMin = 500;
 const retryMsMax = 60_000;
 const progressEveryMs = 5000;
@@ -97,6 +102,7 @@ export class SegmentedIndex {
   /** Whether a deleted range occupies disk space that only a sealing frees. */
   #hasCleared = false;
   #isSealDue = false;
+  #isIdle = false;
   readonly #commits = new Serial();
   readonly #stopping = new AbortController();
   #sealing: Promise<void> | undefined;
@@ -105,7 +111,6 @@ export class SegmentedIndex {
   #mergeInFlight: Promise<void> | undefined;
   #working: Promise<void> | undefined;
   #background: Promise<unknown> = Promise.resolve();
-  #mergedEntities = 0;
   /** The error that the last attempt to load or to seal has met. */
   #failure: unknown;
   #waiters: (() => void)[] = [];
@@ -136,12 +141,12 @@ export class SegmentedIndex {
 
   /** The number of entities for which background work remains. */
   get waiting(): number {
-    const { memory } = this.#layout;
-    const isSealing = this.#sealing !== undefined;
+    const { disk, memory } = this.#layout;
+    const isSealing = this.#sealing !== undefined || this.#isSealDueWhenIdle;
     const inMemory = sumOf(memory, ({ count, index }) =>
       isSealing ? count : (index.waiting ?? 0),
     );
-    return inMemory + this.#mergedEntities;
+    return inMemory + sumOf(chooseMerge(disk, this.#deps.limits, true), livingIn);
   }
 
   /** The memory in use, without the node's cache. */
@@ -165,8 +170,10 @@ export class SegmentedIndex {
 
   /** Applies the writes of the batch that ends at log index `at`. */
   note(writes: readonly RecordWrite[], at: number): void {
+    if (this.store.isStopped) return;
     const active = this.#active;
     this.#writtenAt = at;
+    this.#isIdle = false;
     for (const write of writes) {
       if ('key' in write) active.write(write, at);
       else active.clear(write, at);
@@ -204,6 +211,7 @@ export class SegmentedIndex {
    * @throws WRITE_CONFLICT if no layout is old enough.
    */
   pin(at: number): PinnedLayout {
+    this.store.mustBeCurrent();
     const layout =
       this.#layout.from <= at
         ? this.#layout
@@ -242,7 +250,7 @@ export class SegmentedIndex {
     this.#older = [];
   }
 
-  /** Ends all work. Searches fail with `reason` when they next read from disk. */
+  /** Ends all work. New searches fail with `reason`, and running ones when they next read from disk. */
   stop(reason?: Error): void {
     this.store.stop(reason);
     this.#stopping.abort();
@@ -265,7 +273,14 @@ export class SegmentedIndex {
   }
 
   get #mustSeal(): boolean {
-    return this.#isSealDue || this.#fillOf(this.#layout.memory) >= 1;
+    if (this.#isSealDue || (this.#isIdle && this.#isSealDueWhenIdle)) return true;
+    return this.#fillOf(this.#layout.memory) >= 1;
+  }
+
+  get #isSealDueWhenIdle(): boolean {
+    const { disk, memory } = this.#layout;
+    const writes = sumOf(memory, (each) => each.writes);
+    return disk.length > 0 && writes >= idleFill * this.#deps.limits.memoryEntities;
   }
 
   /** Returns the size of some segments, relative to the size at which they are sealed. */
@@ -276,7 +291,7 @@ export class SegmentedIndex {
     return Math.max(
       writes / limits.memoryEntities / factor,
       sumOf(segments, ({ recordBytes }) => recordBytes) / limits.recordBytes / factor,
-      bytes / Math.min(limits.memoryBytes * factor, this.#deps.memoryBytes()),
+      bytes / Math.min(limits.memoryBytes * factor, this.#deps.memoryBytes() * Math.min(factor, 2)),
     );
   }
 
@@ -322,11 +337,11 @@ export class SegmentedIndex {
         return await work();
       } catch (error) {
         if (this.store.isStopped) return;
-        const isFull = hasCode(error, 'DISK_FULL');
+        const mayPass = hasCode(error, 'DISK_FULL', 'DISK_IO');
         const fields = { collection: collection.name, index: index.name, error: String(error) };
         if (!hasCode(error, 'STORE_FAILED'))
-          env.log.write(isFull ? 'warn' : 'error', message, fields);
-        if (!isFull) return this.stop(error as Error);
+          env.log.write(mayPass ? 'warn' : 'error', message, fields);
+        if (!mayPass) return this.stop(error as Error);
         await env.timers.sleep(delayMs, this.#stopping.signal).catch(() => undefined);
         if (this.store.isStopped) return;
       }
@@ -454,11 +469,14 @@ export class SegmentedIndex {
     return disk;
   }
 
+  get #mergesEagerly(): boolean {
+    return this.#isIdle && this.#sealing === undefined;
+  }
+
   #startMerging(): void {
     if (this.#merging !== undefined || this.store.isStopped) return;
     const { limits, node } = this.#deps;
-    this.#mergedEntities = sumOf(chooseMerge(this.#layout.disk, limits), livingIn);
-    if (this.#mergedEntities === 0) return;
+    if (chooseMerge(this.#layout.disk, limits, this.#mergesEagerly).length === 0) return;
     this.#merging = this.#retrying('the segments of an index could not be merged', () =>
       node.merges.run(() => (this.#mergeInFlight = this.#merge())),
     ).then(() => {
@@ -471,7 +489,7 @@ export class SegmentedIndex {
     const { env, limits } = this.#deps;
     this.store.mustBeCurrent();
     const pin = { layout: { ...this.#layout, memory: [] }, at: Infinity };
-    const chosen = chooseMerge(pin.layout.disk, limits);
+    const chosen = chooseMerge(pin.layout.disk, limits, this.#mergesEagerly);
     if (chosen.length === 0) return;
     this.#pins.add(pin);
     try {
@@ -529,11 +547,15 @@ export class SegmentedIndex {
     const layouts = [this.#layout, ...[...this.#older, ...this.#pins].map(({ layout }) => layout)];
     this.store.retain(new Set(layouts.flatMap(({ disk }) => disk.map(({ segment }) => segment))));
     this.#hasCleared &&= this.#layout.disk.length > 0 || this.#sealing !== undefined;
-    if (this.#older.length === 0 && !this.#hasCleared) return;
+    const mayBecomeIdle = !this.#isIdle && this.#layout.disk.length > 0;
+    if (this.#older.length === 0 && !this.#hasCleared && !mayBecomeIdle) return;
+    const writtenAt = this.#writtenAt;
     this.#timer ??= env.timers.after(tidyMs, () => {
       this.#timer = undefined;
       this.#isSealDue ||= this.#hasCleared && this.#layout.disk.length > 0;
+      this.#isIdle = this.#writtenAt === writtenAt;
       this.follow();
+      this.#startMerging();
     });
   }
 }

@@ -11,8 +11,6 @@ const targetAt = 0;
 const rowsAt = targetBytes;
 const productsAt: number = rowsAt + rowsMax * 4;
 const loadedAt: number = blockBytes;
-/** Copying one row separately costs as much as copying this many bytes at once. */
-const separateRowBytes = 1024;
 
 type Compare = (
   target: number,
@@ -78,17 +76,11 @@ export class Arena {
     return targetAt;
   }
 
-  /** Copies some rows of a list (by default all) into the scratch space, and sets `rows` to their addresses. */
-  loadRows(codes: Int8Array, rowBytes: number, chosen: ArrayLike<number> | undefined): void {
-    const count = chosen?.length ?? codes.length / rowBytes;
-    const isSparse = chosen !== undefined && count * (rowBytes + separateRowBytes) < codes.length;
+  /** Copies at most one block of rows into the scratch space, and sets `rows` to their addresses. */
+  loadRows(codes: Int8Array, rowBytes: number): void {
     const { bytes, rows } = this;
-    if (!isSparse) bytes.set(codes, loadedAt);
-    for (let i = 0; i < count; i++) {
-      const at = (chosen === undefined ? i : chosen[i]!) * rowBytes;
-      rows[i] = loadedAt + at;
-      if (isSparse) bytes.set(codes.subarray(at, at + rowBytes), loadedAt + at);
-    }
+    bytes.set(codes, loadedAt);
+    for (let i = 0; i * rowBytes < codes.length; i++) rows[i] = loadedAt + i * rowBytes;
   }
 
   /**

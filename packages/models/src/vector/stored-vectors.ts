@@ -14,12 +14,25 @@ import { ListDirectory, noPlace, rowBits, section } from './list-directory.ts';
 import { metricOf, type Metric } from './metric.ts';
 import { likelyScore, quantize, rowBytesOf, ScoreBounds, type Quantized } from './quantization.ts';
 import { Ranking } from './ranking.ts';
-import { VectorList, type VectorContents, type VectorSource } from './vector-list.ts';
+import {
+  listLengthMax,
+  VectorList,
+  type VectorContents,
+  type VectorSource,
+} from './vector-list.ts';
 import { vectorSearchOf, type VectorSearch } from './vector-search.ts';
 
 /** The lists that are read together have about this size, which is compared in less than 2 ms. */
 const readBytes = 2 * 2 ** 20;
+/** Shared scratch space, which must be filled and read without yielding. */
 const scores = new Float64Array(rowsMax);
+let gathered: VectorList | undefined;
+
+/** The rows of list n are those from `starts[n]` to `starts[n + 1]`. */
+interface RowsByList {
+  readonly starts: Int32Array;
+  readonly rows: Int32Array;
+}
 
 /** A vector segment on disk: an inverted file, which `write-vectors.ts` describes. */
 export class StoredVectors implements SegmentIndex, VectorSource {
@@ -65,31 +78,32 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     const directory = yield* this.#directory();
     const { lengths } = directory;
     const target = quantize(search.target, directory.origin, this.#metric.name === 'cosine');
-    const rowsOf = visible.few && (yield* this.#rowsByList(visible.few, lengths.length));
+    const filtered = visible.few && (yield* this.#rowsByList(visible.few, lengths.length));
     const nextList = directory.listsNear(target, this.#metric);
     const ranking = new Ranking();
     let [budget, size] = [directory.vectorsFor(search.recall, search.wanted), search.firstHits];
     for (let compared = 0, list = nextList(); list !== undefined || ranking.left > 0;) {
       while (list !== undefined && compared < budget) {
         const numbers: number[] = [];
-        for (
-          let bytes = 0, ahead = compared;
-          list !== undefined && ahead < budget && bytes < readBytes;
-        ) {
-          const rows = rowsOf?.(list).length ?? lengths[list]!;
-          if (rows > 0) bytes += lengths[list]! * this.#rowBytes;
-          if (rows > 0) numbers.push(list);
+        let [bytes, ahead] = [0, compared];
+        for (; list !== undefined && ahead < budget && bytes < readBytes; list = nextList()) {
+          const rows = filtered
+            ? filtered.starts[list + 1]! - filtered.starts[list]!
+            : lengths[list]!;
+          if (rows === 0) continue;
+          numbers.push(list);
+          bytes += lengths[list]! * this.#rowBytes;
           ahead += rows;
-          list = nextList();
         }
-        const decode = (bytes: Uint8Array): VectorList => new VectorList(bytes, this.#rowBytes);
-        for (const [i, each] of (yield* this.#blocks.cached(
-          section.lists,
-          numbers,
-          decode,
-        )).entries())
-          compared += this.#rank(each, rowsOf?.(numbers[i]!), { target, visible, ranking });
-        if (list !== undefined && compared < budget) yield;
+        const decode = (block: Uint8Array): VectorList => new VectorList(block, this.#rowBytes);
+        const lists = yield* this.#blocks.cached(section.lists, numbers, decode);
+        const before = ranking.left;
+        if (filtered === undefined)
+          for (const each of lists) this.#rank(each, each.length, target, ranking, visible);
+        else this.#rankRows(lists, numbers, filtered, target, ranking);
+        compared += ranking.left - before;
+        const isSparse = filtered !== undefined && ranking.left - before < rowsMax;
+        if (list !== undefined && compared < budget && !isSparse) yield;
       }
       yield ranking
         .take(size)
@@ -98,32 +112,51 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     }
   }
 
-  /** Adds the visible vectors of a list to the ranking, or only those in `rows`, and returns their number. */
+  /** Adds the first `count` vectors of a list to the ranking, unless they are missing from `visible`. */
   #rank(
     list: VectorList,
-    rows: Int32Array | undefined,
-    { target, visible, ranking }: { target: Quantized; visible: SlotSet; ranking: Ranking },
-  ): number {
+    count: number,
+    target: Quantized,
+    ranking: Ranking,
+    visible?: SlotSet,
+  ): void {
     const { slots, steps, squares } = list;
-    const isChecked = rows === undefined && !visible.isWhole;
-    const before = ranking.left;
-    list.load(rows);
-    list.compare(target, !this.#metric.isSimilarity, scores, rows);
-    for (let i = 0, count = rows?.length ?? list.length; i < count; i++) {
-      const row = rows === undefined ? i : rows[i]!;
-      if (isChecked && !visible.has(slots[row]!)) continue;
-      const bound = this.#bounds.upper(target, steps[row]!, squares[row]!, scores[i]!);
-      ranking.add(slots[row]!, bound, likelyScore(scores[i]!, bound));
+    const checked = visible?.isWhole === false ? visible : undefined;
+    list.load(count);
+    list.compare(target, !this.#metric.isSimilarity, scores, count);
+    for (let row = 0; row < count; row++) {
+      if (checked?.has(slots[row]!) === false) continue;
+      const bound = this.#bounds.upper(target, steps[row]!, squares[row]!, scores[row]!);
+      ranking.add(slots[row]!, bound, likelyScore(scores[row]!, bound));
     }
-    return ranking.left - before;
+  }
+
+  /** Ranks the rows that a filter keeps. A list may have only one, so they are gathered for the kernel. */
+  #rankRows(
+    lists: readonly VectorList[],
+    numbers: readonly number[],
+    { starts, rows }: RowsByList,
+    target: Quantized,
+    ranking: Ranking,
+  ): void {
+    if (gathered?.rowBytes !== this.#rowBytes)
+      gathered = VectorList.withLength(listLengthMax(this.#rowBytes), this.#rowBytes);
+    let count = 0;
+    for (const [i, list] of lists.entries())
+      for (let at = starts[numbers[i]!]!; at < starts[numbers[i]! + 1]!; at++) {
+        gathered.copy(count++, list, rows[at]!);
+        if (count < gathered.length) continue;
+        this.#rank(gathered, count, target, ranking);
+        count = 0;
+      }
+    this.#rank(gathered, count, target, ranking);
   }
 
   /** Groups the rows of some slots by list, with a counting sort. */
-  *#rowsByList(slots: Int32Array, lists: number): Reads<(list: number) => Int32Array> {
+  *#rowsByList(slots: Int32Array, lists: number): Reads<RowsByList> {
     const decode = ({ buffer }: Uint8Array): Int32Array => new Int32Array(buffer);
     const places = (yield* this.#blocks.cached(section.head, [1], decode))[0]!;
-    const { starts, rows } = groupRows(slots, places, lists);
-    return (list) => rows.subarray(starts[list], starts[list + 1]);
+    return groupRows(slots, places, lists);
   }
 
   *#directory(): Reads<ListDirectory> {
@@ -133,11 +166,7 @@ export class StoredVectors implements SegmentIndex, VectorSource {
   }
 }
 
-function groupRows(
-  slots: Int32Array,
-  places: Int32Array,
-  lists: number,
-): { readonly starts: Int32Array; readonly rows: Int32Array } {
+function groupRows(slots: Int32Array, places: Int32Array, lists: number): RowsByList {
   const starts = new Int32Array(lists + 2);
   for (let i = 0; i < slots.length; i++)
     if (places[slots[i]!] !== noPlace) starts[(places[slots[i]!]! >> rowBits) + 2]!++;

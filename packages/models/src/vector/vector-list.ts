@@ -57,9 +57,21 @@ export class VectorList {
     this.slots[row] = slot;
   }
 
-  /** Copies the vectors into the kernel's scratch space, for `compare`. Do not yield between the two. */
-  load(rows?: ArrayLike<number>): void {
-    sharedArena().loadRows(this.codes, this.rowBytes, rows);
+  /** Sets a row to a row of another list. */
+  copy(row: number, from: VectorList, its: number): void {
+    const { rowBytes } = this;
+    this.codes.set(from.codes.subarray(its * rowBytes, (its + 1) * rowBytes), row * rowBytes);
+    this.scales[row] = from.scales[its]!;
+    this.squares[row] = from.squares[its]!;
+    this.steps[row] = from.steps[its]!;
+    this.slots[row] = from.slots[its]!;
+  }
+
+  /** Copies the first vectors into the kernel's scratch space, for `compare`. Do not yield between the two. */
+  load(count: number = this.length): void {
+    const codes =
+      count === this.length ? this.codes : this.codes.subarray(0, count * this.rowBytes);
+    sharedArena().loadRows(codes, this.rowBytes);
   }
 
   /**
@@ -70,18 +82,16 @@ export class VectorList {
     target: Quantized,
     isDistance: boolean,
     scores: Float64Array,
-    rows?: ArrayLike<number>,
+    count: number = this.length,
   ): void {
     const arena = sharedArena();
-    const count = rows?.length ?? this.length;
     arena.compare(arena.setTarget(target.numbers), this.rowBytes, count);
     const { products } = arena;
     const { scales, squares } = this;
     const { scale, square } = target;
-    for (let i = 0; i < count; i++) {
-      const row = rows === undefined ? i : rows[i]!;
-      const product = products[i]! * scales[row]! * scale;
-      scores[i] = isDistance ? 2 * product - squares[row]! - square : product;
+    for (let row = 0; row < count; row++) {
+      const product = products[row]! * scales[row]! * scale;
+      scores[row] = isDistance ? 2 * product - squares[row]! - square : product;
     }
   }
 }

@@ -75,6 +75,17 @@ async function load(name, result) {
   }
 }
 
+/** A build continues after its request has timed out, and the same request waits for it again. */
+async function build(name, spec) {
+  for (;;) {
+    try {
+      return await server.client.collection(name).createIndex(spec, { timeoutMs });
+    } catch (error) {
+      if (error.code !== 'UNKNOWN_OUTCOME') throw error;
+    }
+  }
+}
+
 async function expectRows(text, expected) {
   const [found] = await query(text);
   if (found !== expected) throw new Error(`${text} returned ${found} instead of ${expected}`);
@@ -112,14 +123,8 @@ const stages = {
       'FOR d IN documents COLLECT e = d.email AGGREGATE a = SUM(d.amount) FILTER a >= 0 COLLECT WITH COUNT INTO n RETURN n',
       rows.documents,
     ),
-  'text-index': () =>
-    server.client
-      .collection('texts')
-      .createIndex({ type: 'text', fields: ['text'] }, { timeoutMs }),
-  'vector-index': () =>
-    server.client
-      .collection('vectors')
-      .createIndex({ type: 'vector', fields: ['v'], params: { dimension } }, { timeoutMs }),
+  'text-index': () => build('texts', { type: 'text', fields: ['text'] }),
+  'vector-index': () => build('vectors', { type: 'vector', fields: ['v'], params: { dimension } }),
   async search(result) {
     // Wait until the merges that follow the builds have ended.
     for (const name of ['texts', 'vectors'])
@@ -184,6 +189,7 @@ try {
     const sampler = setInterval(() => {
       result.seconds += 2;
       sampleMemory(name);
+      save();
     }, 2000);
     await stages[name](result).finally(() => clearInterval(sampler));
     if (pid === server.pid) result.cpuSeconds = familyCpuSeconds(pid) - cpuBefore;

@@ -43,7 +43,7 @@ export async function startThemis(
 }
 
 async function untilReady(url: string, child: ChildProcess): Promise<void> {
-  for (let i = 0; i < 300; i++) {
+  for (let i = 0; i < 1200; i++) {
     if (child.exitCode !== null) throw new Error(`the server ended with code ${child.exitCode}`);
     try {
       if ((await fetch(`${url}/readyz`)).ok) return;
@@ -52,7 +52,7 @@ async function untilReady(url: string, child: ChildProcess): Promise<void> {
     }
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
-  throw new Error('the server was not ready within 30 s');
+  throw new Error('the server was not ready within two minutes');
 }
 
 export async function freePort(): Promise<number> {

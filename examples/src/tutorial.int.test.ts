@@ -1,14 +1,15 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { exec, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 
 // Runs each page of docs/tutorial from top to bottom against its own server: `sh` blocks through bash and
-// curl, and `aql` blocks through the client. A `json` block is the expected result of the preceding
+// curl, `sql` blocks through psql, and `aql` blocks through the client. A `json` or `txt` block is the expected result of the preceding
 // block and must match, except for values that vary between runs. `text` blocks (plans) are regenerated
 // but not compared. UPDATE_DOCS=1 rewrites the expected results.
 
@@ -18,10 +19,13 @@ const pages = [
   'searching-texts.md',
   'nearest-vectors.md',
   'measuring-weather.md',
+  'sql.md',
 ];
 let folder: string;
 const hasCurl = spawnSync('bash', ['-c', 'curl --version']).status === 0;
 if (!hasCurl) console.log('tutorial.int.test.ts: skipped, bash or curl is not installed');
+
+const hasPsql = spawnSync('psql', ['--version']).status === 0;
 
 let server: RunningServer;
 let client: ThemisClient;
@@ -65,6 +69,13 @@ async function runShell(text: string): Promise<string> {
   return out.trim();
 }
 
+async function runSql(text: string): Promise<string> {
+  const psql = `psql -X postgres://${new URL(server.url).host} 2>&1`;
+  const running = promisify(exec)(psql);
+  running.child.stdin!.end(text);
+  return (await running).stdout.replace(/ +$/gm, '').trimEnd();
+}
+
 async function runAql(text: string): Promise<string> {
   if (text.startsWith('.explain ')) {
     const plan = (await client.explain(text.slice('.explain '.length))) as { planText: string };
@@ -85,7 +96,8 @@ function masked(text: string): string {
     .replaceAll(/"expires":"[^"]*"/g, '"expires":"LATER"');
 }
 
-test.skipIf(!hasCurl).each(pages)('%s does what it says', async (name) => {
+test.skipIf(!hasCurl).for(pages)('%s does what it says', async (name, { skip }) => {
+  skip(name === 'sql.md' && !hasPsql, 'psql is not installed');
   const page = new URL(`../../docs/tutorial/${name}`, import.meta.url);
   const source = readFileSync(page, 'utf8');
   const parts = source.split(/^```(\w*)\n([^]*?)^```\n/m);
@@ -100,9 +112,10 @@ test.skipIf(!hasCurl).each(pages)('%s does what it says', async (name) => {
     }
     if (language === 'sh' && !/^(npm|npx) /.test(text)) result = await runShell(text);
     else if (language === 'aql') result = await runAql(text);
-    else if (language === 'json' || language === 'text') {
-      if (process.env['UPDATE_DOCS'] !== '1' && language === 'json') {
-        expect(masked(text)).toBe(masked(result));
+    else if (language === 'sql') result = await runSql(text);
+    else if (['json', 'txt', 'text'].includes(language)) {
+      if (process.env['UPDATE_DOCS'] !== '1' && language !== 'text') {
+        expect(masked(text)).toBe(masked(result.trim()));
         compared++;
       }
       parts[i + 1] = `${result}\n`;

@@ -297,3 +297,14 @@ test('a table that the user may not see is in no system table, and no statement 
       expect(['42P01', '42501'], text).toContain((await sql.outcome(text)).sqlstate);
   });
 });
+
+test('a statement whose WITH queries expand exponentially is refused', () =>
+  withSql(1, async (sql) => {
+    const levels = Array.from(
+      { length: 30 },
+      (_, n) => `c${n + 1} AS (SELECT a.x FROM c${n} a, c${n} b)`,
+    );
+    expect(
+      (await sql.outcome(`WITH c0 AS (SELECT 1 x), ${levels.join()} TABLE c30`)).sqlstate,
+    ).toBe('54001');
+  }));

@@ -47,6 +47,7 @@ const targetsMax = 1664;
 
 /** Binds a query. `outer` is the scope of the enclosing query, or an empty one. */
 export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect {
+  context.countQuery();
   if (select.intoClause !== undefined)
     throw sqlError('42601', 'SELECT ... INTO is not allowed here');
   if (select.lockingClause !== undefined)

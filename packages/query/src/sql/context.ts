@@ -115,6 +115,7 @@ export class BindContext {
   /** Set for an expression that is stored in the catalog, and evaluated outside any query. */
   isRowExpression = false;
   #nextId = 1;
+  #queries = 0;
 
   constructor(
     schema: SqlSchema,
@@ -130,6 +131,11 @@ export class BindContext {
 
   id(): number {
     return this.#nextId++;
+  }
+
+  /** Counts a query. Views and WITH queries are bound again for each reference, which can take exponential time. */
+  countQuery(): void {
+    if (++this.#queries > nodesMax) throw tooComplex();
   }
 
   /** Returns a new variable. `hint` makes it recognizable in EXPLAIN. */

@@ -18,3 +18,31 @@ INSERT INTO authors (name) VALUES ('Austen');
 SELECT id, price * 2 AS twice FROM books \gdesc
 \set FETCH_COUNT 1
 SELECT title FROM books ORDER BY 1;
+\unset FETCH_COUNT
+CREATE TABLE copied (id int PRIMARY KEY, note varchar(12), tags text[], twice int GENERATED ALWAYS AS (id * 2) STORED);
+COPY copied FROM STDIN;
+1	a\tb\\	{x,"y z"}
+2	\N	\N
+3	\303\251\x41\
+z	{}
+\.
+COPY copied (note, id) FROM STDIN (FORMAT csv, HEADER);
+note,id
+"",4
+,5
+"a ""b"",
+c"d,6
+\.
+COPY copied (id) FROM STDIN;
+7
+seven
+\.
+\set VERBOSITY terse
+COPY copied (id, note) FROM STDIN;
+8
+\.
+COPY (SELECT * FROM copied ORDER BY id) TO STDOUT;
+COPY (SELECT note, tags FROM copied ORDER BY id) TO STDOUT (FORMAT csv, HEADER, DELIMITER ';');
+\copy copied (id) FROM PROGRAM 'seq 100 2600; echo 1'
+\copy copied (id) FROM PROGRAM 'seq 100 2600'
+\copy copied (id, note) TO PROGRAM 'sort -n | cksum'

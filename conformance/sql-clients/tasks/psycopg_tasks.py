@@ -47,3 +47,9 @@ with psycopg.connect(sys.argv[1]) as connection:
     with connection.pipeline():
         results = [connection.execute("UPDATE authors SET born = %s WHERE id = %s RETURNING name", ["1900-01-01", n]) for n in (1, 2)]
     print([result.fetchall() for result in results])
+
+    with cursor.copy("COPY authors (name, born) FROM STDIN") as copy:
+        for n in range(3):
+            copy.write_row((f"line\n{n}", None))
+    with cursor.copy("COPY (SELECT name, born FROM authors ORDER BY name) TO STDOUT") as copy:
+        print(list(copy.rows()))

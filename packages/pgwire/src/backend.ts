@@ -17,6 +17,7 @@ const emptyMessages = {
   NoData: 'n',
   EmptyQueryResponse: 'I',
   PortalSuspended: 's',
+  CopyDone: 'c',
 };
 const authenticationCodes = { ok: 0, password: 3, sasl: 10, saslContinue: 11, saslFinal: 12 };
 const errorFields = {
@@ -25,6 +26,7 @@ const errorFields = {
   detail: 'D',
   hint: 'H',
   position: 'P',
+  context: 'W',
   schema: 's',
   table: 't',
   column: 'c',
@@ -142,6 +144,21 @@ export class MessageWriter {
       else this.#text(columns[i]!.type.output(value, context));
       out.view.setInt32(start - 4, out.length - start);
     }
+    this.#end();
+  }
+
+  /** Starts a COPY in the text or CSV format. */
+  copyResponse(direction: 'in' | 'out', columns: number): void {
+    this.#begin(direction === 'in' ? 'G' : 'H');
+    this.#out.u8(0);
+    this.#int16(columns);
+    for (let i = 0; i < columns; i++) this.#int16(0);
+    this.#end();
+  }
+
+  copyData(line: string): void {
+    this.#begin('d');
+    this.#text(line);
     this.#end();
   }
 

@@ -213,6 +213,8 @@ export interface SqlErrorFacts {
   readonly location?: number | undefined;
   readonly detail?: string | undefined;
   readonly hint?: string | undefined;
+  /** The place of the error in the input of COPY. */
+  readonly context?: string | undefined;
   readonly schema?: string | undefined;
   readonly table?: string | undefined;
   readonly column?: string | undefined;

@@ -24,7 +24,15 @@ const codes: Readonly<Record<string, ErrorCode>> = {
   XX: 'INTERNAL',
 };
 
-const textFields = ['detail', 'hint', 'schema', 'table', 'column', 'constraint'] as const;
+const textFields = [
+  'detail',
+  'hint',
+  'context',
+  'schema',
+  'table',
+  'column',
+  'constraint',
+] as const;
 
 /** Creates an error with a SQLSTATE, which is in `details.sqlstate` beside the other facts. */
 export function sqlError(sqlstate: string, message: string, facts?: SqlErrorFacts): ThemisError {

@@ -12,20 +12,20 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
+import { copy, type CopyTarget } from './copy.ts';
 import {
   fixedRows,
   Portal,
   type RowSource,
   type SessionStatement,
   type SqlColumns,
-  type SqlRow,
 } from './portal.ts';
 import { unknownSetting, type SqlSettings } from './settings.ts';
 import type { PreparedStatement, SqlScope } from './statement.ts';
 import type { TransactionBlock } from './transaction-block.ts';
 
 /** What the commands need of their session. */
-export interface CommandTarget extends Pick<SqlScope, 'context' | 'notice'> {
+export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice'> {
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   /** Whether the running statement shares an implicit transaction with others. */
@@ -33,11 +33,6 @@ export interface CommandTarget extends Pick<SqlScope, 'context' | 'notice'> {
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   commit(): Awaitable<void>;
   rollback(): void;
-  prepareParsed(
-    source: string,
-    parsed: ParsedStatement,
-    declared: readonly (SqlType | undefined)[],
-  ): Promise<SessionStatement>;
   addStatement(name: string, statement: SessionStatement): void;
   statementNamed(name: string): SessionStatement;
   /** Without a name, closes all. */
@@ -46,9 +41,6 @@ export interface CommandTarget extends Pick<SqlScope, 'context' | 'notice'> {
   portalNamed(name: string, noun?: string): Portal;
   /** Without a name, closes all that are not running. */
   closePortal(name?: string): void;
-  /** Starts a portal on behalf of the running one. */
-  start(portal: Portal): Promise<void>;
-  fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined>;
 }
 
 type Run = (params: readonly Value[], signal: Abortable) => Awaitable<string | RowSource>;
@@ -387,6 +379,8 @@ export function prepareCommand(
   // Connection pools send UNLISTEN, although nothing can listen.
   if ('UnlistenStmt' in tree) return command(() => 'UNLISTEN');
   if ('ExecuteStmt' in tree) return execute(target, source, parsed, tree.ExecuteStmt);
+  if ('CopyStmt' in tree)
+    return command((_, signal) => copy(target, source, parsed, tree.CopyStmt, signal));
   if ('FetchStmt' in tree) return fetch(target, tree.FetchStmt);
   if ('DeclareCursorStmt' in tree)
     return declareCursor(

@@ -34,6 +34,7 @@ import { tryConsistencyLevel } from '../access/consistency-level.ts';
 import { holderOf, type Owner, type Principal } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
+import type { CopyChannel } from './copy.ts';
 import { withLiteralParameters } from './literal-parameters.ts';
 import {
   Portal,
@@ -127,6 +128,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   readonly context: SqlContext;
+  copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
   readonly #statements = new Map<string, SessionStatement>();

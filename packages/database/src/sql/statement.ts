@@ -369,7 +369,7 @@ const refusals: readonly (readonly [RegExp, string, string])[] = [
   ],
   [/Listen|Unlisten|Notify/, 'LISTEN or NOTIFY', 'Follow the change feed.'],
   [/^MergeStmt/, 'MERGE', 'Use INSERT … ON CONFLICT.'],
-  [/^CopyStmt/, 'COPY', 'Use INSERT with many rows, or themisdb import and themisdb export.'],
+  [/^CopyStmt/, 'COPY outside a PostgreSQL connection', 'Use themisdb import or themisdb export.'],
   [
     /^LockStmt/,
     'LOCK',

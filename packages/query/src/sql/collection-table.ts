@@ -186,10 +186,12 @@ function metricsOf({ indexes }: CollectionInfo, field: string): string[] {
 
 export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;
 
+type Names = Pick<SqlSchema, 'catalog' | 'namespace'>;
+
 /** Finds the collection of a table, view or sequence. */
 export function findRelation(
   { catalogname, schemaname = 'public', relname }: RelationName,
-  { catalog, namespace }: SqlSchema,
+  { catalog, namespace }: Names,
 ): CollectionInfo | undefined {
   if (catalogname !== undefined && catalogname !== namespace)
     throw sqlError(
@@ -202,7 +204,7 @@ export function findRelation(
 }
 
 /** @throws 42P01 */
-export function mustRelation(name: RelationName, schema: SqlSchema): CollectionInfo {
+export function mustRelation(name: RelationName, schema: Names): CollectionInfo {
   const found = findRelation(name, schema);
   if (found !== undefined) return found;
   const { schemaname, relname, location } = name;

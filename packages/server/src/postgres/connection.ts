@@ -79,6 +79,10 @@ export class Connection {
       rows: this.#sendRows,
       complete: (tag) => (tag === '' ? out.empty('EmptyQueryResponse') : out.commandComplete(tag)),
     };
+    session.copyChannel = {
+      receive: (columns) => this.#receiveCopy(columns),
+      send: (columns, lines) => this.#sendCopy(columns, lines),
+    };
     wire.onGone = () => session.cancel(sqlError('57014', 'the client has closed the connection'));
   }
 
@@ -91,7 +95,8 @@ export class Connection {
       if (frame === undefined || frame.type === 'X') return;
       if (!knownTypes.includes(frame.type))
         throw protocolViolation(`invalid frontend message type ${frame.type.charCodeAt(0)}`);
-      if (this.#isSkipping && frame.type !== 'S') continue;
+      // After an error in a COPY, the client may still send the rest of its data.
+      if ('dcf'.includes(frame.type) || (this.#isSkipping && frame.type !== 'S')) continue;
       this.#batchStartMs ??= this.#services.env.clock.monotonicMs();
       const endsBatch = frame.type === 'Q' || frame.type === 'S' || frame.type === 'F';
       let hasFailed = false;
@@ -132,7 +137,7 @@ export class Connection {
       case 'F':
         throw unsupported('the function call message', 'Call the function in a SELECT.');
       default:
-        // Flush needs no work, and PostgreSQL ignores the messages of COPY outside a COPY.
+        // Flush needs no work.
         return undefined;
     }
   }
@@ -248,6 +253,37 @@ export class Connection {
       if (pause !== undefined) return pause.then(() => this.#sendFrom(i + 1, rows, portal));
     }
     return undefined;
+  }
+
+  async *#receiveCopy(columns: number): AsyncGenerator<Uint8Array, void> {
+    const wire = this.#wire;
+    wire.out.copyResponse('in', columns);
+    await wire.flush();
+    for (let frame = await wire.read(); frame?.type !== 'c'; frame = await wire.read()) {
+      if (frame === undefined) throw sqlError('57014', 'the client has closed the connection');
+      if (frame.type === 'f')
+        throw sqlError('57014', `COPY from stdin failed: ${decodeString(frame.body)}`);
+      if (!'dHS'.includes(frame.type))
+        throw protocolViolation(
+          `unexpected message type ${frame.type.charCodeAt(0)} during COPY from stdin`,
+        );
+      for (let start = 0; frame.type === 'd' && start < frame.body.length; start += flushBytes) {
+        yield frame.body.subarray(start, start + flushBytes);
+        await this.#yieldIfDue();
+      }
+    }
+  }
+
+  async #sendCopy(columns: number, batches: AsyncIterable<readonly string[]>): Promise<void> {
+    const wire = this.#wire;
+    wire.out.copyResponse('out', columns);
+    for await (const lines of batches)
+      for (const line of lines) {
+        wire.out.copyData(line);
+        if (wire.out.length >= flushBytes) await (wire.flush() ?? this.#yieldIfDue());
+        if (wire.isClosed) throw sqlError('57014', 'the client has closed the connection');
+      }
+    wire.out.empty('CopyDone');
   }
 
   /** Lets other clients run once this one has had its time slice. */

@@ -1,0 +1,207 @@
+// The text and CSV formats of COPY. Source: PostgreSQL's manual, "COPY", section "File Formats".
+
+import { ByteWriter } from '@themisdb/base';
+import { decodeText, sqlError, unsupported } from '@themisdb/sql';
+import { isOn } from './ddl/ddl-context.ts';
+
+export interface CopyFormat {
+  readonly isCsv: boolean;
+  readonly hasHeader: boolean;
+  readonly delimiter: string;
+  readonly null: string;
+  readonly quote: string;
+  readonly escape: string;
+}
+
+export type Fields = (string | null)[];
+
+/** @throws 0A000, 22023 or 42601 for an invalid option. */
+export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
+  const format = options.get('format') ?? 'text';
+  for (const [name, value] of options) {
+    const isUnsupported =
+      /^(binary$|force_)/.test(name === 'format' ? value : name) ||
+      (name === 'header' && value === 'match') ||
+      (name === 'encoding' && !/^utf-?8$/i.test(value));
+    if (isUnsupported)
+      throw unsupported(
+        `COPY with ${name} ${value}`.trim(),
+        'Use the format text or csv in UTF-8, without this option.',
+      );
+    if (!/^(format|header|delimiter|null|quote|escape|encoding|freeze)$/.test(name))
+      throw sqlError('42601', `option "${name}" not recognized`);
+    if (/^(quote|escape)$/.test(name) && format !== 'csv')
+      throw sqlError('0A000', `COPY ${name} available only in CSV mode`);
+    if (/^(delimiter|quote|escape)$/.test(name) && !/^[^\n\r\x80-\uffff]$/.test(value))
+      throw sqlError('0A000', `COPY ${name} must be a single one-byte character`);
+  }
+  if (format !== 'text' && format !== 'csv')
+    throw sqlError('22023', `COPY format "${format}" not recognized`);
+  const isCsv = format === 'csv';
+  const [delimiter, quote] = [
+    options.get('delimiter') ?? (isCsv ? ',' : '\t'),
+    options.get('quote') ?? '"',
+  ];
+  const nullText = options.get('null') ?? (isCsv ? '' : '\\N');
+  if ((isCsv ? delimiter === quote : /[\\.a-z\d]/.test(delimiter)) || nullText.includes(delimiter))
+    throw sqlError('22023', `COPY delimiter cannot be "${delimiter}"`);
+  return {
+    isCsv,
+    hasHeader: isOn(options.get('header')),
+    delimiter,
+    null: nullText,
+    quote,
+    escape: options.get('escape') ?? quote,
+  };
+}
+
+const escapes: Readonly<Record<string, string>> = {
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+};
+const letters = new Map(Object.entries(escapes).map(([letter, character]) => [character, letter]));
+
+/** Returns a function that formats one line, including its end. */
+export function lineWriter({
+  isCsv,
+  delimiter,
+  null: nullText,
+  quote,
+  escape,
+}: CopyFormat): (fields: Fields) => string {
+  const anyOf = (characters: string): RegExp =>
+    new RegExp(
+      `[${Array.from(characters, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`).join('')}]`,
+      'g',
+    );
+  const special = anyOf(
+    isCsv ? `${delimiter}${quote}\n\r` : `${delimiter}\\${[...letters.keys()].join('')}`,
+  );
+  const quoted = anyOf(quote + escape);
+  const write = (text: string, isAlone: boolean): string => {
+    if (!isCsv)
+      return text.replace(special, (character) => `\\${letters.get(character) ?? character}`);
+    const isPlain = text.search(special) < 0 && text !== nullText && !(isAlone && text === '\\.');
+    return isPlain ? text : quote + text.replace(quoted, (character) => escape + character) + quote;
+  };
+  return (fields) =>
+    `${fields.map((text) => (text === null ? nullText : write(text, fields.length === 1))).join(delimiter)}\n`;
+}
+
+const recordBytesMax = 16 * 2 ** 20;
+
+/** Splits chunks of any size into records. */
+export class RecordReader {
+  /** The number of lines so far. */
+  line = 0;
+  readonly #format: CopyFormat;
+  /** The bytes after the last line break. */
+  readonly #rest = new ByteWriter(1_024);
+  #pendingBytes = 0;
+  #fields: Fields = [];
+  /** The start of the current field. In the text format it still has its escapes. */
+  #field = '';
+  #state: 'between records' | 'plain' | 'quoted' | 'after quotes' | 'ended' = 'between records';
+
+  constructor(format: CopyFormat) {
+    this.#format = format;
+  }
+
+  /** Yields the records that a chunk completes. Undefined stands for the end of the input. @throws 22P04, 22021, 54000 */
+  *read(chunk: Uint8Array | undefined): Generator<Fields, void> {
+    let start = 0;
+    for (let end; chunk !== undefined && (end = chunk.indexOf(10, start)) >= 0; start = end + 1) {
+      this.#keep(chunk.subarray(start, end));
+      yield* this.#endLine();
+    }
+    if (chunk !== undefined) return this.#keep(chunk.subarray(start));
+    if (this.#rest.length > 0) yield* this.#endLine();
+    if (this.#state !== 'between records' && this.#state !== 'ended')
+      throw sqlError(
+        '22P04',
+        this.#format.isCsv ? 'unterminated CSV quoted field' : 'the data ends with a backslash',
+      );
+  }
+
+  #keep(bytes: Uint8Array): void {
+    this.#rest.raw(bytes);
+    if ((this.#pendingBytes += bytes.length + 1) > recordBytesMax)
+      throw sqlError('54000', `a row of COPY is longer than ${recordBytesMax} bytes`);
+  }
+
+  *#endLine(): Generator<Fields, void> {
+    const bytes = this.#rest.bytes.subarray(0, this.#rest.length);
+    this.#rest.length = 0;
+    if (this.#state === 'ended') return void (this.#pendingBytes = 0);
+    this.line++;
+    const line = decodeText(bytes);
+    if (this.#state === 'between records') this.#state = /^\\\.\r?$/.test(line) ? 'ended' : 'plain';
+    if (
+      this.#state === 'ended' ||
+      !(this.#format.isCsv ? this.#scanCsv(line) : this.#scanText(line))
+    )
+      return;
+    this.#state = 'between records';
+    this.#pendingBytes = 0;
+    yield this.#fields.splice(0);
+  }
+
+  /** Returns whether the line completes a record. */
+  #scanText(line: string): boolean {
+    const { delimiter, null: nullText } = this.#format;
+    for (let i = 0, start = 0; ; i++) {
+      if (line[i] === '\\') {
+        if (++i < line.length) continue;
+        this.#field += `${line.slice(start)}\n`;
+        return false;
+      }
+      const isLast = i === line.length || (line[i] === '\r' && i === line.length - 1);
+      if (!isLast && line[i] !== delimiter) continue;
+      const raw = this.#field + line.slice(start, i);
+      this.#fields.push(raw === nullText ? null : unescaped(raw));
+      [this.#field, start] = ['', i + 1];
+      if (isLast) return true;
+    }
+  }
+
+  #scanCsv(line: string): boolean {
+    const { delimiter, null: nullText, quote, escape } = this.#format;
+    for (let i = 0; ; i++) {
+      const character = line[i];
+      if (this.#state === 'quoted') {
+        if (character === escape && (line[i + 1] === quote || line[i + 1] === escape))
+          this.#field += line[++i];
+        else if (character === quote) this.#state = 'after quotes';
+        else this.#field += character ?? '\n';
+        if (character === undefined) return false;
+        continue;
+      }
+      const isLast = character === undefined || (character === '\r' && i === line.length - 1);
+      if (isLast || character === delimiter) {
+        this.#fields.push(this.#state === 'plain' && this.#field === nullText ? null : this.#field);
+        [this.#field, this.#state] = ['', 'plain'];
+        if (isLast) return true;
+      } else if (character === quote) this.#state = 'quoted';
+      else this.#field += character;
+    }
+  }
+}
+
+/** Octal and hexadecimal escapes are bytes, so a character can consist of several of them. */
+function unescaped(raw: string): string {
+  return raw.replace(
+    /((?:\\(?:[0-7]{1,3}|x[\da-fA-F]{1,2}))+)|\\([^])/g,
+    (_, codes: string | undefined, character: string) =>
+      codes === undefined
+        ? (escapes[character] ?? character)
+        : decodeText(
+            Uint8Array.from(codes.split('\\').slice(1), (code) =>
+              code[0] === 'x' ? parseInt(code.slice(1), 16) : parseInt(code, 8),
+            ),
+          ),
+  );
+}

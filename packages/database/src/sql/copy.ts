@@ -1,0 +1,224 @@
+// COPY FROM STDIN runs as a series of INSERTs in one transaction, and COPY TO STDOUT as a SELECT.
+
+import { isThemisError, throwIfAborted, type Abortable, type Value } from '@themisdb/base';
+import { mustRelation, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import {
+  quoteIdentifier,
+  sqlError,
+  toSqlError,
+  unsupported,
+  type ParsedStatement,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import type { SqlScope } from './catalog/scope.ts';
+import {
+  copyFormatOf,
+  lineWriter,
+  RecordReader,
+  type CopyFormat,
+  type Fields,
+} from './copy-format.ts';
+import { optionsOf } from './ddl/ddl-context.ts';
+import { Portal, type SessionStatement, type SqlRow } from './portal.ts';
+import type { TransactionBlock } from './transaction-block.ts';
+
+/** The COPY subprotocol of a connection. */
+export interface CopyChannel {
+  receive(columns: number): AsyncIterable<Uint8Array>;
+  send(columns: number, batches: AsyncIterable<readonly string[]>): Promise<void>;
+}
+
+/** The parts of a session that COPY needs. */
+export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
+  readonly block: TransactionBlock;
+  readonly copyChannel: CopyChannel | undefined;
+  prepare(text: string, declared: readonly (SqlType | undefined)[]): Promise<SessionStatement>;
+  prepareParsed(
+    source: string,
+    parsed: ParsedStatement,
+    declared: readonly (SqlType | undefined)[],
+  ): Promise<SessionStatement>;
+  /** Starts a portal on behalf of the running one. */
+  start(portal: Portal): Promise<void>;
+  fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined>;
+}
+
+const batchRowsMax = 1_000;
+const batchBytesMax = 2 ** 20;
+
+/** Runs a COPY, and returns its command tag. */
+export async function copy(
+  target: CopyTarget,
+  source: string,
+  parsed: ParsedStatement,
+  statement: pg.CopyStmt,
+  signal: Abortable,
+): Promise<string> {
+  const { relation, query, attlist, filename, whereClause, is_from: isFrom } = statement;
+  if (filename !== undefined)
+    throw unsupported('COPY with a file or program of the server', "Use psql's \\copy.");
+  if (whereClause !== undefined)
+    throw unsupported('WHERE in COPY FROM', 'Filter the rows in the client.');
+  if (target.copyChannel === undefined)
+    throw unsupported(
+      'COPY outside a PostgreSQL connection',
+      'Use themisdb import or themisdb export.',
+    );
+  const format = copyFormatOf(optionsOf(statement.options));
+  if (query !== undefined)
+    return copyTo(
+      target,
+      await target.prepareParsed(source, { ...parsed, tree: query }, []),
+      format,
+      signal,
+    );
+  const { session } = target;
+  await session.database.store.syncCatalog();
+  const all = tableColumns(mustRelation(relation!, session));
+  const columns =
+    attlist === undefined
+      ? all.filter(
+          ({ isHidden, isReadOnly, spec }) =>
+            isHidden !== true && isReadOnly !== true && spec?.generated === undefined,
+        )
+      : sqlTree.namesOf(attlist).map((name) => {
+          const column = all.find((each) => each.name === name);
+          if (column !== undefined) return column;
+          throw sqlError(
+            '42703',
+            `column "${name}" of relation "${relation!.relname}" does not exist`,
+          );
+        });
+  const [table, list] = [
+    `public.${quoteIdentifier(relation!.relname!)}`,
+    columns.map(({ name }) => quoteIdentifier(name)).join(', '),
+  ];
+  if (isFrom !== true)
+    return copyTo(target, await target.prepare(`SELECT ${list} FROM ${table}`, []), format, signal);
+  if (columns.length === 0)
+    throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
+  const values = columns.map(({ type }, i) => `c${i}::pg_catalog."${type.name}"`).join(', ');
+  const arrays = `unnest(${columns.map((_, i) => `$${i + 1}::text[]`).join(', ')}) AS copied (${columns.map((_, i) => `c${i}`).join(', ')})`;
+  const insert = await target.prepare(
+    `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`,
+    [],
+  );
+  return copyFrom(target, { insert, columns, name: relation!.relname! }, format, signal);
+}
+
+/** Runs a statement as part of the COPY. */
+async function* batchesOf(
+  target: CopyTarget,
+  statement: SessionStatement,
+  params: readonly Value[],
+  signal: Abortable,
+): AsyncGenerator<readonly SqlRow[], void> {
+  throwIfAborted(signal);
+  const portal = new Portal(statement, params);
+  const cancel = (): void => portal.cancellation.abort(signal.reason);
+  signal.addEventListener('abort', cancel);
+  try {
+    for (let rows; (rows = await target.fetch(portal, batchRowsMax)) !== undefined;) yield rows;
+  } finally {
+    signal.removeEventListener('abort', cancel);
+    portal.close();
+  }
+}
+
+async function copyTo(
+  target: CopyTarget,
+  select: SessionStatement,
+  format: CopyFormat,
+  signal: Abortable,
+): Promise<string> {
+  const { columns } = select.prepared;
+  if (columns === undefined) throw sqlError('0A000', 'COPY query must have a RETURNING clause');
+  const lineOf = lineWriter(format);
+  let count = 0;
+  async function* lines(): AsyncGenerator<string[], void> {
+    if (format.hasHeader) yield [lineOf(columns!.map(({ name }) => name))];
+    for await (const rows of batchesOf(target, select, [], signal)) {
+      count += rows.length;
+      yield rows.map((row) =>
+        lineOf(
+          row.map((value, i) =>
+            value === null ? null : columns![i]!.type.output(value, target.context),
+          ),
+        ),
+      );
+    }
+  }
+  await target.copyChannel!.send(columns.length, lines());
+  return `COPY ${count}`;
+}
+
+interface Destination {
+  /** Takes one array of texts for each column. */
+  readonly insert: SessionStatement;
+  readonly columns: readonly TableColumn[];
+  readonly name: string;
+}
+
+async function copyFrom(
+  target: CopyTarget,
+  { insert, columns, name }: Destination,
+  format: CopyFormat,
+  signal: Abortable,
+): Promise<string> {
+  const reader = new RecordReader(format);
+  const batch: { readonly fields: Fields; readonly line: number }[] = [];
+  let [count, bytes, isHeader] = [0, 0, format.hasHeader];
+  const at = (error: unknown, place: string): unknown => {
+    if (!isThemisError(error) || error.details['context'] !== undefined || signal.aborted)
+      return error;
+    const { sqlstate, message, ...facts } = toSqlError(error);
+    return sqlError(sqlstate, message, { ...facts, context: `COPY ${name}, ${place}` });
+  };
+  const write = async (): Promise<void> => {
+    const rows = batch.splice(0);
+    [count, bytes] = [count + rows.length, 0];
+    try {
+      for await (const _ of batchesOf(
+        target,
+        insert,
+        columns.map((_, i) => rows.map(({ fields }) => fields[i]!)),
+        signal,
+      ));
+    } catch (error) {
+      // The INSERT does not know the line, so look for a value that cannot be read.
+      for (const { fields, line } of rows)
+        columns.forEach((column, i) => {
+          try {
+            if (fields[i] !== null) column.type.input(fields[i]!, target.context);
+          } catch (invalid) {
+            throw at(invalid, `line ${line}, column ${column.name}: "${fields[i]!.slice(0, 100)}"`);
+          }
+        });
+      throw at(error, `lines ${rows[0]?.line ?? 1} to ${rows.at(-1)?.line ?? 1}`);
+    }
+  };
+  const take = async (chunk: Uint8Array | undefined): Promise<void> => {
+    throwIfAborted(signal);
+    bytes += chunk?.length ?? 0;
+    try {
+      for (const fields of reader.read(chunk)) {
+        if (isHeader) isHeader = false;
+        else if (fields.length > columns.length)
+          throw sqlError('22P04', 'extra data after last expected column');
+        else if (fields.length < columns.length)
+          throw sqlError('22P04', `missing data for column "${columns[fields.length]!.name}"`);
+        else if (batch.push({ fields, line: reader.line }) === batchRowsMax) await write();
+      }
+    } catch (error) {
+      throw at(error, `line ${reader.line}`);
+    }
+    if (bytes >= batchBytesMax || chunk === undefined) await write();
+  };
+  if (!target.block.hasBegun) await target.block.begin();
+  // An empty batch checks the permissions before the client sends anything.
+  await write();
+  for await (const chunk of target.copyChannel!.receive(columns.length)) await take(chunk);
+  await take(undefined);
+  return `COPY ${count}`;
+}

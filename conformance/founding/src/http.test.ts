@@ -149,6 +149,18 @@ describe.each([1, 4])('with %i shards', (shards) => {
     ).toMatchObject({ rows: [['user-123', 7]] });
   });
 
+  test('system design: a QueryRequest in SQL', async () => {
+    await json('POST', '/query/sql', {
+      query: 'CREATE TABLE members (id text PRIMARY KEY, age int)',
+    });
+    const execute = (query: string): Promise<unknown> =>
+      json('POST', '/v1/execute', { shard_key: 'user-123', query, params: ['user-123'] });
+    expect(await execute('INSERT INTO members VALUES ($1, 36)')).toMatchObject({ row_count: 1 });
+    expect(await execute('SELECT * FROM members WHERE id = $1')).toMatchObject({
+      rows: [{ id: 'user-123', age: 36 }],
+    });
+  });
+
   test('system design: the Shard model', async () => {
     const [first] = await json<unknown[]>('GET', '/api/v1/shards');
     expect(first).toMatchObject({

@@ -11,6 +11,7 @@ import type {
   HybridSearchRequest,
   ShortestPathResponse,
   ShortestPathRequest,
+  SqlResponse,
   TraverseResponse,
   TraverseRequest,
   FulltextHitBody,
@@ -262,6 +263,31 @@ export class Scope {
           { text: query, params: (second ?? {}) as Readonly<Record<string, unknown>> },
           third ?? {},
         );
+  }
+
+  /**
+   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+   *
+   * @param text - The statement.
+   * @param params - The values of `$1`, `$2` and so on.
+   * @param options - The timeout, abort signal and read consistency level.
+   * @example
+   * ```ts
+   * const { rows } = await client.sql<[string]>('SELECT name FROM users WHERE age > $1', [25]);
+   * ```
+   */
+  async sql<Row = readonly unknown[]>(
+    text: string,
+    params: readonly unknown[] = [],
+    options?: CallOptions,
+  ): Promise<SqlResponse<Row>> {
+    const call = { ...options, method: 'POST', path: '/query/sql', json: { query: text, params } };
+    // An idempotency key does not protect DDL, so DDL is never sent twice.
+    const isDdl = /\b(create|alter|drop|truncate)\b/i.test(text);
+    const response = await (!isDdl && /\b(insert|update|delete)\b/i.test(text)
+      ? this.session.write(call)
+      : this.session.call({ ...call, isWrite: isDdl, isRepeatable: !isDdl }));
+    return response.body as SqlResponse<Row>;
   }
 
   /**

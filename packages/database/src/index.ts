@@ -85,8 +85,10 @@ export {
   SqlSession,
   type ResultSink,
   type RowSink,
+  type SchemaChangeRequest,
   type SqlSessionOptions,
 } from './sql/session.ts';
+export { isSchemaChange, runSql, withPosition } from './sql/run-sql.ts';
 export { TimeSeries } from './series/time-series.ts';
 export { Session, type ResultForRev, type Written } from './session/session.ts';
 export type { OpenTransaction } from './session/open-transactions.ts';

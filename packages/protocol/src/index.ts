@@ -18,6 +18,7 @@ export * from './search-tokens.ts';
 export { sha1 } from './sha1.ts';
 export * from './signed-request.ts';
 export * from './sizes.ts';
+export * from './sql.ts';
 export * from './statements.ts';
 export * from './urn.ts';
 export * from './uuid.ts';

@@ -134,6 +134,14 @@ describe('shell', () => {
     });
   });
 
+  test('SQL runs at its semicolon', async () => {
+    const { out } = await run(
+      ['shell', '--json'],
+      'SELECT i\n  FROM generate_series(1, 2) i;\nRETURN 3\n',
+    );
+    expect(out).toBe('{"i":1}\n{"i":2}\n3\n');
+  });
+
   test('statements over several lines, and commands', async () => {
     const { code, out } = await run(
       ['shell', '--json'],

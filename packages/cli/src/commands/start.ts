@@ -72,6 +72,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   }
   const lines = [
     `curl ${url}/query/aql -H 'content-type: application/json' -d '{"query": "FOR i IN 1..3 RETURN i * i"}'`,
+    `psql ${url.replace(/^http/, 'postgres')}`,
     `npx themisdb shell${isUsual ? '' : ` --url ${url}`}`,
     ...(isRepository(terminal)
       ? [

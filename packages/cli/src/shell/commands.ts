@@ -64,7 +64,7 @@ function helpText(): string {
     takes === undefined ? name : `${name} ${takes}`,
     does,
   ]);
-  return `A query runs as soon as it is complete; to run it regardless, end the line with ";".
+  return `An AQL query runs as soon as it is complete; to run it regardless, end the line with ";". SQL always ends with ";".
 ${rows.map(([name, does]) => `  ${name!.padEnd(20)} ${does}`).join('\n')}
 Tab completes keywords, functions and collections. ↑ recalls earlier queries, and Ctrl-R searches them.
 Ctrl-C stops a running query, or clears the line.`;

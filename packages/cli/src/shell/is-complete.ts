@@ -1,5 +1,6 @@
 import { parse } from '@themisdb/aql';
 import { isThemisError } from '@themisdb/base';
+import { looksLikeSql } from '@themisdb/protocol';
 
 /**
  * Whether the shell should run the text now, instead of waiting for another line. It runs a dot command, a
@@ -9,6 +10,8 @@ import { isThemisError } from '@themisdb/base';
 export function isComplete(text: string): boolean {
   const trimmed = text.trim();
   if (trimmed === '' || trimmed.startsWith('.') || trimmed.endsWith(';')) return true;
+  // Almost any SQL statement can be continued, so only a semicolon ends one.
+  if (looksLikeSql(trimmed)) return false;
   try {
     parse(trimmed);
     return true;

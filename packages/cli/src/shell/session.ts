@@ -1,5 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { stringifyJson, themisError } from '@themisdb/protocol';
+import { looksLikeSql, sqlObjects, stringifyJson, themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
 import { renderTable } from '../render/table.ts';
 import { plural } from '../render/words.ts';
@@ -44,14 +44,17 @@ export class ShellSession {
     try {
       if (isHelp(statement)) await runCommand(this, '.help');
       else if (statement.startsWith('.')) await runCommand(this, statement);
+      else if (looksLikeSql(statement)) await this.#sql(statement, running.signal);
       else await this.#query(statement, running.signal);
       return 'done';
     } catch (error) {
       if (!isThemisError(error) && !running.signal.aborted) throw error;
       const text = statement.replace(/^\.explain\s+/, '');
       this.note(running.signal.aborted ? 'interrupted' : describeError(error, text));
-      const hint = hasCode(error, 'AQL_PARSE') ? hintFor(statement) : undefined;
-      if (hint !== undefined) this.note(hint);
+      const hint = hasCode(error, 'AQL_PARSE')
+        ? hintFor(statement)
+        : isThemisError(error) && error.details['hint'];
+      if (typeof hint === 'string') this.note(hint);
       return 'failed';
     } finally {
       this.#running = undefined;
@@ -104,6 +107,8 @@ export class ShellSession {
   }
 
   async explain(query: string): Promise<void> {
+    if (looksLikeSql(query))
+      return this.say((await this.#client.sql(`EXPLAIN ${query}`)).rows.join('\n'));
     const plan = (await this.#client.explain(query)) as { planText?: string; plan_text?: string };
     this.say(plan.planText ?? plan.plan_text ?? JSON.stringify(plan, null, 2));
   }
@@ -115,6 +120,18 @@ export class ShellSession {
     for (const { code, message } of cursor.warnings) this.note(`warning ${code}: ${message}`);
     const writes = cursor.stats?.writesExecuted ?? 0;
     if (!this.asJson) this.note(rowsLine(rows, writes, performance.now() - started));
+  }
+
+  async #sql(text: string, signal: AbortSignal): Promise<void> {
+    const started = performance.now();
+    const response = await this.#client.sql(text, [], { signal, timeoutMs: 3_600_000 });
+    const rows = sqlObjects(response);
+    if (this.asJson) this.show(rows);
+    else if (response.command_tag === 'EXPLAIN') this.say(response.rows.join('\n'));
+    else await this.#table(rows);
+    for (const { severity, message } of response.notices) this.note(`${severity}: ${message}`);
+    if (!this.asJson)
+      this.note(`${response.command_tag} in ${(performance.now() - started).toFixed(1)} ms`);
   }
 
   async #stream(cursor: AsyncIterable<unknown>): Promise<number> {
@@ -130,7 +147,7 @@ export class ShellSession {
    * Prints a limited number of rows and only counts the rest, so that a large result does not flood the
    * terminal.
    */
-  async #table(cursor: AsyncIterable<unknown>): Promise<number> {
+  async #table(cursor: AsyncIterable<unknown> | Iterable<unknown>): Promise<number> {
     const shown: unknown[] = [];
     let count = 0;
     for await (const row of cursor) {

@@ -39,7 +39,6 @@ test('the history stores an equivalent one-line form of a query', () => {
 test('commands from other shells get a hint', () => {
   expect(['help', '?', '\\h', 'HELP '].every(isHelp)).toBe(true);
   expect(isHelp('helper')).toBe(false);
-  expect(hintFor('SELECT * FROM films')).toContain('FOR u IN users');
   expect(hintFor('show tables')).toContain('.collections');
   expect(hintFor('use demo')).toContain('.namespace');
   expect(hintFor('FOR f IN films FITLER 1 RETURN f')).toBeUndefined();

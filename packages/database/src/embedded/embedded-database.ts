@@ -1,5 +1,6 @@
-import { mustName } from '@themisdb/protocol';
+import { mustName, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
+import { loadSqlParser } from '@themisdb/sql';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
 import { unrestricted } from '../access/principal.ts';
 import { embeddedCaller } from '../access/caller.ts';
@@ -9,10 +10,11 @@ import { Graphs } from '../graphs/graphs.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { TimeSeries } from '../series/time-series.ts';
 import { Session } from '../session/session.ts';
+import { runSql, withPosition } from '../sql/run-sql.ts';
 import { makeCollection, makeEntityOperations } from './embedded-collection.ts';
 import { makeQueryResult } from './query-result.ts';
 import type { AqlText, Database, QueryResult } from './types.ts';
-import { toParams } from './values.ts';
+import { toParams, toValue } from './values.ts';
 
 /** Creates the embedded API for one namespace of an open database. Its operations have every permission. */
 export function makeDatabase(open: OpenDatabase, namespace: string): Database {
@@ -22,6 +24,7 @@ export function makeDatabase(open: OpenDatabase, namespace: string): Database {
     namespace,
     inNamespace: (name) => makeDatabase(open, name),
     query: (query, params, options) => startQuery(session, query, params, options),
+    sql: (text, params) => startSql(session, text, params),
     explain(query, params) {
       open.mustBeOpen();
       return open.queries.explain({ ...requestOf(query, params), namespace });
@@ -49,6 +52,7 @@ export function makeDatabase(open: OpenDatabase, namespace: string): Database {
         return work({
           collection: <T extends object>(name: string) => makeEntityOperations<T>(inside, name),
           query: (query, params, queryOptions) => startQuery(inside, query, params, queryOptions),
+          sql: (text, params) => startSql(inside, text, params),
         });
       });
       return result;
@@ -83,6 +87,21 @@ function startQuery(
     return database.queries.execute(request);
   })();
   return makeQueryResult<never>(started);
+}
+
+async function startSql(
+  session: Session,
+  text: string,
+  given: readonly unknown[] = [],
+): Promise<SqlResponse<never>> {
+  session.database.mustBeOpen();
+  const params = given.map((value, i) => toValue(value, `$${i + 1}`));
+  try {
+    const statements = (await loadSqlParser()).parse(text);
+    return (await runSql(session, { text, statements, params })).value as SqlResponse<never>;
+  } catch (error) {
+    throw withPosition(error, text);
+  }
 }
 
 function requestOf(

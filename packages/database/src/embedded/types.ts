@@ -9,6 +9,7 @@ import type {
   SeriesPutRequest,
   SeriesQueryResponse,
   SeriesQueryRequest,
+  SqlResponse,
 } from '@themisdb/protocol';
 import type {
   Change,
@@ -57,6 +58,8 @@ export interface Database {
     params?: Readonly<Record<string, unknown>>,
     options?: QueryOptions,
   ): QueryResult<Row>;
+  /** Runs one SQL statement, with `params` as `$1`, `$2` and so on, and returns all its rows. */
+  sql<Row = readonly Value[]>(text: string, params?: readonly unknown[]): Promise<SqlResponse<Row>>;
   /** Returns the plan of a query without running it. */
   explain(query: string | AqlText, params?: Readonly<Record<string, unknown>>): Explanation;
 
@@ -139,6 +142,8 @@ export interface DatabaseTransaction {
     params?: Readonly<Record<string, unknown>>,
     options?: QueryOptions,
   ): QueryResult<Row>;
+  /** A write that fails ends the transaction. */
+  sql<Row = readonly Value[]>(text: string, params?: readonly unknown[]): Promise<SqlResponse<Row>>;
 }
 
 export interface QueryResult<Row extends Value = Value> extends AsyncIterable<Row> {

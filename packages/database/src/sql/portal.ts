@@ -1,15 +1,14 @@
 import { Cancellation, throwIfAborted, type Lease, type Value } from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
-import type { ParsedStatement, SqlType } from '@themisdb/sql';
-import type { SettingValues } from './settings.ts';
+import type { ParsedStatement } from '@themisdb/sql';
 import type { PreparedStatement } from './statement.ts';
 
 export type SqlRow = readonly Value[];
 export type SqlColumns = PreparedStatement['columns'];
 export type RowSource = Awaited<ReturnType<PreparedStatement['execute']>>;
 
-/** A statement of a session. It is prepared again when the catalog or a setting has changed. */
+/** A statement of a session. */
 export interface SessionStatement {
   /** The whole text that was parsed, to which the positions of errors refer. */
   readonly source: string;
@@ -18,14 +17,8 @@ export interface SessionStatement {
   readonly prepared: PreparedStatement;
   /** Whether the session runs the statement itself, as it does SET and COMMIT. */
   readonly isSessionCommand: boolean;
-  readonly declaredTypes: readonly (SqlType | undefined)[];
-  /** Whether the result depends on the catalog in ways that a shard cannot check. */
-  readonly needsLatestCatalog: boolean;
+  /** The version of the catalog with which the result columns were determined. */
   readonly catalogVersion: number;
-  readonly settings: SettingValues['session' | 'local'][];
-  readonly epoch: number;
-  /** The result of preparing this statement again. */
-  successor?: SessionStatement | undefined;
 }
 
 /** Rows that are known in advance. */

@@ -17,17 +17,18 @@ import {
   type TimerHandle,
   type Value,
 } from '@themisdb/base';
-import { memoryExhausted } from '@themisdb/protocol';
+import { memoryExhausted, type SqlResponse } from '@themisdb/protocol';
 import {
   sqlError,
   sqlstateOf,
+  toSqlError,
   types,
   unsupported,
   type ParsedStatement,
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
-import type { Consistency, Transaction } from '@themisdb/storage';
+import type { Consistency } from '@themisdb/storage';
 import { LRUCache } from 'lru-cache';
 import type { Caller } from '../access/caller.ts';
 import { tryConsistencyLevel } from '../access/consistency-level.ts';
@@ -37,6 +38,7 @@ import { Session } from '../session/session.ts';
 import type { CopyChannel } from './copy.ts';
 import { withLiteralParameters } from './literal-parameters.ts';
 import {
+  fixedRows,
   Portal,
   type RowSource,
   type SessionStatement,
@@ -53,6 +55,12 @@ import { durationMs, messageLevels, SqlSettings } from './settings.ts';
 import { prepareStatement, sqlCatalogOf, type SqlScope } from './statement.ts';
 import { TransactionBlock } from './transaction-block.ts';
 
+export interface SchemaChangeRequest {
+  readonly text: string;
+  readonly timeZone: string;
+  readonly signal: AbortSignal;
+}
+
 export interface SqlSessionOptions extends Owner {
   readonly database: OpenDatabase;
   /** The name under which the client has logged in. */
@@ -61,8 +69,8 @@ export interface SqlSessionOptions extends Owner {
   /** The settings with which the session starts. */
   readonly settings: Iterable<readonly [string, string]>;
   readonly parse: (text: string) => Awaitable<readonly ParsedStatement[]>;
-  /** Awaited before DROP and TRUNCATE, so that they can be audited. */
-  readonly beforeDrop?: ((statement: string) => Promise<void>) | undefined;
+  /** Runs DDL where it can run, which may be on another node. */
+  readonly changeSchema: (request: SchemaChangeRequest) => Promise<SqlResponse>;
   readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
 }
 
@@ -84,8 +92,6 @@ const cachedTextLengthMax = 8_192;
 const portalsMax = 1_000;
 /** An estimate of the memory that the tree and the plan of a statement take. */
 const statementBytes = ({ source }: SessionStatement): number => 2_048 + 64 * source.length;
-/** The errors that a catalog which lags behind another node can cause. */
-const unknownNames = new Set(['42P01', '42703', '42704', '42P10', '42601', '3F000']);
 
 /** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
 class StatementCaller implements Caller {
@@ -143,7 +149,6 @@ export class SqlSession implements SqlScope, CommandTarget {
   #isLast = false;
   #executed = 0;
   #startMs: number | undefined;
-  #epoch = 0;
 
   /** @throws The errors of SET for an invalid setting. */
   constructor(options: SqlSessionOptions) {
@@ -283,11 +288,8 @@ export class SqlSession implements SqlScope, CommandTarget {
 
   #cachedStatement(key: string): SessionStatement | undefined {
     const statement = this.#cached.get(key);
-    const isUsable =
-      statement !== undefined && this.block.state !== 'failed' && !statement.needsLatestCatalog;
-    return isUsable && this.#isCurrent(statement, this.session.database.store.catalog().version)
-      ? statement
-      : undefined;
+    const isCurrent = statement?.catalogVersion === this.session.database.store.catalog().version;
+    return isCurrent && this.block.state !== 'failed' ? statement : undefined;
   }
 
   #cache(key: string, statement: SessionStatement): SessionStatement {
@@ -298,91 +300,23 @@ export class SqlSession implements SqlScope, CommandTarget {
     return statement;
   }
 
-  #isCurrent(
-    { isSessionCommand, catalogVersion, settings, epoch }: SessionStatement,
-    version: number,
-  ): boolean {
-    if (isSessionCommand) return true;
-    const { session, local } = this.parameters.values;
-    return (
-      catalogVersion === version &&
-      epoch === this.#epoch &&
-      settings[0] === session &&
-      settings[1] === local
-    );
-  }
-
   async prepareParsed(
     source: string,
     parsed: ParsedStatement | undefined,
-    declaredTypes: Declared,
+    declared: Declared,
   ): Promise<SessionStatement> {
     this.mustBeUsable(parsed);
     this.#arrive();
+    let catalogVersion = this.session.database.store.catalog().version;
     const command =
-      parsed === undefined
-        ? emptyStatement
-        : await prepareCommand(this, source, parsed, declaredTypes);
-    if (command !== undefined)
-      return {
-        source,
-        parsed,
-        declaredTypes,
-        prepared: command,
-        isSessionCommand: true,
-        needsLatestCatalog: false,
-        catalogVersion: 0,
-        settings: [],
-        epoch: 0,
-      };
-    const needsLatestCatalog =
-      !/^(Select|Insert|Update|Delete)Stmt$/.test(Object.keys(parsed!.tree)[0]!) ||
-      /\b(pg_|information_schema|reg(class|type))/i.test(parsed!.text);
-    if (needsLatestCatalog && !this.block.hasBegun) await this.session.database.store.syncCatalog();
-    return this.#withCatalogRetry(() =>
-      this.block.use((transaction) =>
-        this.#bind({ source, parsed, declaredTypes, needsLatestCatalog }, transaction),
-      ),
-    );
-  }
-
-  async #bind(
-    text: Pick<SessionStatement, 'source' | 'parsed' | 'declaredTypes' | 'needsLatestCatalog'>,
-    transaction: Transaction | undefined,
-  ): Promise<SessionStatement> {
-    const { source, parsed, declaredTypes, needsLatestCatalog } = text;
-    const { session, local } = this.parameters.values;
-    const [catalogVersion, epoch] = [this.#catalogVersion(transaction), this.#epoch];
-    const prepared = await prepareStatement(this, parsed!, declaredTypes, transaction);
-    return {
-      source,
-      parsed,
-      declaredTypes,
-      prepared,
-      isSessionCommand: false,
-      needsLatestCatalog,
-      catalogVersion,
-      settings: [session, local],
-      epoch,
-    };
-  }
-
-  #catalogVersion(transaction: Transaction | undefined): number {
-    return (transaction?.catalog ?? this.session.database.store.catalog()).version;
-  }
-
-  /** Repeats work that has failed only because this node had not heard of a schema change yet. */
-  async #withCatalogRetry<Result>(work: () => Promise<Result>): Promise<Result> {
-    const { store } = this.session.database;
-    const { version } = store.catalog();
-    try {
-      return await work();
-    } catch (error) {
-      if (!unknownNames.has(sqlstateOf(error))) throw error;
-      await store.syncCatalog();
-      if (store.catalog().version === version) throw error;
-      return await work();
-    }
+      parsed === undefined ? emptyStatement : await prepareCommand(this, source, parsed, declared);
+    const prepared =
+      command ??
+      (await this.block.use((transaction) => {
+        catalogVersion = transaction?.catalog.version ?? catalogVersion;
+        return prepareStatement(this, parsed!, declared, transaction);
+      }));
+    return { source, parsed, prepared, isSessionCommand: command !== undefined, catalogVersion };
   }
 
   /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
@@ -479,18 +413,20 @@ export class SqlSession implements SqlScope, CommandTarget {
         }),
       );
     if (kind === 'write' || kind === 'ddl') await this.#beforeWrite(statement);
+    if (kind === 'ddl') return portal.start(await this.#changeSchema(portal));
     if (!block.hasBegun && this.#needsTransaction(kind)) {
       this.#arrive();
       await block.begin();
-    } else if (statement.needsLatestCatalog && !block.hasBegun)
-      await this.session.database.store.syncCatalog();
-    portal.start(await block.use((transaction) => this.#open(portal, transaction)));
+    }
+    const { params, cancellation: signal } = portal;
+    portal.start(
+      await block.use((transaction) => statement.prepared.execute(params, { transaction, signal })),
+    );
     // A write takes its full effect, however few of its rows the client fetches.
     if (kind !== 'read') await block.use(() => portal.materialize(() => this.#lease()));
   }
 
   #needsTransaction(kind: string): boolean {
-    if (kind === 'ddl') return false;
     if (this.block.state !== 'none') return true;
     if (kind !== 'read') return !this.#isLast;
     return !this.#isLast && this.parameters.get('transaction_isolation') === 'serializable';
@@ -515,8 +451,6 @@ export class SqlSession implements SqlScope, CommandTarget {
         'Run it in autocommit mode. With SET autocommit_before_ddl = on, it commits the transaction so far and takes effect at once.',
       );
     }
-    if (/^(Drop|Dropdb|Truncate)Stmt$/.test(Object.keys(parsed!.tree)[0]!))
-      await this.#options.beforeDrop?.(parsed!.text);
     // Open cursors must not see the write.
     await this.#materialize(() => true);
     if (prepared.kind === 'ddl') await block.commit();
@@ -531,22 +465,27 @@ export class SqlSession implements SqlScope, CommandTarget {
     }
   }
 
-  #open(portal: Portal, transaction: Transaction | undefined): Promise<RowSource> {
-    const { statement, params, cancellation: signal } = portal;
-    const latest = statement.successor ?? statement;
-    if (this.#isCurrent(latest, this.#catalogVersion(transaction)))
-      return latest.prepared.execute(params, { transaction, signal });
-    return this.#bind(
-      { ...statement, declaredTypes: statement.prepared.parameterTypes },
-      transaction,
-    ).then((successor) => {
-      const shape = ({ prepared }: SessionStatement): string | undefined =>
-        prepared.columns?.map(({ name, type }) => `${name} ${type.oid}`).join();
-      if (shape(successor) !== shape(statement))
-        throw sqlError('0A000', 'cached plan must not change result type');
-      statement.successor = successor;
-      return successor.prepared.execute(params, { transaction, signal });
-    });
+  async #changeSchema({ statement, cancellation: { signal } }: Portal): Promise<RowSource> {
+    const { text, offset } = statement.parsed!;
+    try {
+      const response = await this.#options.changeSchema({
+        text,
+        timeZone: this.context.timeZone,
+        signal,
+      });
+      for (const { severity, sqlstate, message } of response.notices)
+        this.notice(severity, sqlstate, message);
+      // The next statement must see the change, although this node may not have made it.
+      await this.session.database.store.syncCatalog();
+      return fixedRows(response.command_tag);
+    } catch (error) {
+      if (!isThemisError(error) || typeof error.details['location'] !== 'number') throw error;
+      const fields = toSqlError(error);
+      throw sqlError(fields.sqlstate, fields.message, {
+        ...fields,
+        location: error.details['location'] + offset,
+      });
+    }
   }
 
   #fill(portal: Portal): Promise<void> {
@@ -677,12 +616,12 @@ export class SqlSession implements SqlScope, CommandTarget {
   }
 
   /**
-   * Prepares all statements again before their next use, because permissions have changed.
+   * Forgets the cached statements, because permissions have changed.
    *
    * @param denial If the caller has lost a permission, the error with which all portals end.
    */
   invalidate(denial?: Error): void {
-    this.#epoch++;
+    this.#cached.clear();
     if (denial === undefined) return;
     this.cancel(denial);
     for (const portal of this.#portals.values()) portal.cancellation.abort(denial);

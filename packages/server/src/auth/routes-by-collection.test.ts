@@ -44,6 +44,7 @@ const reads: readonly Probe[] = [
     { query: 'FOR d IN § RETURN d' },
   ]),
   ['POST /v1/execute', { shard_key: 'edited/k', query: 'FOR d IN § RETURN d' }],
+  ['POST /query/sql', { query: 'SELECT * FROM §' }],
   ['POST /graph/traverse', { graph: '§', start: '§/k' }],
   ['POST /graph/shortest-path', { graph: '§', start: '§/k', target: '§/k' }],
   ['POST /search/fulltext', { collection: '§', query: 'content' }],
@@ -68,6 +69,7 @@ const writes: readonly Probe[] = [
   ['POST /collections/{name}/import', '{"_key":"k"}', '?on_duplicate=replace'],
   ['POST /collections/{name}/import', '\n'],
   ['POST /ts/put', points],
+  ['POST /query/sql', { query: `INSERT INTO § (doc) VALUES ('{}')` }],
   ['POST /v1/execute', { shard_key: 'edited/k', query: 'INSERT {} INTO §' }],
   ...aqlRoutes.map((route): Probe => [route, { query: 'INSERT {} INTO §' }]),
   ...[
@@ -165,7 +167,9 @@ test.each(reads.map((probe) => [probe]))('%j reads only what may be read', async
   // If a key names a hidden collection, it is treated as a shard key value, just as if the collection
   // did not exist.
   const absent =
-    probe[0] === 'GET /v1/shard-for-key' ? /"token":"\w{8}0{8}"/ : /(COLLECTION|GRAPH)_NOT_FOUND/;
+    probe[0] === 'GET /v1/shard-for-key'
+      ? /"token":"\w{8}0{8}"/
+      : /(COLLECTION|GRAPH)_NOT_FOUND|42P01/;
   for (const who of Object.values(callers)) {
     expect((await send(who, probe, 'viewed')).text).not.toContain('"error"');
     expect((await send(who, probe, 'hidden')).text).toMatch(absent);
@@ -184,7 +188,7 @@ test.each(writes.map((probe) => [probe]))('%j writes only what may be written', 
   const before = (await must(root, ['GET /changefeed?after=now'])).next;
   for (const who of Object.values(callers)) {
     expect((await send(who, probe, 'viewed')).text).toContain('PERMISSION_DENIED');
-    expect((await send(who, probe, 'hidden')).text).toContain('COLLECTION_NOT_FOUND');
+    expect((await send(who, probe, 'hidden')).text).toMatch(/COLLECTION_NOT_FOUND|42P01/);
   }
   expect((await must(root, [`GET /changefeed?after=${before}`])).changes).toEqual([]);
   expect((await send(callers.user, probe)).text).not.toContain('"error"');

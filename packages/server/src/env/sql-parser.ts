@@ -7,6 +7,7 @@ import {
   type SqlErrorFacts,
   type SqlParser,
 } from '@themisdb/sql';
+import { LRUCache } from 'lru-cache';
 
 /** Longer texts would block the event loop for more than a few milliseconds. */
 const inlineLengthMax = 16_384;
@@ -23,14 +24,20 @@ export class ThreadedSqlParser {
   #parser: SqlParser | undefined;
   #worker: Worker | undefined;
   #waiting = 0;
+  readonly #recent = new LRUCache<string, readonly ParsedStatement[]>({
+    max: 512,
+    maxSize: 4 * inlineLengthMax,
+    sizeCalculation: (_, text) => text.length + 1,
+  });
   readonly #queue = new Serial();
 
   parse(text: string): Awaitable<readonly ParsedStatement[]> {
     if (text.length > inlineLengthMax) return this.#parseLong(text);
-    return (
-      this.#parser?.parse(text) ??
-      loadSqlParser().then((parser) => (this.#parser = parser).parse(text))
-    );
+    if (this.#parser === undefined)
+      return loadSqlParser().then((parser) => (this.#parser = parser).parse(text));
+    let statements = this.#recent.get(text);
+    if (statements === undefined) this.#recent.set(text, (statements = this.#parser.parse(text)));
+    return statements;
   }
 
   async #parseLong(text: string): Promise<readonly ParsedStatement[]> {

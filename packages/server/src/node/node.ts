@@ -182,7 +182,9 @@ export class DatabaseNode {
       ),
       idPrefix: `${randomId(env, 5)}-`,
     });
-    this.#postgres = new PostgresListener(this.#services);
+    this.#postgres = new PostgresListener(this.#services, (transport) =>
+      this.#listener.handle(transport),
+    );
     this.database = makeDatabase(this.#services.database, 'default');
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);

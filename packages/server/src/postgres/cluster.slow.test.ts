@@ -54,6 +54,21 @@ test.each([
   client.socket.destroy();
 });
 
+test('every node changes the schema, and all see the change at once', async () => {
+  const clients = await Promise.all(ports.map((port) => connectSql(port)));
+  for (const [i, client] of clients.entries()) {
+    const next = clients[(i + 1) % clients.length]!;
+    await client.query(`create table t${i} (id int primary key)`);
+    await next.query(`begin; insert into t${i} select generate_series(1, 20); commit`);
+    expect((await client.query(`select count(*) from t${i}`)).rows).toEqual([{ count: '20' }]);
+    await expect(next.query(`select 1; create table u (a nothing)`)).rejects.toMatchObject({
+      code: '42704',
+      position: '29',
+    });
+  }
+  await Promise.all(clients.map((client) => client.end()));
+});
+
 test('a wrong key cancels nothing, and statement_timeout does', async () => {
   const client = await RawClient.loggedIn(ports[0]);
   client.socket.write(query(`select repeat('x', 30000000)`));

@@ -17,6 +17,7 @@ import type { PostgresSocket } from '../http/transport/shared-port.ts';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import { Connection, shuttingDown } from './connection.ts';
 import { logIn, namespaceOf } from './login.ts';
+import { changeSchema, type HandleRequest } from './schema-change.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
 
@@ -28,13 +29,15 @@ const cancelDeadlineMs = 5_000;
 /** The PostgreSQL connections of a node. */
 export class PostgresListener {
   readonly #services: Services;
+  readonly #handle: HandleRequest;
   readonly #loggingIn = new Set<Wire>();
   readonly #connections = new Set<Connection>();
   readonly #serving = new Set<Promise<void>>();
   readonly #metrics: RouteMetrics;
   #lastId = 0;
 
-  constructor(services: Services) {
+  constructor(services: Services, handle: HandleRequest) {
+    this.#handle = handle;
     this.#services = services;
     this.#metrics = services.metrics.forRoute('SQL', 'postgres');
     services.stopping.addEventListener('abort', () => {
@@ -141,13 +144,8 @@ export class PostgresListener {
       database,
       backendPid: key.processId,
       parse: (text) => services.sqlParser.parse(text),
-      beforeDrop: (statement) =>
-        services.audit.record('COLLECTION_DROPPED', {
-          who: nameOf(login.principal),
-          address,
-          request: `SQL ${statement.slice(0, 1_000)}`,
-          change: { namespace: login.namespace },
-        }),
+      changeSchema: (request) =>
+        changeSchema(services, this.#handle, { ...login, address }, request),
       onNotice: (severity, sqlstate, message) => wire.out.report(severity, { sqlstate, message }),
     });
     const connection = new Connection({

@@ -73,6 +73,29 @@ test('a certificate admits only its holder, and an API key is the password of th
   expect(await login({ user: 'token', password: `${json.key}x` })).toBe('28P01');
 });
 
+test('a viewer cannot write, and a DROP is in the audit log', async () => {
+  await addUser('vera');
+  const owner = await connectSql(server.running.port, {
+    ssl: { ...ssl, ...operator },
+    user: 'admin',
+  });
+  const viewer = await connectSql(server.running.port, { ssl, user: 'vera', password });
+  await owner.query('create table kept (a int)');
+  const statements = [
+    'select * from kept',
+    'insert into kept values (1)',
+    'begin; insert into kept values (1)',
+    'rollback; drop table kept',
+  ];
+  const outcomes: string[] = [];
+  for (const text of statements) outcomes.push(await outcomeOf(viewer.query(text)));
+  expect(outcomes).toEqual(['ok', '42501', '42501', '42501']);
+  await owner.query('drop table kept');
+  expect((await admin.send('GET', '/api/admin/audit')).text).toMatch(
+    /operator admin[^\n]*drop table kept/,
+  );
+});
+
 test('wrong passwords are throttled', async () => {
   await addUser('carl');
   const outcomes = await Promise.all(

@@ -29,7 +29,8 @@ export function ParameterFields({
         return (
           <div key={name} className="f">
             <label className="l" htmlFor={`parameter-${name}`}>
-              <span className="mono">@{name}</span> <span className="dim">{type}</span>
+              <span className="mono">{name.startsWith('$') ? name : `@${name}`}</span>{' '}
+              <span className="dim">{type}</span>
             </label>
             <input
               className="field mono"

@@ -1,4 +1,5 @@
 import { lazy, Suspense, useEffect, useState, type ReactElement } from 'react';
+import { looksLikeSql } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { isRecord } from '../../lib/columns.ts';
 import { factsOf } from '../../i18n/errors.ts';
@@ -54,14 +55,14 @@ export function QueryPage(): ReactElement {
     const query = toRun(options.part);
     if (query.text.trim() === '') return;
     editorHandle.current?.settle();
-    if (options.isProfiled === true) setView('plan');
+    if (options.isProfiled === true && !looksLikeSql(query.text)) setView('plan');
     else if (view === 'plan') setView('table');
     const ended = await runner.run(query, { isProfiled: options.isProfiled === true });
     note(tab, namespace, ended);
   };
   const explain = (): void => {
     if (tab.text.trim() === '') return;
-    setView('plan');
+    setView(looksLikeSql(tab.text) ? 'table' : 'plan');
     void runner.explain(toRun());
   };
   useKeys({
@@ -202,7 +203,7 @@ function readTyped(text: string | null): Readonly<Record<string, string>> {
 function note(
   tab: QueryTab,
   namespace: string,
-  { state, stats, ms, startedAt, rows }: Result,
+  { state, stats, commandTag = 'SELECT', ms, startedAt, rows }: Result,
 ): void {
   if (state === 'stopped') return;
   const count = state === 'failed' ? undefined : rows.length;
@@ -217,5 +218,6 @@ function note(
       ms,
     }),
   );
-  if (stats !== undefined && stats.writesExecuted > 0) void collectionsChanged(namespace);
+  if ((stats?.writesExecuted ?? 0) > 0 || !commandTag.startsWith('SELECT'))
+    void collectionsChanged(namespace);
 }

@@ -1,4 +1,9 @@
-import type { QueryStatsBody, QueryWarningBody } from '@themisdb/protocol';
+import {
+  looksLikeSql,
+  sqlObjects,
+  type QueryStatsBody,
+  type QueryWarningBody,
+} from '@themisdb/protocol';
 import { makeStore, type Store } from '../../lib/store.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile } from './plan.ts';
@@ -14,6 +19,8 @@ export interface Result {
   readonly profile?: Profile | undefined;
   /** The namespace in which the query ran. Set when it is done. */
   readonly namespace?: string;
+  /** Only for SQL, such as `INSERT 0 2`. */
+  readonly commandTag?: string;
   readonly explanation?: Explanation | undefined;
   readonly error?: unknown;
   readonly startedAt: number;
@@ -41,6 +48,8 @@ export class Runner {
 
   /** Resolves when the query ends, whether it succeeded, failed or was stopped. */
   async run(query: QueryToRun, options: { readonly isProfiled: boolean }): Promise<Result> {
+    if (looksLikeSql(query.text))
+      return this.#sql(query, options.isProfiled ? 'EXPLAIN ANALYZE ' : '');
     return this.#work(async (signal) => {
       const cursor = clientOf(query.namespace).query(query.text, query.params, {
         batchSize: pageRows,
@@ -65,7 +74,26 @@ export class Runner {
     });
   }
 
+  /** The plan of an SQL statement consists of rows too. */
+  #sql({ namespace, text, params }: QueryToRun, prefix: string): Promise<Result> {
+    return this.#work(async (signal) => {
+      const length = Math.max(0, ...Object.keys(params).map((name) => Number(name.slice(1))));
+      const values = Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
+      const response = await clientOf(namespace).sql(prefix + text, values, {
+        consistency: 'strong',
+        signal,
+        timeoutMs: queryTimeoutMs,
+      });
+      const warnings = response.notices.map(({ sqlstate, message }) => ({
+        code: sqlstate,
+        message,
+      }));
+      return { rows: sqlObjects(response), commandTag: response.command_tag, warnings, namespace };
+    });
+  }
+
   explain(query: QueryToRun): Promise<Result> {
+    if (looksLikeSql(query.text)) return this.#sql(query, 'EXPLAIN ');
     return this.#work(async () => {
       const plan = await clientOf(query.namespace).explain(query.text, query.params);
       return { explanation: plan as Explanation };

@@ -33,6 +33,7 @@ import { queryRoutes } from './query/query.ts';
 import { revocationRoutes } from './auth/revocations.ts';
 import { roleRoutes } from './auth/roles.ts';
 import { seriesRoutes } from './data/series.ts';
+import { sqlRoutes } from './query/sql.ts';
 import { shardKeyRoutes } from './query/shard-key.ts';
 import { transactionRoutes } from './data/transaction.ts';
 import { analyzerRoutes } from './data/analyzers.ts';
@@ -51,6 +52,7 @@ export const routes: readonly Route[] = [
   ...entityListRoutes,
   ...batchRoutes,
   ...queryRoutes,
+  ...sqlRoutes,
   ...statementRoutes,
   ...shardKeyRoutes,
   ...collectionRoutes,

@@ -1,8 +1,10 @@
 import { parseTolerant } from '@themisdb/aql';
+import { looksLikeSql } from '@themisdb/protocol';
 import { palettes } from '../../../theme/theme.ts';
 import { completionsAt, type Completion } from './completion.ts';
 import { knowledge } from './knowledge.ts';
 import { monaco } from './monaco.ts';
+import { sqlLanguageId } from './sql-language.ts';
 import { tokensOfLine, type Opener } from './tokens.ts';
 
 export const languageId = 'aql';
@@ -116,10 +118,13 @@ export interface PositionedError {
   readonly suggestion: string | undefined;
 }
 
-/** Marks syntax errors and the server's error in the editor. */
+/** Chooses the language of the text, and marks syntax errors and the server's error in the editor. */
 export function mark(model: monaco.editor.ITextModel, refused: PositionedError | undefined): void {
   const text = model.getValue();
-  const own = text.trim() === '' ? [] : parseTolerant(text).diagnostics;
+  const isSql = looksLikeSql(text);
+  if (isSql !== (model.getLanguageId() === sqlLanguageId))
+    monaco.editor.setModelLanguage(model, isSql ? sqlLanguageId : languageId);
+  const own = text.trim() === '' || isSql ? [] : parseTolerant(text).diagnostics;
   const faults: PositionedError[] = own.map(({ message, position, suggestion }) => ({
     message,
     offset: position.offset,

@@ -64,6 +64,7 @@ function Summary({ result }: { readonly result: Result }): ReactElement | null {
   const read = (stats?.scannedFull ?? 0) + (stats?.scannedIndex ?? 0);
   const facts = [format.duration(Math.max(0, waited))];
   if (read > 0) facts.push(text.read(format.short(read)));
+  if (result.commandTag?.startsWith('SELECT') === false) facts.push(result.commandTag);
   if (stats !== undefined && stats.writesExecuted > 0) {
     facts.push(text.written(format.number(stats.writesExecuted)));
   }

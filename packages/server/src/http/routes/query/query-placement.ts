@@ -66,7 +66,8 @@ function tokenOfOnlyEntity(
   return tokenOf({}, uuidOfKey(placement, entity.key));
 }
 
-function ringTokenOf(
+/** The position on the hash ring of the request's shard key, if it has one. */
+export function ringTokenOf(
   ctx: RequestContext,
   { shard_key: key, options }: QueryInput['body'],
 ): bigint | undefined {

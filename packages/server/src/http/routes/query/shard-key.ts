@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { runQuery } from '@themisdb/database';
+import { looksLikeSql, sqlObjects } from '@themisdb/protocol';
 import { clientMap } from '../../routing/client-map.ts';
 import { consistencyLevels } from '../../routing/consistency.ts';
 import { planningCatalog, here } from '../../routing/placement.ts';
@@ -9,11 +10,12 @@ import { json } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { refreshShardMapIfMoved } from '../admin/topology.ts';
 import { wholeFormat } from './query-format.ts';
-import { placementOfQuery } from './query-placement.ts';
+import { placementOfQuery, ringTokenOf } from './query-placement.ts';
 import { queryErrors, queryOptions, queryText, requestOf, planBytes } from './query-request.ts';
 import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
 import { shardOfKey } from './shards.ts';
+import { placementOfSql, respondToSql, sqlColumns, sqlErrors } from './sql.ts';
 
 const shardKey = z.string().min(1).max(2000).meta({
   description:
@@ -24,12 +26,16 @@ const request = z
   .strictObject({
     shard_key: shardKey,
     query: queryText,
+    language: z
+      .enum(['aql', 'sql'])
+      .optional()
+      .meta({ description: 'By default, the first words of the query decide.' }),
     params: z
       .union([jsonObject, z.array(anyJson)])
       .nullish()
       .meta({
         description:
-          'Bind parameters by name, or an array with the values of `@1`, `@2` and so on.',
+          'Bind parameters by name, or an array with the values of `@1`, `@2` and so on. SQL takes an array for `$1`, `$2` and so on.',
       }),
     consistency: z
       .string()
@@ -48,8 +54,14 @@ const request = z
     const named = Array.isArray(params)
       ? Object.fromEntries(params.map((value, i) => [i + 1, value]))
       : params;
-    return { ...rest, params: named ?? undefined, options: options ?? undefined };
-  });
+    const isSql = rest.language === undefined ? looksLikeSql(rest.query) : rest.language === 'sql';
+    const sql = isSql ? { ...rest, params: Array.isArray(params) ? params : [] } : undefined;
+    return { ...rest, params: named ?? undefined, options: options ?? undefined, sql };
+  })
+  .refine(
+    ({ sql, options = {} }) => sql === undefined || Object.keys(options).length === 0,
+    'options apply only to AQL',
+  );
 
 const keyErrors = [
   'INVALID_KEY',
@@ -66,10 +78,13 @@ export const shardKeyRoutes: readonly Route[] = [
     ...place,
     method: 'POST',
     path: '/v1/execute',
-    runs: placementOfQuery,
-    summary: 'Run AQL on the shard that owns a key.',
+    runs: (ctx, { body }) =>
+      body.sql === undefined
+        ? placementOfQuery(ctx, { body })
+        : placementOfSql(ctx, body.sql, ringTokenOf(ctx, body)),
+    summary: 'Run AQL or SQL on the shard that owns a key.',
     description:
-      'Returns all rows in one response. The query runs on the leader of the shard that owns the key, and the response names that shard. The query is not restricted to that shard: it sees the same data as `POST /query/aql`.',
+      'Returns all rows in one response. The query runs on the leader of the shard that owns the key, and the response names that shard. The query is not restricted to that shard: it sees the same data as `POST /query/aql`. The rows of SQL are objects.',
     headers: ['Idempotency-Key', 'X-Themis-Transaction'],
     body: { schema: request, heapBytes: planBytes },
     responses: {
@@ -79,6 +94,7 @@ export const shardKeyRoutes: readonly Route[] = [
         schema: z
           .object({
             shard_id: z.string(),
+            columns: sqlColumns.optional().meta({ description: 'Only for SQL.' }),
             rows: z.array(anyJson),
             row_count: z.int(),
             latency_ms: z.number(),
@@ -87,14 +103,31 @@ export const shardKeyRoutes: readonly Route[] = [
           .meta({ id: 'ExecuteResponse' }),
       },
     },
-    errors: [...new Set([...queryErrors, ...keyErrors, 'IDEMPOTENCY_MISMATCH' as const])],
+    errors: [
+      ...new Set([...queryErrors, ...sqlErrors, ...keyErrors, 'IDEMPOTENCY_MISMATCH' as const]),
+    ],
     async handle(ctx, { body }) {
       const { clock } = ctx.services.env;
       const startedMs = clock.monotonicMs();
       const { shard_id } = shardOfKey(ctx, body.shard_key);
+      const latencyMs = (): number => Math.round((clock.monotonicMs() - startedMs) * 1000) / 1000;
+      if (body.sql !== undefined) {
+        return respondToSql(ctx, body.sql, (response) => {
+          const { columns, row_count, notices } = response;
+          const warnings = notices.map(({ sqlstate, message }) => ({ code: sqlstate, message }));
+          return {
+            shard_id,
+            columns,
+            rows: sqlObjects(response),
+            row_count,
+            latency_ms: latencyMs(),
+            warnings,
+          };
+        });
+      }
       const form = wholeFormat(async (run) => {
         const rows = await run.all();
-        const latency_ms = Math.round((clock.monotonicMs() - startedMs) * 1000) / 1000;
+        const latency_ms = latencyMs();
         const { warnings } = run;
         return textOrTooLong(run, { shard_id, rows, row_count: rows.length, latency_ms, warnings });
       });

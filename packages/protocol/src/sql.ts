@@ -1,0 +1,38 @@
+/** The response of `POST /query/sql`. */
+export interface SqlResponse<Row = readonly unknown[]> {
+  /** `type` is the name of the SQL type, such as `integer` or `numeric(10,2)`. */
+  readonly columns: readonly { readonly name: string; readonly type: string }[];
+  /** Each row has one value for each column. */
+  readonly rows: readonly Row[];
+  /** The number of rows that the statement has returned or changed. */
+  readonly row_count: number;
+  /** As in PostgreSQL, such as `INSERT 0 2` or `CREATE TABLE`. */
+  readonly command_tag: string;
+  readonly notices: readonly {
+    readonly severity: string;
+    readonly sqlstate: string;
+    readonly message: string;
+  }[];
+}
+
+/** Converts the rows to objects. A column whose name is taken gets a number, as in `id_2`. */
+export function sqlObjects({ columns, rows }: SqlResponse): Record<string, unknown>[] {
+  const names: string[] = [];
+  for (const { name } of columns) {
+    let unique = name;
+    for (let n = 2; names.includes(unique); n++) unique = `${name}_${n}`;
+    names.push(unique);
+  }
+  return rows.map((row) => Object.fromEntries(names.map((name, i) => [name, row[i]])));
+}
+
+const name = String.raw`(?:"[^"]*"|[\w.])+`;
+const sqlStart = new RegExp(
+  String.raw`^(?:\s|--.*\n)*(?:\(\s*)*(?:(?:select|values|table|explain|create|alter|drop|truncate|delete|comment|analyze|vacuum|begin|commit|rollback)\b|insert\s+into\b|with\s+(?:recursive\s|${name}\s*(?:\([^)]*\)\s*)?as\b)|update\s+${name}(?:\s+(?:as\s+)?\w+)?\s+set\b)`,
+  'i',
+);
+
+/** Tells SQL from AQL by the first words, for places that accept both. No valid AQL starts like this. */
+export function looksLikeSql(text: string): boolean {
+  return sqlStart.test(text.slice(0, 2_000));
+}

@@ -1,0 +1,101 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  startTestServer,
+  type TestResponse,
+  type TestServer,
+} from '../../../testing/test-server.ts';
+
+let server: TestServer;
+
+function sql(
+  query: string,
+  params?: unknown[],
+  headers: Record<string, string> = {},
+): Promise<TestResponse> {
+  return server.send('POST', '/query/sql', { json: { query, params }, headers });
+}
+
+beforeAll(async () => {
+  server = await startTestServer();
+  expect((await sql('create table items (id int primary key, n int)')).json.command_tag).toBe(
+    'CREATE TABLE',
+  );
+});
+afterAll(() => server.stop());
+
+test('values keep their JSON form on the way in and out', async () => {
+  const values = [
+    true,
+    '1.50',
+    '00ff',
+    '2026-01-31T12:00:00+00:00',
+    [1, null],
+    { a: ['b'] },
+    'text',
+    [0.1, 2],
+    null,
+  ];
+  const typeNames = [
+    'boolean',
+    'numeric',
+    'bytea',
+    'timestamp with time zone',
+    'integer[]',
+    'jsonb',
+    'jsonb',
+    'vector',
+    'date',
+  ];
+  const { json } = await sql(
+    `select ${typeNames.map((type, i) => `$${i + 1}::${type} as c`).join()}`,
+    values,
+  );
+  expect(json.rows).toEqual([values]);
+  expect(json.columns).toEqual(typeNames.map((type) => ({ name: 'c', type })));
+});
+
+test.each([
+  ['select 1; select 2', 400, '42601'],
+  ['', 400, '42601'],
+  ['select $1::int', 400, '42P02'],
+  ['select 1 / 0', 400, '22012'],
+  ['insert into items values (1), (1)', 409, '23505'],
+  ['begin', 501, '0A000'],
+])('%j is refused', async (query, status, sqlstate) => {
+  expect(await sql(query)).toMatchObject({ status, json: { error: { details: { sqlstate } } } });
+});
+
+test('an error has its line and column', async () => {
+  expect((await sql(`select '😀',\n  missing`)).json.error.position).toEqual({
+    line: 2,
+    column: 3,
+    offset: 15,
+  });
+});
+
+test('a write with an idempotency key takes effect once', async () => {
+  const insert = (): Promise<TestResponse> =>
+    sql('insert into items values ($1, 1) returning id', [7], { 'idempotency-key': 'k' });
+  const [first, second] = [await insert(), await insert()];
+  expect(first.json).toMatchObject({ rows: [[7]], row_count: 1 });
+  expect(second).toMatchObject({ json: first.json, headers: { 'idempotency-replayed': 'true' } });
+});
+
+test('a write that fails ends its transaction', async () => {
+  const { id } = (await server.send('POST', '/transaction/begin', { json: {} })).json;
+  const headers = { 'x-themis-transaction': id as string };
+  expect((await sql('drop table items', [], headers)).status).toBe(501);
+  expect((await sql('insert into items values (20)', [], headers)).status).toBe(200);
+  expect((await sql('insert into items values (21), (20)', [], headers)).status).toBe(409);
+  expect((await server.send('POST', '/transaction/commit', { json: {}, headers })).code).toBe(
+    'TRANSACTION_ENDED',
+  );
+});
+
+test('the embedded database runs SQL, also in a transaction', async () => {
+  const { database } = server.running;
+  await database.transaction((transaction) =>
+    transaction.sql('insert into items values ($1, $2)', [30, 5n]),
+  );
+  expect((await database.sql('select n from items where id = $1', [30])).rows).toEqual([[5]]);
+});

@@ -1,0 +1,152 @@
+import { z } from 'zod';
+import { isThemisError, type Value } from '@themisdb/base';
+import { isSchemaChange, runSql, withPosition, type Written } from '@themisdb/database';
+import type { SqlResponse } from '@themisdb/protocol';
+import type { ParsedStatement } from '@themisdb/sql';
+import { audited } from '../../routing/audited.ts';
+import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { defineRoute, type Route } from '../../routing/route.ts';
+import { anyJson } from '../../routing/schemas.ts';
+import { json, type HttpResponse } from '../../transport/response.ts';
+import { responseToWrite } from '../../transport/write-response.ts';
+
+export interface SqlBody {
+  readonly query: string;
+  readonly params?: readonly unknown[] | undefined;
+  readonly time_zone?: string | undefined;
+  readonly consistency?: string | undefined;
+}
+
+export const sqlErrors = [
+  'SQL_INVALID_STATEMENT',
+  'SQL_INVALID_DATA',
+  'SQL_CONSTRAINT_VIOLATION',
+  'SQL_INVALID_STATE',
+] as const;
+
+export const sqlColumns: z.ZodType = z.array(z.object({ name: z.string(), type: z.string() }));
+
+/** The placement and the handler of a request share one parse. */
+const parsed = new WeakMap<RequestContext, Promise<readonly ParsedStatement[]>>();
+
+function parse(ctx: RequestContext, text: string): Promise<readonly ParsedStatement[]> {
+  if (!parsed.has(ctx))
+    parsed.set(
+      ctx,
+      Promise.resolve().then(() => ctx.services.sqlParser.parse(text)),
+    );
+  return parsed.get(ctx)!;
+}
+
+/** Chooses the node that runs a statement. `ringToken` is the position of its shard key, if it has one. */
+export async function placementOfSql(
+  ctx: RequestContext,
+  { query, consistency }: SqlBody,
+  ringToken?: bigint,
+): Promise<Placement> {
+  // The handler reports a syntax error.
+  const [statement] = await parse(ctx, query).catch((error: unknown) =>
+    isThemisError(error) ? [] : Promise.reject(error as Error),
+  );
+  if (statement !== undefined && isSchemaChange(statement)) {
+    ctx.isLongRunning = true;
+    return leader;
+  }
+  const mayWrite = /\b(insert|update|delete)\b/i.test(query);
+  return routedByRingToken(
+    mayWrite ? dataWrite : { type: 'read', followsData: true, consistency },
+    ringToken,
+  );
+}
+
+export async function respondToSql(
+  ctx: RequestContext,
+  body: SqlBody,
+  bodyOf: (response: SqlResponse) => object,
+): Promise<HttpResponse> {
+  const { query: text, time_zone: timeZone } = body;
+  const respond = (written: Written<SqlResponse>): HttpResponse =>
+    responseToWrite(written, (response) => json(200, bodyOf(response)));
+  try {
+    const statements = await parse(ctx, text);
+    const run = (): Promise<HttpResponse> =>
+      runSql(ctx.session, {
+        text,
+        statements,
+        params: body.params as readonly Value[] | undefined,
+        timeZone,
+      }).then(respond);
+    if (
+      !statements.some(
+        ({ tree }) => 'DropStmt' in tree || 'DropdbStmt' in tree || 'TruncateStmt' in tree,
+      )
+    )
+      return await run();
+    return await audited(ctx, 'COLLECTION_DROPPED', {
+      body: { namespace: ctx.namespace, statement: text.slice(0, 1_000) },
+      run,
+    });
+  } catch (error) {
+    throw withPosition(error, text);
+  }
+}
+
+export const sqlRoutes: readonly Route[] = [
+  defineRoute({
+    tag: 'query',
+    permission: 'query:run',
+    method: 'POST',
+    path: '/query/sql',
+    runs: (ctx, { body }) => placementOfSql(ctx, body),
+    isInteractive: true,
+    summary: 'Run one SQL statement.',
+    description:
+      'Returns all rows in one response. Values of type `numeric` are strings, so that they keep their digits; `bytea` is hexadecimal, and dates and times follow ISO 8601. The `details` of most errors have the PostgreSQL error code as `sqlstate`. If a write fails inside a transaction, the transaction is rolled back. DDL cannot join a transaction, and ignores Idempotency-Key. Statements that need a connection, such as BEGIN and SET, are refused.',
+    headers: ['Idempotency-Key', 'X-Themis-First-Attempt', 'X-Themis-Transaction'],
+    body: {
+      schema: z
+        .strictObject({
+          query: z.string().meta({ description: "A statement in PostgreSQL's dialect." }),
+          params: z.array(anyJson).optional().meta({
+            description:
+              'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects.',
+          }),
+          time_zone: z
+            .string()
+            .max(100)
+            .optional()
+            .meta({ description: 'The setting `TimeZone`. Default: `UTC`.' }),
+        })
+        .meta({ id: 'SqlRequest' }),
+    },
+    responses: {
+      200: {
+        description: 'All rows.',
+        headers: ['X-Themis-Commit-Token'],
+        schema: z
+          .object({
+            columns: sqlColumns,
+            rows: z.array(z.array(anyJson)),
+            row_count: z.int().meta({ description: 'The number of rows returned or changed.' }),
+            command_tag: z.string(),
+            notices: z.array(
+              z.object({ severity: z.string(), sqlstate: z.string(), message: z.string() }),
+            ),
+          })
+          .meta({ id: 'SqlResponse' }),
+      },
+    },
+    errors: [
+      ...sqlErrors,
+      'NOT_IMPLEMENTED',
+      'QUERY_TIMEOUT',
+      'QUERY_MEMORY',
+      'QUERY_KILLED',
+      'WRITE_CONFLICT',
+      'IDEMPOTENCY_MISMATCH',
+      'IDEMPOTENCY_SHARD_DOWN',
+    ],
+    handle: (ctx, { body }) => respondToSql(ctx, body, (response) => response),
+  }),
+];

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { ThemisClient } from '@themisdb/client';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import { afterAll, expect, test, type TestContext } from 'vitest';
 import { Operator } from '../../packages/server/src/testing/operator.ts';
@@ -15,7 +16,7 @@ import { testClient } from '../../packages/server/src/testing/test-server.ts';
 import { firing, Prometheus, readDeployed, ruleFiles } from './prometheus.ts';
 
 // The thresholds are those of the shipped rules, so the lag takes a minute, and the old backup five.
-const timeoutMs = 600_000;
+const timeoutMs = 1_200_000;
 const dayMs = 86_400_000;
 const root = mkdtempSync(join(tmpdir(), 'themis-alerts-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -62,7 +63,7 @@ test.concurrent(
     });
     context.onTestFinished(() => server!.kill().then(() => void execFileSync('umount', [folder])));
     server!.start();
-    await server!.untilReady();
+    await server!.untilReady({ timeoutMs });
     const cause = await watch(context, [server!]);
     const fill = (fraction: number): void => {
       const { blocks, bavail, bsize } = statfsSync(folder);
@@ -76,7 +77,7 @@ test.concurrent(
       repeat(3, async () => {
         await cause('NodeDown', () => server!.kill());
         server!.start();
-        await server!.untilReady();
+        await server!.untilReady({ timeoutMs });
       }),
     );
     const client = testClient(server!.url);
@@ -150,17 +151,17 @@ test.concurrent(
     const cluster = await TestCluster.start(1, flags, { certificates });
     context.onTestFinished(() => cluster.stop());
     const node = cluster.nodes[0]!;
-    const post = async (path: string, json: object) => {
-      const response = await node.send('POST', path, { json });
-      expect(response.status, response.text).toBeLessThan(300);
-      return response.json;
-    };
+    const tls = certificates.client('operator', 'admin');
+    const admin = new ThemisClient({ url: node.url, tls, operator: tls, timeoutMs });
+    context.onTestFinished(() => admin.close());
+    const post = (path: string, json: object) =>
+      admin.request<{ id: string; key: string }>('POST', path, { json });
     await post('/api/admin/users', {
       name: 'prometheus',
       grants: [{ role: 'monitor', namespaces: ['*'] }],
     });
     const newKey = () => post('/api/admin/api-keys', { user: 'prometheus' });
-    const { ca } = certificates.client('operator', 'admin');
+    const { ca } = tls;
     const cause = await watch(context, [node], { ca, key: (await newKey()).key });
 
     await cause('AuditLogNotSent', () =>

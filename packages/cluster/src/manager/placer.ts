@@ -93,6 +93,16 @@ export class Placer {
     return [...new Set([...this.members, ...this.#joining])];
   }
 
+  /** Whether the last step failed, or a node that is to receive a replica is down. */
+  get isStuck(): boolean {
+    const { nodes } = this.#context;
+    const targets = [...this.#begun.values()].flatMap(
+      ({ move }) => nodeChangeOf(move.change).comes ?? [],
+    );
+    const isDown = (id: number): boolean => id !== nodes.nodeId && nodes.peerOf(id)?.state !== 'up';
+    return this.task.problem !== undefined || [...this.#joining, ...targets].some(isDown);
+  }
+
   get #joining(): readonly number[] {
     return this.#context.copy.state?.joining ?? [];
   }

@@ -159,11 +159,11 @@ export function watchAvailability(
   );
   registry.gauge(
     'themis_cluster_move_stuck',
-    '1 if this node is the manager and the last step of a range or replica move failed, otherwise 0.',
+    '1 if this node is the manager and a range or replica move has failed or waits for a node that is down, otherwise 0.',
     () => {
       const { manager, leadership } = cluster;
-      const problem = manager?.jobs.task.problem ?? manager?.placer.task.problem;
-      return Number(leadership.isLeading && problem !== undefined);
+      if (manager === undefined || !leadership.isLeading) return 0;
+      return Number(manager.jobs.task.problem !== undefined || manager.placer.isStuck);
     },
   );
 }

@@ -207,6 +207,9 @@ class Run:
     def do_explain(self, scope: Any, args: Step) -> Any:
         return scope.explain(args["query"], args.get("params"))
 
+    def do_sql(self, scope: Any, args: Step) -> Any:
+        return scope.sql(args["query"], args.get("arguments", []))
+
     def do_graph_traverse(self, scope: Any, args: Step) -> Any:
         more = {"max_depth": args["max_depth"]} if "max_depth" in args else {}
         return scope.graph_traverse(args["start"], **more, **args.get("place", {}))

@@ -35,6 +35,7 @@ mod series;
 mod session;
 #[cfg(feature = "tls")]
 mod signing;
+mod sql;
 #[cfg(feature = "opentelemetry")]
 mod tracing;
 mod transport;
@@ -56,6 +57,7 @@ pub use reqwest;
 pub use search::Search;
 pub use series::{Series, SeriesColumns, SeriesRead};
 pub use session::Session;
+pub use sql::{SqlColumn, SqlResult};
 pub use transport::Protocol;
 pub use types::{
     BatchResult, Change, Changes, Document, FacetCount, GraphPath, ImportResult, SearchHit, SearchPage,

@@ -68,6 +68,7 @@ interface Step {
   readonly idempotency_key?: string;
   readonly query: string;
   readonly params?: Record<string, unknown>;
+  readonly arguments?: readonly unknown[];
   readonly options?: Record<string, unknown>;
   readonly count?: number;
   readonly pause_ms?: number;
@@ -251,6 +252,10 @@ class Run {
         const cursor = cursorOf(step, scope);
         await cursor.all();
         return { ...cursor.stats, warnings: cursor.warnings };
+      }
+      case 'sql': {
+        const { notices: _notices, ...result } = await scope.sql(step.query, step.arguments);
+        return result;
       }
       case 'explain':
         return scope.explain(step.query, step.params);

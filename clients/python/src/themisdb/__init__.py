@@ -29,6 +29,8 @@ from ._types import (
     Series,
     SeriesColumns,
     SeriesPutResult,
+    SqlColumn,
+    SqlResult,
     WriteResult,
 )
 from .keys import Urn, parse_urn, token_of_uuid, uuid_of_key
@@ -57,6 +59,8 @@ __all__ = [
     "Series",
     "SeriesColumns",
     "SeriesPutResult",
+    "SqlColumn",
+    "SqlResult",
     "TextPosition",
     "ThemisClient",
     "ThemisError",

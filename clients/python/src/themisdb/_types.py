@@ -62,6 +62,25 @@ class LineError(TypedDict):
     error: ErrorBody
 
 
+class SqlColumn(TypedDict):
+    """A column of an SQL result. `type` is the name of the SQL type, such as `integer`."""
+
+    name: str
+    type: str
+
+
+class SqlResult(TypedDict):
+    """The result of an SQL statement."""
+
+    columns: list[SqlColumn]
+    #: Each row has one value for each column.
+    rows: list[list[Any]]
+    #: The number of rows that the statement has returned or changed.
+    row_count: int
+    #: As in PostgreSQL, such as `INSERT 0 2`.
+    command_tag: str
+
+
 class ImportResult(TypedDict):
     """The outcome of an import, as counts of lines."""
 

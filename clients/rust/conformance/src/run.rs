@@ -223,6 +223,17 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
             stats["warnings"] = rows.warnings().clone();
             stats
         }
+        "sql" => {
+            let result = scope.sql::<Value, _>(step.text("query"), step.value("arguments")).await?;
+            let columns =
+                result.columns.iter().map(|each| json!({ "name": each.name, "type": each.sql_type }));
+            json!({
+                "columns": columns.collect::<Value>(),
+                "rows": result.rows,
+                "row_count": result.row_count,
+                "command_tag": result.command_tag,
+            })
+        }
         "explain" => query(scope, step).explain().await?,
         "graph_traverse" => {
             let mut walk = scope.graph_traverse(step.text("start"), step.number("max_depth").unwrap_or(3));

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal, cast, overload
@@ -24,6 +25,7 @@ from .._types import (
     Series,
     SeriesColumns,
     SeriesPutResult,
+    SqlResult,
     WriteResult,
 )
 from ..errors import BadUtf8, CollectionNotFound, EntityNotFound, NamespaceNotFound
@@ -354,6 +356,28 @@ class AsyncScope:
         """
         given = {**(params or {}), **more_params}
         return AsyncCursor(self._session, query, given, options or QueryOptions())
+
+    async def sql(self, query: str, params: Sequence[object] = (), /) -> SqlResult:
+        """Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+
+        Args:
+            query: The statement.
+            params: The values of `$1`, `$2` and so on.
+
+        Example:
+            result = await client.sql("SELECT name FROM users WHERE age > $1", [25])
+        """
+        body = {"query": query, "params": list(params)}
+        # An idempotency key does not protect DDL, so DDL is never sent twice.
+        is_ddl = re.search(r"(?i)\b(create|alter|drop|truncate)\b", query) is not None
+        call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
+        if is_ddl:
+            response = await self._session.call(call)
+        elif re.search(r"(?i)\b(insert|update|delete)\b", query):
+            response = await self._session.write(call)
+        else:
+            response = await self._session.read("POST", "/query/sql", body)
+        return cast("SqlResult", {name: response[name] for name in SqlResult.__annotations__})
 
     async def explain(
         self, query: str, params: Mapping[str, object] | None = None, /, **more_params: object

@@ -1,6 +1,7 @@
 # Made from _async by tools/make_sync.py.
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Literal, cast, overload
@@ -25,6 +26,7 @@ from .._types import (
     Series,
     SeriesColumns,
     SeriesPutResult,
+    SqlResult,
     WriteResult,
 )
 from ..errors import BadUtf8, CollectionNotFound, EntityNotFound, NamespaceNotFound
@@ -355,6 +357,28 @@ class Scope:
         """
         given = {**(params or {}), **more_params}
         return Cursor(self._session, query, given, options or QueryOptions())
+
+    def sql(self, query: str, params: Sequence[object] = (), /) -> SqlResult:
+        """Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+
+        Args:
+            query: The statement.
+            params: The values of `$1`, `$2` and so on.
+
+        Example:
+            result = client.sql("SELECT name FROM users WHERE age > $1", [25])
+        """
+        body = {"query": query, "params": list(params)}
+        # An idempotency key does not protect DDL, so DDL is never sent twice.
+        is_ddl = re.search(r"(?i)\b(create|alter|drop|truncate)\b", query) is not None
+        call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
+        if is_ddl:
+            response = self._session.call(call)
+        elif re.search(r"(?i)\b(insert|update|delete)\b", query):
+            response = self._session.write(call)
+        else:
+            response = self._session.read("POST", "/query/sql", body)
+        return cast("SqlResult", {name: response[name] for name in SqlResult.__annotations__})
 
     def explain(
         self, query: str, params: Mapping[str, object] | None = None, /, **more_params: object

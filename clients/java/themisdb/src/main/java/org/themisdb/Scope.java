@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.StreamSupport;
 
 /**
@@ -15,6 +16,9 @@ import java.util.stream.StreamSupport;
  * collection/key}. Documents can be maps, Jackson trees, or any objects that Jackson can serialize.
  */
 public abstract sealed class Scope permits ThemisClient, Transaction {
+  private static final Pattern SQL_DDL = Pattern.compile("(?i)\\b(create|alter|drop|truncate)\\b");
+  private static final Pattern SQL_WRITE = Pattern.compile("(?i)\\b(insert|update|delete)\\b");
+
   final Session session;
 
   Scope(Session session) {
@@ -228,6 +232,26 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    */
   public Cursor<JsonNode> query(String query, Map<String, ?> params, QueryOptions options) {
     return new Cursor<>(new Pages(session, query, Json.tree(params), options), JsonNode.class);
+  }
+
+  /**
+   * Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+   *
+   * <pre>{@code
+   * SqlResult result = client.sql("SELECT name FROM users WHERE age > $1", 25);
+   * }</pre>
+   *
+   * @param query The statement.
+   * @param params The values of {@code $1}, {@code $2} and so on.
+   */
+  public SqlResult sql(String query, Object... params) {
+    ObjectNode body = Json.object().put("query", query);
+    body.set("params", Json.tree(params));
+    Call write = Call.write("POST", "/query/sql").json(body);
+    // An idempotency key does not protect DDL, so DDL is never sent twice.
+    if (SQL_DDL.matcher(query).find()) return SqlResult.of(session.call(write));
+    if (SQL_WRITE.matcher(query).find()) return SqlResult.of(session.write(write, null));
+    return SqlResult.of(session.call(Call.read("POST", "/query/sql").json(body)));
   }
 
   /**

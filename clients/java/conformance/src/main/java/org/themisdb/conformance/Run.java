@@ -183,6 +183,16 @@ final class Run implements AutoCloseable {
         cursor.stats().properties().forEach(each -> out.put(each.getKey(), each.getValue()));
         yield out;
       }
+      case "sql" -> {
+        var params = new ArrayList<Object>();
+        step.node("arguments").forEach(params::add);
+        var result = scope.sql(step.text("query"), params.toArray());
+        yield Map.of(
+            "columns", result.columns(),
+            "rows", result.rows(),
+            "row_count", result.rowCount(),
+            "command_tag", result.commandTag());
+      }
       case "explain" -> scope.explain(step.text("query"), step.map("params"));
       case "graph_traverse" ->
           scope.graphTraverse(step.text("start"), step.node("max_depth").asInt(), graph(step));

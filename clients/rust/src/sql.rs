@@ -1,0 +1,74 @@
+use reqwest::Method;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::Result;
+use crate::body::tree;
+use crate::caller::Call;
+use crate::session::Session;
+
+/// The result of an SQL statement. `T` is the type of a row, such as a tuple.
+#[derive(Debug, Clone, Deserialize)]
+#[non_exhaustive]
+pub struct SqlResult<T = Vec<Value>> {
+    /// The columns of the rows.
+    pub columns: Vec<SqlColumn>,
+    /// Each row has one value for each column.
+    pub rows: Vec<T>,
+    /// The number of rows that the statement has returned or changed.
+    pub row_count: u64,
+    /// As in PostgreSQL, such as `INSERT 0 2`.
+    pub command_tag: String,
+}
+
+/// A column of an SQL result.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[non_exhaustive]
+pub struct SqlColumn {
+    /// The name of the column.
+    pub name: String,
+    /// The name of the SQL type, such as `integer`.
+    #[serde(rename = "type")]
+    pub sql_type: String,
+}
+
+impl Session {
+    /// Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+    ///
+    /// # Arguments
+    ///
+    /// - `text`: The statement.
+    /// - `params`: The values of `$1`, `$2` and so on, as a tuple or a slice, or `&()` for none.
+    ///
+    /// # Examples
+    ///
+    /// ```no_run
+    /// # async fn run(client: themisdb::ThemisClient) -> Result<(), themisdb::BoxError> {
+    /// let text = "SELECT name, age FROM users WHERE age > $1";
+    /// let users: Vec<(String, u32)> = client.sql(text, &(25,)).await?.rows;
+    /// # Ok(()) }
+    /// ```
+    pub async fn sql<T, P>(&self, text: &str, params: &P) -> Result<SqlResult<T>>
+    where
+        T: DeserializeOwned,
+        P: Serialize + Sync + ?Sized,
+    {
+        let params = match tree(params)? {
+            Value::Null => json!([]),
+            given => given,
+        };
+        let body = json!({ "query": text, "params": params });
+        let words = || text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        let has =
+            |wanted: &[&str]| words().any(|word| wanted.iter().any(|each| word.eq_ignore_ascii_case(each)));
+        // An idempotency key does not protect DDL, so DDL is never sent twice.
+        if has(&["create", "alter", "drop", "truncate"]) {
+            self.call(&Call::write(Method::POST, "/query/sql").json(&body)).await
+        } else if has(&["insert", "update", "delete"]) {
+            self.write(Call::write(Method::POST, "/query/sql").json(&body), None).await
+        } else {
+            self.call(&Call::read(Method::POST, "/query/sql").json(&body)).await
+        }
+    }
+}

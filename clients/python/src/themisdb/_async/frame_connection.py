@@ -87,7 +87,7 @@ class AsyncFrameConnection:
                 raise ValueError(f"a frame claims a length of {length} bytes")
             body = await self._take(length - 6, deadline)
             if kind == frames.GOODBYE:
-                if body[:1] == frames.DRAINED:
+                if body.startswith(frames.DRAINED):
                     raise httpx.ConnectError("the server is stopping")
                 raise ConnectionError(f"the server closed the connection: {body[1:].decode()}")
             if kind == frames.PING:

@@ -13,9 +13,10 @@ export function withoutHiddenNames(
   visible: Catalog,
 ): unknown {
   if (!isThemisError(error)) return error;
-  const { collection, column, references, graphs } = error.details as {
+  const { collection, column, constraint, references, graphs } = error.details as {
     collection?: string;
     column?: string;
+    constraint?: string;
     references?: { collection: string };
     graphs?: readonly string[];
   };
@@ -28,7 +29,7 @@ export function withoutHiddenNames(
     });
   if (isHidden(references?.collection))
     return themisError('FOREIGN_KEY_VIOLATION', {
-      message: `this write breaks the foreign key ${collection}.${column}, which leads to a collection that you may not read`,
+      message: `this write breaks the foreign key ${collection}.${column ?? constraint}, which leads to a collection that you may not read`,
       details: { collection: collection!, column: column! },
     });
   if (graphs !== undefined && hasCode(error, 'INVALID_EDGE'))

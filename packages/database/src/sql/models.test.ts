@@ -308,3 +308,47 @@ test('a statement whose WITH queries expand exponentially is refused', () =>
       (await sql.outcome(`WITH c0 AS (SELECT 1 x), ${levels.join()} TABLE c30`)).sqlstate,
     ).toBe('54001');
   }));
+
+test('AQL treats a numeric without a precision as a decimal, and cannot nest the elements of an array', () =>
+  withSql(1, async (sql, { database }) => {
+    await sql.rows(
+      'CREATE TABLE t (n numeric, list int[])',
+      'CREATE INDEX ON t (n)',
+      'INSERT INTO t VALUES (9), (100.50)',
+    );
+    await database.query('INSERT {n: 10} INTO t').all();
+    expect(await database.query('FOR r IN t FILTER r.n > 9.5 SORT r.n RETURN r.n').all()).toEqual([
+      '10',
+      '100.50',
+    ]);
+    expect(
+      await database.query('RETURN SUM(FOR r IN t FILTER r.n != 10 RETURN r.n)').all(),
+    ).toEqual(['109.5']);
+    await expect(database.query('INSERT {list: [[1]]} INTO t').all()).rejects.toMatchObject({
+      code: 'SCHEMA_VIOLATION',
+    });
+  }));
+
+test('a table with encrypted columns needs the permission encrypted:read', () => {
+  const isAllowed: Authorizer = ({ type }, { permission }) =>
+    type === 'unrestricted' || permission !== 'encrypted:read';
+  return withDatabase(
+    { isAllowed, rootKeys: () => testRootKeys(1) },
+    async ({ open, database }) => {
+      const columns = [{ name: 'pay', type: 'int' }] as const;
+      await database.createCollection({
+        name: 't',
+        model: 'relational',
+        columns,
+        encryption: { fields: { pay: [] } },
+      });
+      expect(
+        await new TestSql(open).rows("INSERT INTO t VALUES ('a', 1)", 'SELECT sum(pay) FROM t'),
+      ).toEqual(['1']);
+      const outcome = await new TestSql(open, { type: 'user', name: 'ada' }).outcome(
+        'SELECT sum(pay) FROM t',
+      );
+      expect(outcome.sqlstate).toBe('42501');
+    },
+  );
+});

@@ -24,7 +24,13 @@ import {
   type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog, Timestamp, Transaction } from '@themisdb/storage';
+import {
+  hasServerKeys,
+  type Catalog,
+  type CollectionInfo,
+  type Timestamp,
+  type Transaction,
+} from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
 import { holderOf } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
@@ -139,6 +145,8 @@ function ddlOf(scope: SqlScope, statement: ParsedStatement, { signal }: ExecuteO
 
 interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns'> {
   readonly modifies: boolean;
+  /** The tables with encrypted columns that the statement reads. */
+  readonly encrypted: readonly CollectionInfo[];
   /** The plan of a statement without parameters, until its first execution has used it. */
   unused:
     | { readonly bound: BoundStatement; readonly catalog: Catalog; readonly timeZone: string }
@@ -185,7 +193,16 @@ async function describe(
     bound = bindStatement(tree, bindingSchema(running, (catalog = catalogNow())), declared);
   }
   const { parameterTypes, columns, plan } = bound;
-  const description = { parameterTypes, columns, modifies: plan.modifies, unused: undefined };
+  const encrypted = plan.reads.filter(
+    (table) => table.encryption !== undefined && table.columns !== undefined,
+  );
+  const description = {
+    parameterTypes,
+    columns,
+    encrypted,
+    modifies: plan.modifies,
+    unused: undefined,
+  };
   cache.set(keyFor(catalog), description);
   return {
     ...description,
@@ -229,6 +246,12 @@ class Query implements PreparedStatement {
     const { database, caller, namespace, authorize, visibleCatalog } = scope.session;
     const { principal, consistency } = caller;
     if (principal.type !== 'unrestricted') mustBeAllowed(caller, 'query:run', database.isAllowed);
+    // A ciphertext is not a value of its column's type.
+    for (const table of this.#description.encrypted) {
+      if (!hasServerKeys(table))
+        throw unsupported(`reading "${table.name}", which its clients encrypt,`, 'Use an SDK.');
+      mustBeAllowed(caller, 'encrypted:read', database.isAllowed, table.name);
+    }
     const running = { scope, parser: parser!, transaction, signal };
     const context = contextOf(running);
     const bind = (catalog: Catalog): BoundStatement =>

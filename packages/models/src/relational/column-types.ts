@@ -6,7 +6,7 @@ import { Decimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
 
 /** The part of a column's declaration that determines its values. */
-export type DeclaredType = Pick<ColumnSpec, 'type' | 'precision' | 'scale'>;
+export type DeclaredType = Pick<ColumnSpec, 'sql' | 'type' | 'precision' | 'scale'>;
 
 interface ColumnTypeRule {
   /** Returns the form in which a value is stored, or undefined if the column cannot hold it. */
@@ -58,6 +58,9 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
 
 /** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
 export function tryStored(value: Value, column: DeclaredType): Value | undefined {
+  // SQL's numeric without a precision is stored as text, which the rules of SQL then validate.
+  if (column.type === 'string' && column.sql?.type === 'numeric' && isNumber(value))
+    return String(value);
   return value === null ? null : columnTypes[column.type].store(value, column);
 }
 

@@ -1,4 +1,4 @@
-import { attribute, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import { attribute, isArray, isThemisError, type Value, type ValueObject } from '@themisdb/base';
 import { isName, themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   columnStorage,
@@ -166,6 +166,14 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
   if (stored === null) return null;
   const { type, typmod, load, store } = sqlColumnType(column);
   try {
+    if (
+      isArray(stored) &&
+      type.element !== types.jsonb &&
+      stored.some((item) => typeof item === 'object' && item !== null)
+    )
+      throw themisError('SCHEMA_VIOLATION', {
+        message: 'its elements cannot be arrays or objects',
+      });
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
     const value = type.input(text, utcContext);
     const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);

@@ -38,6 +38,8 @@ export function rowType(columns: readonly ColumnSpec[] = []): StaticType {
     columns.map((column) => {
       const { name, type } = column;
       if (type === 'decimal') return [name, isWideDecimal(column) ? type : 'short-decimal'];
+      // SQL's numeric without a precision is stored as text.
+      if (column.sql?.type === 'numeric') return [name, 'decimal'];
       return [name, type === 'timestamp' || type === 'bytes' || type === 'uuid' ? type : undefined];
     }),
   );

@@ -54,12 +54,14 @@ export function ownedSequences(
 /** Drops those sequences that no column owns any more. A restored copy of a table shares the sequence of the original. */
 export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
   for (const sequence of sequences)
-    if (
-      !ddl.everyCollection.some((table) =>
-        ownedSequences(table, ddl).some(({ id }) => id === sequence.id),
-      )
-    )
+    if (ownersOf(sequence, ddl).length === 0)
       await ddl.session.database.store.dropCollection(sequence);
+}
+
+function ownersOf(sequence: CollectionInfo, ddl: Ddl): CollectionInfo[] {
+  return ddl.everyCollection.filter((table) =>
+    ownedSequences(table, ddl).some(({ id }) => id === sequence.id),
+  );
 }
 
 /** Drops relations, each after those that depend on it. All dependencies are checked before the first is dropped. */
@@ -159,8 +161,20 @@ export async function truncate(
     if (referring(table).length > 0)
       await ddl.run(ddl.parse(`DELETE FROM ${quoteIdentifier(sqlNameOf(table))}`));
     else await ddl.collections.truncate(table.name);
-    for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : [])
-      await sequencesOf(ddl.session.database).set(sequence, BigInt(sequence.sql!.sequence!.start));
+    for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : []) {
+      const other = ownersOf(sequence, ddl).find((owner) =>
+        order.every(({ id }) => id !== owner.id),
+      );
+      if (other === undefined)
+        await sequencesOf(ddl.session.database).set(
+          sequence,
+          BigInt(sequence.sql!.sequence!.start),
+        );
+      else
+        ddl.notice(
+          `sequence "${sqlNameOf(sequence)}" is not restarted, because ${ddl.shown(other)} uses it too`,
+        );
+    }
   }
 }
 

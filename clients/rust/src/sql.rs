@@ -18,7 +18,7 @@ pub struct SqlResult<T = Vec<Value>> {
     pub rows: Vec<T>,
     /// The number of rows that the statement has returned or changed.
     pub row_count: u64,
-    /// As in PostgreSQL, such as `INSERT 0 2`.
+    /// The command and its row count, such as `INSERT 0 2`.
     pub command_tag: String,
 }
 
@@ -34,7 +34,7 @@ pub struct SqlColumn {
 }
 
 impl Session {
-    /// Runs one SQL statement in PostgreSQL's dialect, and returns all its rows.
+    /// Runs one SQL statement, and returns all its rows.
     ///
     /// # Arguments
     ///

@@ -71,6 +71,10 @@ describe.skipIf(chromium === undefined)('the console in a browser', () => {
     await page.getByRole('gridcell', { name: 'The Godfather', exact: true }).waitFor();
     await page.keyboard.press('Control+Shift+Enter');
     await page.getByText(/by_rating \(rating > 9\)/).waitFor();
+    await page.keyboard.press('Control+A');
+    await page.keyboard.type("SELECT name FROM airports WHERE _key = 'ATL'");
+    await page.keyboard.press('Control+Enter');
+    await page.getByRole('gridcell', { name: 'William B Hartsfield-Atlanta Intl' }).waitFor();
   });
 
   test('a document is edited and saved by keyboard, and a concurrent change is not lost', async () => {

@@ -164,7 +164,7 @@ export class Alteration {
     // any attribute that the columns do not declare.
     if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
-    // A primary key determines the `_key` anew.
+    // The `_key` is recomputed from the primary key.
     for (const name of [...(sql?.primaryKey ? [] : ['_key']), '_from', '_to'])
       if (Object.hasOwn(document, name)) row[name] = document[name]!;
     for (const [from, to] of kept) row[to] = attribute(document, from);

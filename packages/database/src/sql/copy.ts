@@ -60,11 +60,6 @@ export async function copy(
     throw unsupported('COPY with a file or program of the server', "Use psql's \\copy.");
   if (whereClause !== undefined)
     throw unsupported('WHERE in COPY FROM', 'Filter the rows in the client.');
-  if (target.copyChannel === undefined)
-    throw unsupported(
-      'COPY outside a PostgreSQL connection',
-      'Use themisdb import or themisdb export.',
-    );
   const format = copyFormatOf(optionsOf(statement.options));
   if (query !== undefined)
     return copyTo(

@@ -1,7 +1,8 @@
-// SQL together with the other models and features. postgres.int.test.ts covers SQL by itself.
+// SQL together with the other models and features. postgres.int.test.ts compares SQL with PostgreSQL.
 
 import { describe, expect, test } from 'vitest';
 import type { Authorizer } from '../access/permission.ts';
+import { copyRestored } from '../backup/copy-restored.ts';
 import { restoreBackup, takeBackup } from '../testing/backups.ts';
 import { TestSql } from '../testing/sql.ts';
 import {
@@ -352,3 +353,24 @@ test('a table with encrypted columns needs the permission encrypted:read', () =>
     },
   );
 });
+
+test('a table that is restored under another name does not restart the sequence of the original', () =>
+  withSql(1, async (sql, live) => {
+    const scratch = await openTestDatabase(live.env);
+    await new TestSql(scratch.open).rows('CREATE TABLE t (id serial PRIMARY KEY)');
+    await scratch.database.collection('t_id_seq').drop();
+    await sql.rows('CREATE TABLE t (id serial PRIMARY KEY)', 'INSERT INTO t DEFAULT VALUES');
+    await copyRestored(scratch.open, live.open, {
+      from: 'default',
+      to: 'default',
+      name: 'copy',
+      isWholeNamespace: false,
+      ledger: { get: () => undefined, set: () => Promise.resolve() },
+      signal: new AbortController().signal,
+      onCopied() {},
+    });
+    await scratch.open.close();
+    const insert = 'INSERT INTO t DEFAULT VALUES RETURNING id';
+    expect(await sql.rows('TRUNCATE copy RESTART IDENTITY', insert)).toEqual(['2']);
+    expect(await sql.rows('DROP TABLE copy', 'TRUNCATE t RESTART IDENTITY', insert)).toEqual(['1']);
+  }));

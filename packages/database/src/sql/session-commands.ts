@@ -379,7 +379,7 @@ export function prepareCommand(
   // Connection pools send UNLISTEN, although nothing can listen.
   if ('UnlistenStmt' in tree) return command(() => 'UNLISTEN');
   if ('ExecuteStmt' in tree) return execute(target, source, parsed, tree.ExecuteStmt);
-  if ('CopyStmt' in tree)
+  if ('CopyStmt' in tree && target.copyChannel !== undefined)
     return command((_, signal) => copy(target, source, parsed, tree.CopyStmt, signal));
   if ('FetchStmt' in tree) return fetch(target, tree.FetchStmt);
   if ('DeclareCursorStmt' in tree)

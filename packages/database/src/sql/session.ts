@@ -4,7 +4,7 @@
  * A client sends statements in batches: one simple query, or the messages up to a Sync. A batch ends with
  * `finish`, or with `fail` after an error. Outside a transaction block, it is atomic:
  *
- * - If only its last statement writes, that statement commits by itself, and is retried after a conflict.
+ * - If only its last statement writes, that statement runs in autocommit mode, and is retried after a conflict.
  * - Otherwise the first write begins an implicit transaction, which `finish` commits.
  * - DDL is not transactional. It commits what precedes it, and is refused in a transaction block.
  */

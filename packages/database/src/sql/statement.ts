@@ -44,7 +44,7 @@ import { schemaChangeOf } from './ddl/run-ddl.ts';
 export type { SqlScope };
 
 export interface ExecuteOptions {
-  /** Without one, the statement commits by itself, and is retried after a conflict. */
+  /** Without one, the statement runs in autocommit mode, and is retried after a conflict. */
   readonly transaction: Transaction | undefined;
   readonly signal: Abortable;
 }
@@ -319,7 +319,7 @@ class QueryResult implements StatementResult {
 
   close(): void {
     if (this.#run.state !== 'running') return;
-    // An error while a query is abandoned concerns nobody.
+    // The client has abandoned the query, so its errors are ignored.
     this.#batches.return!()
       .then(() => this.#run.close())
       .catch(() => undefined);

@@ -2,13 +2,13 @@ import { determinesPrefix } from '@themisdb/storage';
 import { printExpression } from '@themisdb/aql';
 import type { Pipeline, Plan, PlanNode } from './node.ts';
 import { nestedOf } from './variables.ts';
-import { isFixed, routeOf } from './route.ts';
+import { isFixed, routeOf, usesGlobalIndex } from './route.ts';
 
 /** How a query is distributed over the shards. */
 export type Strategy =
   /** Reads one entity by key, or the entities of one shard key value. */
   | 'single shard'
-  /** Reads only the shards that own the keys and shard key values that the query looks up. */
+  /** Reads only the shards that own the keys, shard key values and values of global indexes that the query looks up. */
   | 'routed'
   /** Scans all shards and merges their rows. */
   | 'scatter-gather'
@@ -46,7 +46,7 @@ export function readsOneValue(root: Pipeline): boolean {
 }
 
 function isRouted(node: PlanNode): boolean {
-  if (node.type === 'scan') return routeOf(node) !== undefined;
+  if (node.type === 'scan') return routeOf(node) !== undefined || usesGlobalIndex(node.access);
   if (node.type !== 'traversal' && node.type !== 'path-search') return false;
   // A path search also walks backwards from its target.
   return node.graph.edges.every(({ collection, direction }) =>

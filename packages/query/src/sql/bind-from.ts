@@ -326,7 +326,7 @@ function bindFunctions(range: pg.RangeFunction, scope: Scope, context: BindConte
     const at = calls.length;
     if (isSet) calls.push(value.expression);
     else if (items.length > 1)
-      throw unsupported('a scalar function in ROWS FROM', 'List it in FROM by itself.');
+      throw unsupported('a scalar function in ROWS FROM', 'List it as a separate item of FROM.');
     const held = isSet ? typed(element(variable(row), at), value.type) : context.let(value, nodes);
     const name =
       columnName ??

@@ -59,7 +59,7 @@ export interface BoundSelect {
   readonly isRowByRow: boolean;
 }
 
-/** A WITH query. Each reference binds it anew, unless it has to be computed only once. */
+/** A WITH query. It is inlined at each reference, unless it has to be materialized. */
 export interface Cte {
   use(location: number | undefined): BoundSelect;
 }

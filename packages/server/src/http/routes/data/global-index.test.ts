@@ -37,6 +37,7 @@ test('the optimizer prefers the global index for a lookup by value', async () =>
   const json = { query: 'FOR o IN orders FILTER o.parcel == 7 RETURN o' };
   const { text } = await server.send('POST', '/query/aql/explain', { json });
   expect(text).toMatch(/by_parcel.*routed by global index/);
+  expect(text).toContain('strategy: routed');
   const { indexes } = (await server.send('GET', '/collections/orders/indexes')).json;
   expect(indexes[1]).toMatchObject({ name: 'by_parcel', global: true });
 });

@@ -95,7 +95,8 @@ export class FileExport implements KvExport {
     const scratch = join(this.#folder, `read-${++this.#readCount}`);
     const files = this.#files;
     const workerData: ReadTask = { folder: this.#folder, scratch, files, gte, lt, chunkBytes };
-    const worker = new Worker(workerFile, { workerData });
+    // Inherited flags could resolve the worker's imports to TypeScript sources.
+    const worker = new Worker(workerFile, { workerData, execArgv: [] });
     let failure: Error = released();
     worker.on('error', (error) => (failure = fromNative(error, 'exporting')));
     const exited = new Promise<void>((resolve) => worker.once('exit', () => resolve()));

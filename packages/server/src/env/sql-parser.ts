@@ -73,11 +73,9 @@ export class ThreadedSqlParser {
   }
 }
 
+/** A worker cannot load TypeScript, so the sources use the compiled file too, and pass on no flags. */
 function startWorker(): Worker {
-  if (!import.meta.url.endsWith('.ts'))
-    return new Worker(new URL('./sql-parser-worker.js', import.meta.url));
-  // A server that runs from its sources needs the TypeScript loader in every thread.
-  const loader = new URL('../../../testing/src/ts-register.mjs', import.meta.url).href;
-  const execArgv = ['--import', loader, '--conditions', 'themis-src', '--no-warnings'];
-  return new Worker(new URL('./sql-parser-worker.ts', import.meta.url), { execArgv });
+  return new Worker(new URL('../../dist/env/sql-parser-worker.js', import.meta.url), {
+    execArgv: [],
+  });
 }

@@ -33,3 +33,4 @@ export {
 export type { SqlSchema } from './sql/context.ts';
 export * as sqlTree from './sql/tree.ts';
 export { catalogKey } from './results/catalog-key.ts';
+export { countWhile } from './exec/spill/spool.ts';

@@ -122,7 +122,7 @@ export interface ColumnStorage {
   readonly store?: (value: Value) => Value;
   readonly storeId?: string;
   readonly load?: (stored: Value) => Value;
-  readonly loadId?: string;
+  readonly loadId?: string | undefined;
   /** Whether `compareValues` on stored values is the order of the type, so that an index serves it. */
   readonly isOrdered: boolean;
   /**

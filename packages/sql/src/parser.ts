@@ -2,9 +2,12 @@ import type { ParseResult } from '@pgsql/types';
 import { utf8Decode, utf8Encode, type ThemisError } from '@themisdb/base';
 import type { ParsedStatement, SqlParser } from './contract.ts';
 import { sqlError } from './errors.ts';
+import { packLongLists } from './packed-rows.ts';
 
 /** The deepest nesting of objects in a tree. Most nodes take two levels. */
 const depthMax = 2_000;
+/** A shorter text cannot contain a list that is worth packing. */
+const packedLengthMin = 4_000;
 
 let loaded: Promise<SqlParser> | undefined;
 
@@ -28,6 +31,8 @@ async function load(): Promise<SqlParser> {
         throw parseError(error as ParserFailure, text);
       }
       if (text.length > depthMax / 4) checkDepth(result);
+      if (text.length > packedLengthMin)
+        for (const { stmt } of result.stmts ?? []) packLongLists(stmt!);
       return split(result, text);
     },
   };

@@ -299,6 +299,20 @@ test('a table that the user may not see is in no system table, and no statement 
   });
 });
 
+test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not', () =>
+  withSql(1, async (sql) => {
+    for (const [text, sqlstate] of [
+      ['SELECT pg_reload_conf()', '0A000'],
+      ['SELECT pg_reload_config()', '42883'],
+      ['SELECT age(1::text::xid)', '0A000'],
+      ['SELECT ROW(1) *= ROW(1)', '0A000'],
+      ['SELECT NULL::pg_class', '0A000'],
+      ['SELECT * FROM information_schema.domains', '0A000'],
+      ['CREATE TABLE t (day date PRIMARY KEY) WITH (shard_key = day)', '0A000'],
+    ] as const)
+      expect((await sql.outcome(text)).sqlstate, text).toBe(sqlstate);
+  }));
+
 test('a statement whose WITH queries expand exponentially is refused', () =>
   withSql(1, async (sql) => {
     const levels = Array.from(

@@ -56,11 +56,18 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
   object: plain('an object', isObject),
 };
 
+/** The stored forms of NaN and the infinities, which only the columns of SQL hold. `false` stands for −Infinity. */
+const nonFinite: Readonly<Partial<Record<ColumnType, readonly Value[]>>> = {
+  float: ['NaN', 'Infinity', false],
+  decimal: ['NaN'],
+};
+
 /** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
 export function tryStored(value: Value, column: DeclaredType): Value | undefined {
   // SQL's numeric without a precision is stored as text, which the rules of SQL then validate.
   if (column.type === 'string' && column.sql?.type === 'numeric' && isNumber(value))
     return String(value);
+  if (column.sql !== undefined && nonFinite[column.type]?.includes(value) === true) return value;
   return value === null ? null : columnTypes[column.type].store(value, column);
 }
 

@@ -154,6 +154,15 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       throw sqlError('21000', 'more than one row returned by a subquery used as an expression');
     }),
   ],
+  [
+    'unpack',
+    eager(([chunk], context) => {
+      context.work((chunk as string).length);
+      return JSON.parse(chunk as string) as Value;
+    }),
+  ],
+  // The second operand is the length of the array, for the optimizer.
+  ['sized', ([list]) => list!],
   ['limit', nonNegative('LIMIT', '2201W', rowsMax)],
   ['offset', nonNegative('OFFSET', '2201X', 0)],
   // The operands are the position of the shard key, and the values of the primary key.

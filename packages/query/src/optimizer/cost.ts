@@ -1,5 +1,5 @@
 import { asAccess } from '../plan/attribute-access.ts';
-import { isTypedCall } from '../expression/typed-call.ts';
+import { isTypedCall, routineOf } from '../expression/typed-call.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { costs, shares, type Estimate } from './cost-factors.ts';
 import { estimateWalk } from './graph/cost.ts';
@@ -236,6 +236,9 @@ export function listLengthOf(list: Expression, statistics?: Statistics): number 
   if (list.type === 'Reference' && list.name.startsWith('@')) {
     return statistics?.listLength(list.name.slice(1)) ?? listLength;
   }
+  const last = list.type === 'FunctionCall' ? list.arguments.at(-1) : undefined;
+  if (routineOf(list) === 'sized') return limitOf(last!);
+  if (routineOf(list) === 'keys') return listLengthOf(last!, statistics);
   if (list.type === 'Array') return list.elements.length;
   if (list.type === 'Range' && list.from.type === 'Number' && list.to.type === 'Number') {
     return Math.abs(Number(list.to.value) - Number(list.from.value)) + 1;

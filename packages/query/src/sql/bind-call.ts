@@ -176,7 +176,7 @@ function resolveOrCast(
   } catch (error) {
     const isCast =
       isThemisError(error) &&
-      sqlstateOf(error) === '42883' &&
+      ['42883', '0A000'].includes(sqlstateOf(error)) &&
       operands.length === 1 &&
       Object.hasOwn(types, name);
     if (!isCast) throw error;

@@ -2,7 +2,9 @@ import {
   arrayTypeOf,
   commonType,
   recordType,
+  slotOf,
   sqlError,
+  typeOfNumber,
   types,
   unsupported,
   type pg,
@@ -51,6 +53,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { bindItems, bindSlot } from './value-lists.ts';
 
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
@@ -87,6 +90,8 @@ function bindNode(node: pg.Node, site: Site): Typed {
     mustBePlainCollation(node.CollateClause);
     return bindExpression(node.CollateClause.arg!, site);
   }
+  const slot = slotOf(node);
+  if (slot !== undefined) return bindSlot(slot, site);
   const location = locationOf(node);
   if ('SetToDefault' in node)
     throw sqlError('42601', 'DEFAULT is not allowed in this context', { location });
@@ -117,30 +122,18 @@ function bindConstant(
   if (sval !== undefined) return constant(sval.sval ?? '', types.unknown, location);
   if (fval === undefined) throw unsupported('a bit string', 'Use bytea or an integer.', location);
   const text = fval.fval!;
-  const fits = (bits: number): boolean =>
-    /^-?\d{1,20}$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text);
-  return coerce(
-    constant(text, types.unknown, location),
-    fits(32) ? types.int4 : fits(64) ? types.int8 : types.numeric,
-    context,
-  );
+  return coerce(constant(text, types.unknown, location), types[typeOfNumber(text)], context);
 }
 
-const parametersMax = 65_535;
-
 function bindParameter({ number = 0, location }: pg.ParamRef, { context }: Site): Typed {
-  const { parameterTypes, values } = context;
-  if (number < 1 || number > parametersMax || context.isRowExpression)
-    throw sqlError('42P02', `there is no parameter $${number}`, { location });
-  while (parameterTypes.length < number) parameterTypes.push(undefined);
-  const type = parameterTypes[number - 1];
+  const { values, hasParameterArray } = context;
+  const type = context.declareParameter(number, location);
+  const more = { location, parameter: type === undefined ? number : undefined };
+  if (hasParameterArray)
+    return typed(element(context.allParameters, number - 1), type ?? types.unknown, [], more);
   if (type !== undefined && values?.[number - 1] === null) return constant(null, type, location);
-  const more = {
-    isNullable: values === undefined,
-    location,
-    parameter: type === undefined ? number : undefined,
-  };
-  return typed(variable(`@${number}`), type ?? types.unknown, [], more);
+  const isNullable = values === undefined;
+  return typed(variable(`@${number}`), type ?? types.unknown, [], { ...more, isNullable });
 }
 
 function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
@@ -304,8 +297,16 @@ function bindIn({ lexpr, rexpr, location }: pg.A_Expr, site: Site): Typed {
     );
   }
   const value = shared(bindExpression(lexpr!, site), site);
-  const items = nodes.map((node) => bindExpression(node, site));
-  const type = items.length > 1 ? tryCommonType([value, ...items]) : undefined;
+  const { values: items, collect } = bindItems(nodes, site);
+  const type = collect
+    ? commonType(
+        [value, ...items].map((each) => each.type),
+        'IN',
+        location,
+      )
+    : items.length > 1
+      ? tryCommonType([value, ...items])
+      : undefined;
   if (type?.isComparable !== true)
     return connective(
       'or',
@@ -315,6 +316,7 @@ function bindIn({ lexpr, rexpr, location }: pg.A_Expr, site: Site): Typed {
     coerce(value, type, context),
     items.map((item) => coerce(item, type, context)),
     context,
+    collect,
   );
 }
 
@@ -447,7 +449,7 @@ function bindArray(
   site: Site,
 ): Typed {
   const { context } = site;
-  const given = elements.map((node) => bindExpression(node, site));
+  const { values: given, collect } = bindItems(elements, site);
   if (given.length === 0 && target === undefined)
     throw sqlError('42P18', 'cannot determine type of empty array', {
       location,
@@ -459,6 +461,8 @@ function bindArray(
   const { type, values } = elementType
     ? { ...elementType, values: given.map((each) => cast(each, elementType, context, location)) }
     : unified(given, 'ARRAY', context);
+  if (collect !== undefined)
+    return typed(collect(values), arrayTypeOf(type), [], { isNullable: false });
   if (values.every((each) => each.constant !== undefined))
     return constantOf(
       values.map((each) => each.constant!),

@@ -213,6 +213,12 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
   if (system !== undefined)
     return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);
+  if (schemaname === 'information_schema')
+    throw unsupported(
+      `the view information_schema.${name}`,
+      'Query the tables of pg_catalog.',
+      location,
+    );
   const collection = mustRelation(range, context.schema);
   if (context.viewDepth === 0) context.named.add(collection);
   if (collection.sql?.view !== undefined)

@@ -22,8 +22,8 @@ import {
 import { fingerprint } from './grouping.ts';
 import { compare, isDistinct } from './operators.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
-import { bindWith, mustHaveOneLength, selectOfRows } from './set-operations.ts';
-import { itemsOf, nodeAs, nodesAs } from './tree.ts';
+import { bindWith } from './set-operations.ts';
+import { nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
   constant,
@@ -35,6 +35,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { mustHaveOneLength, ValuesList } from './value-lists.ts';
 
 /** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
 export interface BoundWrite {
@@ -310,22 +311,27 @@ function bindInsertSource(
       ),
     };
   }
-  const site = target.site('VALUES', []);
-  const rows = valuesLists.map((list) =>
-    itemsOf(list).flatMap((node) =>
-      'SetToDefault' in node ? [undefined] : bindList([node], site),
+  const list = new ValuesList(valuesLists, target.site('VALUES', []));
+  const rows = list.rows.map((row, n) =>
+    row.flatMap((node, i) =>
+      'SetToDefault' in node ? [undefined] : bindList([node], list.siteOf(n, i)),
     ),
   );
   mustHaveOneLength(rows);
   const written = [...columnsFor(rows[0]!.length).entries()].filter(([i]) =>
     rows.some((row) => row[i] !== undefined),
   );
-  const cells = rows.map((row) =>
+  const cells = rows.map((row, n) =>
     written.map(([i, column]) =>
-      row[i] ? given(column, row[i]) : (target.defaultOf(column, site) ?? noDefault(column)),
+      row[i]
+        ? given(column, row[i])
+        : (target.defaultOf(column, list.siteOf(n, i)) ?? noDefault(column)),
     ),
   );
-  const { nodes, outputs } = selectOfRows(cells, site.nodes!, context);
+  const { nodes, outputs } = list.select(
+    cells,
+    written.map(([i]) => i),
+  );
   return { nodes, values: new Map(written.map(([, column], i) => [column, outputs[i]!.value])) };
 }
 

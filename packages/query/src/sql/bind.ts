@@ -8,10 +8,17 @@ import { assigned, bindDelete, bindInsert, bindUpdate, type BoundWrite } from '.
 import { bindSelect } from './bind-select.ts';
 import { mustBe, resolved } from './coerce.ts';
 import { declaredColumn, readAttribute } from './collection-table.ts';
-import { BindContext, clockParameter, type Scope, type SqlSchema } from './context.ts';
+import {
+  BindContext,
+  clockParameter,
+  parameterArray,
+  separateParametersMax,
+  type Scope,
+  type SqlSchema,
+} from './context.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
-import { nodeAs } from './tree.ts';
+import { namesOf, nodeAs, walk } from './tree.ts';
 import { arrayOf, dependence, form, literal, variable, type Typed } from './typed.ts';
 
 const binders = { expression: bindExpression, select: bindSelect };
@@ -59,12 +66,18 @@ export function bindStatement(
   const root = outputs
     ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
     : nodes;
+  for (const numbers of context.parametersOfOneType)
+    for (const number of numbers)
+      context.parameterTypes[number - 1] ??= context.parameterTypes[numbers[0]! - 1];
   const parameterTypes = context.parameterTypes.map((type, i) => {
     if (type === undefined)
       throw sqlError('42P18', `could not determine data type of parameter $${i + 1}`);
     return type;
   });
-  const runtimeParams = new Set([clockParameter, ...parameterTypes.map((_, i) => String(i + 1))]);
+  const names = context.hasParameterArray
+    ? [parameterArray]
+    : parameterTypes.map((_, i) => String(i + 1));
+  const runtimeParams = new Set([clockParameter, ...names]);
   const { literals, reads, writes, named } = context;
   const parameters = [...runtimeParams, ...literals.keys()];
   return {
@@ -100,6 +113,7 @@ export function statementParams(
   { timeZone, nowMs }: SqlSchema['context'],
 ): Record<string, Value> {
   const params: Record<string, Value> = { [clockParameter]: [timeZone, nowMs] };
+  if (values.length > separateParametersMax) return { ...params, [parameterArray]: values };
   for (let i = 0; i < values.length; i++) params[i + 1] = values[i]!;
   return params;
 }
@@ -125,6 +139,16 @@ export type ExpressionUse =
   /** A key of an index, which is null for the rows that do not satisfy `predicate`. */
   | { readonly kind: 'index expression'; readonly predicate?: pg.Node | undefined };
 
+/** A table can have 1,600 columns and as many expressions, so each expression sees only those that it needs. */
+function mentionedColumns(tree: unknown, columns: readonly ColumnSpec[]): readonly ColumnSpec[] {
+  const found = new Set<ColumnSpec | undefined>();
+  walk(tree, (node) => {
+    for (const name of namesOf(nodeAs(node, 'ColumnRef')?.fields))
+      found.add(columns.find((column) => column.name === name));
+  });
+  return found.has(undefined) ? columns : ([...found] as ColumnSpec[]);
+}
+
 /** Compiles an expression over the columns of one row to a row expression, which the store evaluates for every writer. */
 export function compileRowExpression(
   node: pg.Node,
@@ -136,15 +160,17 @@ export function compileRowExpression(
   context.isRowExpression = true;
   const read = new Set<string>();
   const isDefault = use.kind === 'DEFAULT expression';
-  const columns = table.columns.map((spec) => ({
-    name: spec.name,
-    get(): Typed {
-      if (isDefault) throw sqlError('0A000', 'cannot use column reference in DEFAULT expression');
-      read.add(spec.name);
-      // The row is not validated yet.
-      return { ...readAttribute(declaredColumn(spec), variable(spec.name)), isNullable: true };
-    },
-  }));
+  const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(
+    (spec) => ({
+      name: spec.name,
+      get(): Typed {
+        if (isDefault) throw sqlError('0A000', 'cannot use column reference in DEFAULT expression');
+        read.add(spec.name);
+        // The row is not validated yet.
+        return { ...readAttribute(declaredColumn(spec), variable(spec.name)), isNullable: true };
+      },
+    }),
+  );
   const scope: Scope = new NameScope(undefined, {
     tables: [{ name: table.name, columns }],
     columns,

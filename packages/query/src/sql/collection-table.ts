@@ -64,7 +64,10 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
     };
     return [
       system('time', { type: types.timestamptz, storage }),
-      system('value', { type: types.float8, storage: columnStorage(types.float8, -1) }),
+      system('value', {
+        type: types.float8,
+        storage: { ...columnStorage(types.float8, -1), loadId: undefined },
+      }),
       system('tags', { type: types.jsonb, rest: 'tags' }),
     ];
   }

@@ -76,6 +76,8 @@ export interface Site {
   readonly nodes: PlanNode[] | undefined;
   /** The condition under which the expression is evaluated, inside CASE or COALESCE. */
   readonly guard?: Expression | undefined;
+  /** In the shape of a packed list: the row that has its literals. */
+  readonly packedRow?: Expression | undefined;
   /** Set where aggregates, window functions and set-returning functions are allowed. */
   readonly allowsAggregates?: boolean | undefined;
   readonly window?: ((call: pg.FuncCall, site: Site) => Typed) | undefined;
@@ -91,6 +93,11 @@ export interface Binders {
 /** The name of the parameter that holds the time zone and the start of the transaction. */
 export const clockParameter = 'clock';
 
+/** Each parameter takes a register in every row. More than this many are therefore passed as one array. */
+export const separateParametersMax = 200;
+export const parameterArray = 'all';
+const parametersMax = 65_535;
+
 /** Planning takes quadratic time in places, and views and WITH queries can multiply the nodes. */
 const nodesMax = 10_000;
 const sharedSizeMin = 30;
@@ -103,6 +110,8 @@ export class BindContext {
   readonly parameterTypes: (SqlType | undefined)[];
   /** The values of the parameters, unless the statement is only being described. A plan depends on which are null. */
   readonly values: readonly Value[] | undefined;
+  /** Lists of parameters that all get the type that is inferred for the first. */
+  readonly parametersOfOneType: (readonly number[])[] = [];
   readonly literals: Map<string, Value> = new Map();
   readonly reads: Set<CollectionInfo> = new Set();
   readonly writes: Set<CollectionInfo> = new Set();
@@ -131,6 +140,25 @@ export class BindContext {
 
   id(): number {
     return this.#nextId++;
+  }
+
+  /** Notes the use of a parameter, and returns its type if that is known. @throws 42P02 */
+  declareParameter(number: number, location?: number): SqlType | undefined {
+    const { parameterTypes } = this;
+    if (number < 1 || number > parametersMax || this.isRowExpression)
+      throw sqlError('42P02', `there is no parameter $${number}`, { location });
+    while (parameterTypes.length < number) parameterTypes.push(undefined);
+    return parameterTypes[number - 1];
+  }
+
+  get hasParameterArray(): boolean {
+    return this.parameterTypes.length > separateParametersMax;
+  }
+
+  get allParameters(): Expression {
+    return this.hasParameterArray
+      ? variable(`@${parameterArray}`)
+      : arrayOf(this.parameterTypes.map((_, i) => variable(`@${i + 1}`)));
   }
 
   /** Counts a query. Views and WITH queries are bound again for each reference, which can take exponential time. */

@@ -24,6 +24,7 @@ import {
   typedForm,
   type Typed,
 } from './typed.ts';
+import type { Items } from './value-lists.ts';
 
 /** Each comparison, with the operator of AQL for it and the comparison that is its negation. */
 const comparisons: Readonly<Record<string, readonly [Binary['operator'], string]>> = {
@@ -251,9 +252,15 @@ export function isIn(key: Typed, keys: Typed): Typed {
 }
 
 /** `value IN (items)`, for values that have the same type. */
-export function isInList(value: Typed, items: readonly Typed[], context: BindContext): Typed {
+export function isInList(
+  value: Typed,
+  items: readonly Typed[],
+  context: BindContext,
+  collect?: Items['collect'],
+): Typed {
   const [key, keyOf] = keysFor(value, context);
   const keys = items.map(keyOf);
+  if (collect !== undefined) return isIn(key, typed(collect(keys), types.record));
   const list = keys.every((each) => each.constant !== undefined)
     ? constantOf(
         keys.map((each) => each.constant!),

@@ -4,83 +4,22 @@ import type { PlanNode } from '../plan/node.ts';
 import { isUncorrelated } from '../plan/variables.ts';
 import { bindList } from './bind-expression.ts';
 import { coerce, resolved, unified } from './coerce.ts';
-import type { BindContext, BoundSelect, Output, Scope } from './context.ts';
+import type { BindContext, BoundSelect, Scope } from './context.ts';
 import { Collector } from './grouping.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
-import { itemsOf, namesOf, nodeAs, nodesAs, walk } from './tree.ts';
-import {
-  aqlCall,
-  arrayOf,
-  binary,
-  element,
-  literal,
-  span,
-  typed,
-  variable,
-  type Typed,
-} from './typed.ts';
-
-/** The outputs that read the elements of an array. */
-function outputsOf(row: string, like: readonly Output[]): Output[] {
-  return like.map(({ name, value: { type, typmod } }, i) => ({
-    name,
-    value: typed(element(variable(row), i), type, [], { typmod }),
-  }));
-}
-
-function rowOf(values: readonly Typed[], ...more: readonly Expression[]): Expression {
-  return arrayOf([...values.map(({ expression }) => expression), ...more]);
-}
-
-/** The rows of an array of arrays, as a derived table. */
-function fromArray(
-  before: readonly PlanNode[],
-  list: Expression,
-  like: readonly Output[],
-  context: BindContext,
-): BoundSelect {
-  const [inner, row] = [context.variable(), context.variable()];
-  const body: PlanNode[] = [
-    ...before,
-    { type: 'enumerate', id: context.id(), variable: inner, list },
-    context.return(variable(inner)),
-  ];
-  return {
-    nodes: [{ type: 'derived', id: context.id(), variable: row, bodies: [body] }],
-    outputs: outputsOf(row, like),
-    isRowByRow: true,
-  };
-}
-
-/** Returns the query whose rows are listed. The values of each column must have one type. */
-export function selectOfRows(
-  rows: readonly (readonly Typed[])[],
-  nodes: PlanNode[],
-  context: BindContext,
-): BoundSelect {
-  const outputs = rows[0]!.map((value, i) => ({ name: `column${i + 1}`, value }));
-  if (rows.length === 1) return { nodes, outputs, isRowByRow: nodes.length === 0 };
-  const isConstant = rows.every((row) => row.every(({ constant }) => constant !== undefined));
-  const list = isConstant
-    ? context.longLiteral(rows.map((row) => row.map(({ constant }) => constant!)))
-    : arrayOf(rows.map((row) => rowOf(row)));
-  return fromArray(nodes, list, outputs, context);
-}
-
-export function mustHaveOneLength(rows: readonly (readonly unknown[])[]): void {
-  if (rows.some((row) => row.length !== rows[0]!.length))
-    throw sqlError('42601', 'VALUES lists must all be the same length');
-}
+import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
+import { aqlCall, arrayOf, binary, element, literal, span, typed, variable } from './typed.ts';
+import { fromArray, mustHaveOneLength, outputsOf, rowOf, ValuesList } from './value-lists.ts';
 
 export function bindValues(
   lists: readonly pg.Node[],
   scope: Scope,
   context: BindContext,
 ): BoundSelect {
-  const nodes: PlanNode[] = [];
-  const given = lists.map((list) =>
-    bindList(itemsOf(list), { context, scope, nodes, clause: 'VALUES' }),
+  const list = new ValuesList(lists, { context, scope, clause: 'VALUES' });
+  const given = list.rows.map((row, n) =>
+    row.flatMap((node, i) => bindList([node], list.siteOf(n, i))),
   );
   mustHaveOneLength(given);
   const columns = given[0]!.map((_, i) =>
@@ -90,10 +29,8 @@ export function bindValues(
       context,
     ),
   );
-  return selectOfRows(
+  return list.select(
     given.map((_, n) => columns.map(({ values, typmod }) => ({ ...values[n]!, typmod }))),
-    nodes,
-    context,
   );
 }
 

@@ -70,7 +70,7 @@ export interface ModifiedType {
 }
 
 const refusedTypes =
-  /^_?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|tsvector|tsquery|\w+range|pg_lsn|regoper\w*|regprocedure|regconfig|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring)$/;
+  /^_?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|tsvector|tsquery|\w+range|pg_lsn|regoper\w*|regprocedure|regconfig|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+|cardinal_number|character_data|sql_identifier|time_stamp|yes_or_no)$/;
 
 /** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
 export function resolveTypeName({

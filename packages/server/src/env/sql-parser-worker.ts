@@ -4,18 +4,20 @@ import { isThemisError } from '@themisdb/base';
 import { loadSqlParser, sqlstateOf } from '@themisdb/sql';
 import type { ParserReply } from './sql-parser.ts';
 
-/** The main thread builds a tree in one step, so its size bounds the time for which other clients wait. */
-const treeLengthMax = 32 * 2 ** 20;
+/** The main thread builds and binds a tree in one step, so its size bounds the time for which other clients wait. */
+const treeLengthMax = 16 * 2 ** 20;
 const parser = await loadSqlParser();
 
 function reply(text: string): ParserReply {
   try {
-    const statements = JSON.stringify(parser.parse(text));
-    if (statements.length <= treeLengthMax + 2 * text.length) return { statements };
+    const parsed = parser.parse(text);
+    const statements = parsed.map((statement) => JSON.stringify(statement));
+    if (statements.every(({ length }, i) => length <= treeLengthMax + 4 * parsed[i]!.text.length))
+      return { statements };
     return {
       sqlstate: '54000',
       message: 'the statement has too many parts',
-      hint: 'Split it into statements of at most 200,000 values.',
+      hint: 'Split it into smaller statements, or pass long lists as arrays.',
     };
   } catch (error) {
     return {

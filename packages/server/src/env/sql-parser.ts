@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Serial, type Awaitable } from '@themisdb/base';
 import {
@@ -13,10 +14,12 @@ import { LRUCache } from 'lru-cache';
 const inlineLengthMax = 16_384;
 /** After a longer text the thread is ended, because the memory of WebAssembly never shrinks. */
 const reusedLengthMax = 2 ** 18;
+/** The length of the JSON that is decoded without a pause. */
+const sliceLength = 2 ** 19;
 
 /** The response of the worker thread. The statements are JSON, which is faster to receive than a cloned tree. */
 export type ParserReply =
-  | { readonly statements: string }
+  | { readonly statements: readonly string[] }
   | ({ readonly sqlstate: string; readonly message: string } & SqlErrorFacts);
 
 /** Parses SQL: short texts at once, and long ones in a worker thread. */
@@ -44,7 +47,7 @@ export class ThreadedSqlParser {
     this.#waiting++;
     try {
       const reply = await this.#queue.run(() => this.#ask(text));
-      if ('statements' in reply) return JSON.parse(reply.statements) as ParsedStatement[];
+      if ('statements' in reply) return await decoded(reply.statements);
       throw sqlError(reply.sqlstate, reply.message, reply);
     } finally {
       if (--this.#waiting === 0 && text.length > reusedLengthMax) this.close();
@@ -71,6 +74,19 @@ export class ThreadedSqlParser {
     void this.#worker?.terminate();
     this.#worker = undefined;
   }
+}
+
+/** Yields to the event loop between the statements of a long script. */
+async function decoded(texts: readonly string[]): Promise<ParsedStatement[]> {
+  const statements: ParsedStatement[] = [];
+  let length = 0;
+  for (const text of texts) {
+    statements.push(JSON.parse(text) as ParsedStatement);
+    if ((length += text.length) < sliceLength) continue;
+    length = 0;
+    await setImmediate();
+  }
+  return statements;
 }
 
 /** A worker cannot load TypeScript, so the sources use the compiled file too, and pass on no flags. */

@@ -9,9 +9,10 @@ import type {
   SqlContext,
   SqlType,
 } from '../contract.ts';
-import { sqlError } from '../errors.ts';
+import { sqlError, unsupported } from '../errors.ts';
 import { comparisonOperators } from './comparison.ts';
 import { builtIns } from './index.ts';
+import { isOnlyInPostgres } from './postgres-names.ts';
 import { Library, type Body, type RoutineDefinition } from '../routines/definition.ts';
 import {
   bestCandidates,
@@ -89,6 +90,8 @@ export function resolveFunction(
   const best = exact === undefined ? bestCandidates(candidates, argumentTypes) : [exact];
   if (best.length === 1) return resolved(best[0]!, argumentTypes);
   const call = `function ${name}(${argumentTypes.map((type) => type.displayName).join(', ')})`;
+  if (best.length === 0)
+    refuseIfInPostgres(call, name, argumentTypes, extra.length + own.length, location);
   const advice = 'You might need to add explicit type casts.';
   throw best.length === 0
     ? sqlError('42883', `${call} does not exist`, {
@@ -99,6 +102,27 @@ export function resolveFunction(
         location,
         hint: `Could not choose a best candidate function. ${advice}`,
       });
+}
+
+function refuseIfInPostgres(
+  call: string,
+  name: string,
+  args: readonly SqlType[],
+  overloads: number,
+  location: number | undefined,
+): void {
+  if (
+    !isOnlyInPostgres(
+      name,
+      args.map((type) => type.name),
+      overloads > 0,
+    )
+  )
+    return;
+  const wayOut = name.startsWith('pg_')
+    ? 'Administer the server with the themisdb command or the console.'
+    : 'Compute the value with other functions, with aql(), or in the application.';
+  throw unsupported(call, wayOut, location);
 }
 
 /**
@@ -153,6 +177,8 @@ function chooseOperator(
     .map((type) => type.displayName)
     .toSpliced(-1, 0, name)
     .join(' ');
+  if (best.length === 0)
+    refuseIfInPostgres(`operator ${call}`, name, given, builtIns().named(name).length, location);
   const advice = 'You might need to add explicit type casts.';
   throw best.length === 0
     ? sqlError('42883', `operator does not exist: ${call}`, {

@@ -2,13 +2,12 @@
 import { fromDouble, isArray, type Value } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import type { ColumnStorage, ColumnType, SqlType, StoredColumn } from '../contract.ts';
-import { sqlError, unsupported } from '../errors.ts';
+import { sqlError } from '../errors.ts';
 import {
   comparableWithDoubles,
   decimalFromExact,
   decimalText,
   decimalToNumber,
-  isSpecial,
   parseDecimal,
   type Decimal,
 } from './decimal.ts';
@@ -33,44 +32,30 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   xid: 'int',
 };
 
-function notFinite(value: string): Error {
-  return unsupported(`storing ${value} in a column`, 'Store NULL instead, or use a text column.');
-}
-
-const storeFloat: Conversion = (value) => {
-  if (typeof value === 'string') throw notFinite(value);
-  return value;
-};
+/** NaN and Infinity are strings, which sort after all numbers. Only a boolean sorts before them. */
+const storeFloat: Conversion = (value) => (value === '-Infinity' ? false : value);
+const loadFloat: Conversion = (stored) => (stored === false ? '-Infinity' : stored);
 
 /** Stores the shortest digits of a real, so that AQL and HTTP see 0.1 where SQL wrote 0.1. */
 const widenReal: Conversion = (value) =>
   typeof value === 'string' ? value : fromDouble(shortestFloat4(Number(value)));
-const narrowReal: Conversion = (value) => fromDouble(Math.fround(Number(value)));
-
-function finiteDecimal(value: Value): Decimal {
-  if (isSpecial(value as Decimal)) throw notFinite(value as string);
-  return value as Decimal;
-}
+const narrowReal: Conversion = (value) =>
+  typeof value === 'string' ? value : fromDouble(Math.fround(Number(value)));
 
 function numericConversions(typmod: number): Conversions {
-  const store: Conversion = (value) => decimalText(finiteDecimal(value));
+  const store: Conversion = (value) => decimalText(value as Decimal);
   const load: Conversion = (stored) => parseDecimal(String(stored as string));
   const { precision, scale } = numericLimits(typmod);
   // A decimal column without a precision drops trailing zeros, which SQL must keep.
   if (typmod < 0 || scale < 0 || scale > precision)
-    return {
-      column: { type: 'string' },
-      isOrdered: false,
-      store: (value) => decimalText(value as Decimal),
-      load,
-    };
+    return { column: { type: 'string' }, isOrdered: false, store, load };
   const column = { type: 'decimal', precision, scale } as const;
   if (precision > doubleDigits) return { column, isOrdered: false, store, load };
   return {
     column,
     isOrdered: true,
-    store: (value) => decimalToNumber(finiteDecimal(value)),
-    load: (stored) => decimalFromExact(stored as number, scale),
+    store: (value) => (value === 'NaN' ? value : decimalToNumber(value as Decimal)),
+    load: (stored) => (stored === 'NaN' ? stored : decimalFromExact(stored as number, scale)),
     comparable: (value) => comparableWithDoubles(value as Decimal),
   };
 }
@@ -100,6 +85,7 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         column: { type: 'float' },
         isOrdered: true,
         store: storeFloat,
+        load: loadFloat,
         comparable: type.sortKey!,
       };
     case types.float4:
@@ -107,7 +93,7 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         column: { type: 'float' },
         isOrdered: true,
         store: (value) => storeFloat(widenReal(value)),
-        load: narrowReal,
+        load: (stored) => narrowReal(loadFloat(stored)),
         comparable: (value) => type.sortKey!(widenReal(value)),
       };
     case types.interval:

@@ -1,4 +1,5 @@
 import { typeByName, type RecordField } from '@themisdb/sql';
+import { emptyViews } from './empty-views.ts';
 
 export interface SystemTable {
   readonly schema: string;
@@ -234,7 +235,7 @@ let tables: ReadonlyMap<string, SystemTable> | undefined;
 /** All system tables, by their qualified names. */
 export function systemTables(): ReadonlyMap<string, SystemTable> {
   return (tables ??= new Map(
-    listing
+    (listing + emptyViews)
       .split(';')
       .slice(0, -1)
       .map((entry) => {

@@ -35,7 +35,14 @@ function createFrom(draft: TableDraft, options: readonly pg.Node[] | undefined):
   const { ddl, name } = draft;
   // The other storage parameters of PostgreSQL have no effect.
   const shardKey = (draft.shardKey = optionsOf(options).get('shard_key'));
-  if (shardKey !== undefined) draft.change(shardKey, { notNull: true });
+  if (shardKey !== undefined) {
+    draft.change(shardKey, { notNull: true });
+    if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
+      throw unsupported(
+        `the type of the shard key "${shardKey}"`,
+        'Choose a column of type text, varchar, uuid or an integer type.',
+      );
+  }
   return withSequences(draft, () =>
     ddl.create(name, { model: 'relational', shardKey, ...draft.finish() }),
   );

@@ -1,7 +1,7 @@
 // The catalog stores expressions as SQL text, but the parser gives only the position at which a node begins.
 
 import { isThemisError, utf8Encode } from '@themisdb/base';
-import { parseSqlExpression, sqlTree, type SqlSchema } from '@themisdb/query';
+import { countWhile, parseSqlExpression, sqlTree, type SqlSchema } from '@themisdb/query';
 import {
   quoteIdentifier,
   sqlTokens,
@@ -56,8 +56,8 @@ export class SourceText {
       Infinity,
       -1,
     ] as [number, number]);
-    const first = this.#offsets.findLastIndex((offset) => offset <= low);
-    const last = this.#offsets.findLastIndex((offset) => offset <= high);
+    const first = this.#tokenAt(low);
+    const last = this.#tokenAt(high);
     for (let end = last; end < Math.min(this.#tokens.length, last + trailingTokensMax); end++) {
       const text = this.#balanced(first, end);
       if (text !== undefined && this.#tryShape(text) === shape) return text;
@@ -67,6 +67,11 @@ export class SourceText {
       'Put the expression in parentheses, or simplify it.',
       low,
     );
+  }
+
+  /** The position of the last token that starts at or before a byte offset. */
+  #tokenAt(offset: number): number {
+    return countWhile(this.#offsets, (start) => start <= offset) - 1;
   }
 
   /** The query of CREATE VIEW. */

@@ -231,7 +231,8 @@ export class TableDraft {
 
   hasConstraint(name: string): boolean {
     return (
-      [...this.checks, ...this.indexes].some((each) => each.name === name) ||
+      this.checks.some((check) => check.name === name) ||
+      this.indexes.some((index) => index.name === name) ||
       this.foreignKeys.some((key) => foreignKeyName(this.name, key) === name)
     );
   }

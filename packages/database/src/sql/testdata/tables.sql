@@ -169,3 +169,12 @@ ALTER TABLE labelled ALTER id DROP NOT NULL;
 CREATE SEQUENCE widened AS smallint MINVALUE -5;
 ALTER SEQUENCE widened AS bigint;
 SELECT min_value, max_value FROM pg_sequences WHERE sequencename = 'widened';
+-- NaN and the infinities
+CREATE TABLE specials (d float8, r real, n numeric(6, 2), w numeric(30, 2), a float8[]);
+CREATE INDEX ON specials (d);
+INSERT INTO specials VALUES ('NaN', '-inf', 'NaN', 'NaN', '{-inf,NaN}'), ('-inf', 'NaN', 1, 1, '{1}'), ('inf', 'inf', -1, -1, NULL), (-1e300, 0.1, 0, 0, '{}');
+SELECT * FROM specials ORDER BY d;
+SELECT d FROM specials WHERE d < 0 OR n > 5 ORDER BY r DESC;
+SELECT d FROM specials WHERE d > '-inf' AND d < 'NaN' ORDER BY d;
+SELECT min(d), max(d), sum(r), max(n), min(w) FROM specials;
+SELECT count(*) FROM pg_prepared_xacts;

@@ -105,3 +105,8 @@ export { idempotencyRecordKey } from './idempotency/idempotency.ts';
 export { TimeSlice } from './session/time-slice.ts';
 
 export { verifyConstraints } from './collections/verify-constraints.ts';
+export {
+  dropTemporarySchema,
+  temporarySchemasOf,
+  type TemporarySchema,
+} from './sql/temporary-objects.ts';

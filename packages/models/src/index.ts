@@ -73,12 +73,14 @@ export { isSeriesFunction, seriesFunctions, type SeriesFunction } from './timese
 export { keyOfPrimaryKey, shardKeyPosition } from './relational/primary-key.ts';
 export {
   collectionNameOf,
-  shownValues,
-  sqlColumnType,
+  isTemporary,
+  sqlKindOf,
   sqlNameOf,
-  sqlViolation,
-  utcContext,
-} from './relational/sql-rules.ts';
+  sqlSchemaOf,
+  temporaryOwnerOf,
+  temporarySchemaName,
+} from './relational/sql-names.ts';
+export { shownValues, sqlColumnType, sqlViolation, utcContext } from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';

@@ -26,6 +26,7 @@ export { nextvalText, parseExpression as parseSqlExpression } from './sql/bind-m
 export {
   findRelation,
   mustRelation,
+  schemasFor,
   tableColumns,
   type RelationName,
   type TableColumn,

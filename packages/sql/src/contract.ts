@@ -10,6 +10,7 @@
  * | float4, float8 | a number, or `'NaN'`, `'Infinity'` or `'-Infinity'` |
  * | numeric | opaque, except that every integer is valid; create others with `input` |
  * | text, varchar, bpchar, name, char, unknown, uuid, json, tid | a string |
+ * | enums | the label |
  * | bytea | hexadecimal digits in lower case |
  * | date | `2026-01-31`, `infinity` or `-infinity` |
  * | timestamp, timestamptz | `2026-01-31T12:00:00.000000Z`, `infinity` or `-infinity` |
@@ -64,11 +65,20 @@ export interface SqlContext {
 }
 
 /** `pg_type.typcategory`. */
-export type TypeCategory = 'A' | 'B' | 'D' | 'N' | 'P' | 'S' | 'T' | 'U' | 'X' | 'Z';
+export type TypeCategory = 'A' | 'B' | 'D' | 'E' | 'N' | 'P' | 'S' | 'T' | 'U' | 'X' | 'Z';
 
 export interface RecordField {
   readonly name: string;
   readonly type: SqlType;
+}
+
+export interface EnumDefinition {
+  /** The array type has the next oid. */
+  readonly oid: number;
+  readonly schema: string;
+  readonly name: string;
+  /** In ascending order. */
+  readonly labels: readonly string[];
 }
 
 /** A data type. Each type is one object, so types are compared with `===`. */
@@ -88,6 +98,8 @@ export interface SqlType {
   readonly element?: SqlType;
   /** The type of an array of this type. */
   readonly array?: SqlType;
+  /** For the results of `enumType`. */
+  readonly enum?: EnumDefinition;
   /** For the results of `recordType`. */
   readonly fields?: readonly RecordField[];
   /**

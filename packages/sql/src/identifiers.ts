@@ -25,6 +25,11 @@ export function quoteIdentifier(name: string): string {
     : `"${name.replaceAll('"', '""')}"`;
 }
 
+/** Writes a name, with its schema if one is given. */
+export function qualifiedName(name: string, schema: string | undefined): string {
+  return (schema === undefined ? '' : `${quoteIdentifier(schema)}.`) + quoteIdentifier(name);
+}
+
 export function quoteLiteral(text: string): string {
   return `${text.includes('\\') ? 'E' : ''}'${text.replace(/['\\]/g, '$&$&')}'`;
 }

@@ -5,6 +5,7 @@ export { packedRowsOf, slotOf, typeOfNumber, type PackedRows, type Slot } from '
 export { loadSqlParser } from './parser.ts';
 export {
   parseQualifiedName,
+  qualifiedName,
   quoteIdentifier,
   quoteLiteral,
   restrictedKeywords,
@@ -22,6 +23,7 @@ export {
 export type { RoutineDefinition } from './routines/definition.ts';
 export { commonType, findCast } from './types/casts.ts';
 export { decodeText } from './types/define.ts';
+export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';
 export { fromJsonb, jsonbNull, toJsonb } from './types/json.ts';

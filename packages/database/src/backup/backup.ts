@@ -22,6 +22,7 @@
 // B4. A part omits indexes that are still being built, because such a build may yet fail.
 
 import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import { isTemporary } from '@themisdb/models';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
@@ -219,7 +220,10 @@ function line(value: unknown): string {
 }
 
 function allCollections({ catalog }: Transaction): readonly CollectionInfo[] {
-  return catalog.namespaces().flatMap((namespace) => catalog.collections(namespace));
+  return catalog
+    .namespaces()
+    .flatMap((namespace) => catalog.collections(namespace))
+    .filter(({ name }) => !isTemporary(name));
 }
 
 interface HeadBounds {
@@ -384,7 +388,9 @@ async function* pagesOf(
       after,
       limit: changesPerRead,
     });
-    yield changes.filter((change) => change.urn?.startsWith(series) !== true);
+    yield changes.filter(
+      (change) => change.urn?.startsWith(series) !== true && !isTemporary(change.collection),
+    );
     if (!hasMore) return;
     after = next;
   }

@@ -1,4 +1,5 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
+import { isTemporary } from '@themisdb/models';
 import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
@@ -39,9 +40,11 @@ export class Collections {
     this.#session = session;
   }
 
-  /** All collections, sorted by name. */
+  /** All collections except the temporary tables of SQL, sorted by name. */
   list(): readonly CollectionInfo[] {
-    const all = [...this.#session.catalog.collections(this.#session.namespace)];
+    const all = this.#session.catalog
+      .collections(this.#session.namespace)
+      .filter(({ name }) => !isTemporary(name));
     return all.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 

@@ -1,8 +1,11 @@
 // COPY FROM STDIN runs as a series of INSERTs in one transaction, and COPY TO STDOUT as a SELECT.
 
 import { isThemisError, throwIfAborted, type Abortable, type Value } from '@themisdb/base';
+import { sqlSchemaOf } from '@themisdb/models';
 import { mustRelation, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
 import {
+  enumOf,
+  qualifiedName,
   quoteIdentifier,
   sqlError,
   toSqlError,
@@ -12,6 +15,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { SqlScope } from './catalog/scope.ts';
+import type { SessionCatalog } from './catalog/session-catalog.ts';
 import {
   copyFormatOf,
   lineWriter,
@@ -31,6 +35,7 @@ export interface CopyChannel {
 
 /** The parts of a session that COPY needs. */
 export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
+  readonly catalog: SessionCatalog;
   readonly block: TransactionBlock;
   readonly copyChannel: CopyChannel | undefined;
   prepare(text: string, declared: readonly (SqlType | undefined)[]): Promise<SessionStatement>;
@@ -70,7 +75,9 @@ export async function copy(
     );
   const { session } = target;
   await session.database.store.syncCatalog();
-  const all = tableColumns(mustRelation(relation!, session));
+  const { catalog, namespace } = session;
+  const collection = mustRelation(relation!, { catalog, namespace, ...target.catalog.path });
+  const all = tableColumns(collection);
   const columns =
     attlist === undefined
       ? all.filter(
@@ -86,14 +93,18 @@ export async function copy(
           );
         });
   const [table, list] = [
-    `public.${quoteIdentifier(relation!.relname!)}`,
+    qualifiedName(relation!.relname!, sqlSchemaOf(collection)),
     columns.map(({ name }) => quoteIdentifier(name)).join(', '),
   ];
   if (isFrom !== true)
     return copyTo(target, await target.prepare(`SELECT ${list} FROM ${table}`, []), format, signal);
   if (columns.length === 0)
     throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
-  const values = columns.map(({ type }, i) => `c${i}::pg_catalog."${type.name}"`).join(', ');
+  const values = columns
+    .map(
+      ({ type }, i) => `c${i}::${qualifiedName(type.name, enumOf(type)?.schema ?? 'pg_catalog')}`,
+    )
+    .join(', ');
   const arrays = `unnest(${columns.map((_, i) => `$${i + 1}::text[]`).join(', ')}) AS copied (${columns.map((_, i) => `c${i}`).join(', ')})`;
   const insert = await target.prepare(
     `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`,

@@ -21,6 +21,13 @@ const shop = [
   'INSERT INTO orders VALUES (1, 1, 0.1), (1, 2, 0.2), (2, 1, 5)',
 ];
 
+const moods = [
+  'CREATE SCHEMA app',
+  "CREATE TYPE app.mood AS ENUM ('sad', 'glad')",
+  'CREATE TABLE app.days (id serial PRIMARY KEY, mood app.mood, others app.mood[])',
+  "INSERT INTO app.days (mood) VALUES ('glad')",
+];
+
 function withSql(
   shards: number,
   body: (sql: TestSql, test: TestDatabase) => Promise<void>,
@@ -152,9 +159,9 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect(await database.query('RETURN SUM(FOR p IN cpu RETURN p.value)').all()).toEqual([45]);
     }));
 
-  test('tables, views and sequences survive a restart and a restore', () =>
+  test('all objects except temporary ones survive a restart and a restore', () =>
     withSql(shards, async (sql, source) => {
-      await sql.rows(...shop);
+      await sql.rows(...shop, ...moods, 'CREATE TEMP TABLE scratch AS SELECT 1 AS a');
       const restored = await restoreBackup(source.env, await takeBackup(source), { shards });
       await restored.open.close();
       const { open } = await openTestDatabase(source.env, { shards, files: restored.files });
@@ -163,6 +170,13 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect(
         await again.rows("INSERT INTO customers (name) VALUES ('cy') RETURNING id > 2"),
       ).toEqual(['t']);
+      expect(
+        await again.rows(
+          "INSERT INTO app.days (mood) VALUES ('sad')",
+          'SELECT max(mood), count(*) FROM app.days',
+        ),
+      ).toEqual(['glad|2']);
+      expect((await again.outcome('TABLE scratch')).sqlstate).toBe('42P01');
       const refused = [
         "customers (name) VALUES ('ada')",
         'orders VALUES (9, 1, 1)',
@@ -275,6 +289,9 @@ test('a table that the user may not see is in no system table, and no statement 
       "COMMENT ON TABLE hush IS 'hush'",
       'CREATE TABLE open (id int PRIMARY KEY, other int CONSTRAINT link REFERENCES hush)',
       'CREATE VIEW hush_view AS SELECT * FROM hush',
+      'CREATE SCHEMA hush',
+      "CREATE TYPE hush.kind AS ENUM ('hush')",
+      'CREATE TABLE hush.t (kind hush.kind)',
     );
     // Plans that are cached for one catalog must not serve another.
     await new TestSql(open).rows('SELECT * FROM hush', "SELECT 'hush'::regclass");
@@ -293,11 +310,27 @@ test('a table that the user may not see is in no system table, and no statement 
       'DELETE FROM hush',
       'TRUNCATE hush',
       'DROP TABLE hush',
+      'DROP SCHEMA hush CASCADE',
+      'ALTER TABLE open SET SCHEMA hush',
+      'TABLE hush.t',
       'CREATE TABLE hush (a int)',
     ])
       expect(['42P01', '42501'], text).toContain((await sql.outcome(text)).sqlstate);
   });
 });
+
+test('AQL writes only the labels of an enum, and an index serves equality', () =>
+  withSql(1, async (sql, { database }) => {
+    await sql.rows(...moods, 'CREATE INDEX by_mood ON app.days (mood)');
+    const insert = (row: string): Promise<unknown> =>
+      database.query(`INSERT ${row} INTO \`app-days\``).all();
+    for (const row of ['{id: 2, mood: "calm"}', '{id: 2, others: ["sad", "calm"]}'])
+      await expect(insert(row), row).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+    await sql.rows("ALTER TYPE app.mood ADD VALUE 'calm' BEFORE 'glad'");
+    await insert('{id: 2, mood: "calm"}');
+    expect(await sql.rows('SELECT mood FROM app.days ORDER BY 1')).toEqual(['calm', 'glad']);
+    expect(await planOf(sql, "SELECT id FROM app.days WHERE mood = 'calm'")).toContain('by_mood');
+  }));
 
 test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not', () =>
   withSql(1, async (sql) => {

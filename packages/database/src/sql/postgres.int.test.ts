@@ -62,6 +62,8 @@ function comparable({ rows, message, ...rest }: SqlOutcome, text: string): strin
   const isRead = rest.sqlstate?.startsWith('23') === true && !/^(ALTER|CREATE)/.test(text);
   return JSON.stringify({
     ...rest,
+    // The oids of enum types differ.
+    columns: rest.columns?.map((column) => column.replace(/ \d{5,}$/, ' enum')),
     rows: isOrdered ? lines : lines?.sort(),
     message: isRead ? message : undefined,
   }).replaceAll('\\"', '');

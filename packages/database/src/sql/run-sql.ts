@@ -1,5 +1,6 @@
 /** Runs one SQL statement without a connection, with parameters and results as JSON. */
 import { isArray, isThemisError, ThemisError, type Value } from '@themisdb/base';
+import { temporaryOwnerOf } from '@themisdb/models';
 import { memoryExhausted, stringifyJson, type SqlResponse } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
 import {
@@ -33,6 +34,10 @@ export interface SqlRequest {
   readonly params?: readonly Value[] | undefined;
   /** Default: UTC. */
   readonly timeZone?: string | undefined;
+  /** The setting `search_path`. */
+  readonly searchPath?: string | undefined;
+  /** The temporary schema of the connection on whose behalf the statement runs. */
+  readonly temporarySchema?: string | undefined;
 }
 
 /** Whether a statement changes the schema, which only the leader of shard 1 can do. */
@@ -93,7 +98,7 @@ export async function runSql(session: Session, request: SqlRequest): Promise<Wri
 
 function scopeOf(
   session: Session,
-  { timeZone }: SqlRequest,
+  { timeZone, searchPath, temporarySchema }: SqlRequest,
   notices: SqlResponse['notices'][number][],
 ): SqlScope {
   const {
@@ -105,10 +110,16 @@ function scopeOf(
     'name' in principal ? principal.name : 'postgres',
     timeZone === undefined ? [] : [['timezone', timeZone]],
   );
+  if (searchPath !== undefined) settings.set('search_path', searchPath, false);
+  if (
+    temporarySchema !== undefined &&
+    temporaryOwnerOf(temporarySchema)?.schema !== temporarySchema
+  )
+    throw sqlError('3F000', `"${temporarySchema}" is not the name of a temporary schema`);
+  const names = { session, temporarySchema, setting: (name: string) => settings.get(name) };
   return {
-    session,
+    ...names,
     backendPid: 0,
-    setting: (name) => settings.get(name),
     setSetting: (name, value, isLocal) => settings.set(name, value, isLocal),
     settings: () => settings.all(),
     notice: (severity, sqlstate, message) => void notices.push({ severity, sqlstate, message }),
@@ -120,7 +131,7 @@ function scopeOf(
       charge(bytes) {
         if (bytes > database.queries.memory.leaseMax) throw sqlError('53200', 'out of memory');
       },
-      catalog: sqlCatalogOf(session),
+      catalog: sqlCatalogOf(names),
     },
   };
 }

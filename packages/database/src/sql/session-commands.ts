@@ -33,6 +33,7 @@ export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice'> {
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   commit(): Awaitable<void>;
   rollback(): void;
+  discardTemporary(): Promise<void>;
   addStatement(name: string, statement: SessionStatement): void;
   statementNamed(name: string): SessionStatement;
   /** Without a name, closes all. */
@@ -200,7 +201,7 @@ function controlTransaction(
   }
 }
 
-function discard(target: CommandTarget, what: string): string {
+async function discard(target: CommandTarget, what: string): Promise<string> {
   if (what === 'ALL') {
     if (target.block.state !== 'none')
       throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
@@ -208,6 +209,7 @@ function discard(target: CommandTarget, what: string): string {
     target.closeStatement();
     target.parameters.resetAll();
   }
+  if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
   return `DISCARD ${what}`;
 }
 

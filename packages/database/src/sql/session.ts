@@ -12,11 +12,13 @@ import {
   Cancellation,
   isThemisError,
   throwIfAborted,
+  toHex,
   type Awaitable,
   type Lease,
   type TimerHandle,
   type Value,
 } from '@themisdb/base';
+import { temporarySchemaName } from '@themisdb/models';
 import { memoryExhausted, type SqlResponse } from '@themisdb/protocol';
 import {
   sqlError,
@@ -35,6 +37,7 @@ import { tryConsistencyLevel } from '../access/consistency-level.ts';
 import { holderOf, type Owner, type Principal } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
+import type { SessionCatalog } from './catalog/session-catalog.ts';
 import type { CopyChannel } from './copy.ts';
 import { withLiteralParameters } from './literal-parameters.ts';
 import {
@@ -53,11 +56,14 @@ import {
 } from './session-commands.ts';
 import { durationMs, messageLevels, SqlSettings } from './settings.ts';
 import { prepareStatement, sqlCatalogOf, type SqlScope } from './statement.ts';
+import { commitActions, discardTemporary } from './temporary-objects.ts';
 import { TransactionBlock } from './transaction-block.ts';
 
 export interface SchemaChangeRequest {
   readonly text: string;
   readonly timeZone: string;
+  readonly searchPath: string;
+  readonly temporarySchema: string;
   readonly signal: AbortSignal;
 }
 
@@ -131,6 +137,8 @@ class StatementCaller implements Caller {
 export class SqlSession implements SqlScope, CommandTarget {
   readonly session: Session;
   readonly backendPid: number;
+  readonly temporarySchema: string;
+  readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   readonly context: SqlContext;
@@ -146,6 +154,9 @@ export class SqlSession implements SqlScope, CommandTarget {
   });
   readonly #memory: Lease;
   #running: Portal | undefined;
+  #cachedPath: string | undefined;
+  /** Whether the transaction has changed data or the schema. */
+  #hasWritten = false;
   #isLast = false;
   #executed = 0;
   #startMs: number | undefined;
@@ -161,6 +172,8 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.#memory = this.#lease();
     this.backendPid = options.backendPid;
     this.session = new Session(database, this.#caller);
+    this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
+    this.catalog = sqlCatalogOf(this);
     this.block = new TransactionBlock(this.session, parameters);
     this.context = {
       get timeZone() {
@@ -174,7 +187,7 @@ export class SqlSession implements SqlScope, CommandTarget {
       charge: (bytes) => {
         if (bytes > this.#memory.quota.leaseMax) throw memoryExhausted(this.#memory);
       },
-      catalog: sqlCatalogOf(this.session),
+      catalog: this.catalog,
     };
   }
 
@@ -287,9 +300,17 @@ export class SqlSession implements SqlScope, CommandTarget {
   }
 
   #cachedStatement(key: string): SessionStatement | undefined {
+    this.#followSearchPath();
     const statement = this.#cached.get(key);
     const isCurrent = statement?.catalogVersion === this.session.database.store.catalog().version;
     return isCurrent && this.block.state !== 'failed' ? statement : undefined;
+  }
+
+  /** The cached statements are valid for one search path. */
+  #followSearchPath(): void {
+    const path = this.parameters.get('search_path');
+    if (path !== this.#cachedPath) this.#cached.clear();
+    this.#cachedPath = path;
   }
 
   #cache(key: string, statement: SessionStatement): SessionStatement {
@@ -451,6 +472,7 @@ export class SqlSession implements SqlScope, CommandTarget {
         'Run it in autocommit mode. With SET autocommit_before_ddl = on, it commits the transaction so far and takes effect at once.',
       );
     }
+    this.#hasWritten = true;
     // Open cursors must not see the write.
     await this.#materialize(() => true);
     if (prepared.kind === 'ddl') await block.commit();
@@ -471,6 +493,8 @@ export class SqlSession implements SqlScope, CommandTarget {
       const response = await this.#options.changeSchema({
         text,
         timeZone: this.context.timeZone,
+        searchPath: this.parameters.get('search_path')!,
+        temporarySchema: this.temporarySchema,
         signal,
       });
       for (const { severity, sqlstate, message } of response.notices)
@@ -519,12 +543,14 @@ export class SqlSession implements SqlScope, CommandTarget {
   commit(): Awaitable<void> {
     // If the commit fails, the transaction block has ended all the same.
     this.block.state = 'none';
-    let hasWork = this.block.hasBegun;
+    const actions = this.#hasWritten ? commitActions(this.catalog) : [];
+    let hasWork = this.block.hasBegun || actions.length > 0;
     for (const { hold } of this.#portals.values()) hasWork ||= hold === 'wanted';
-    return hasWork ? this.#commitTransaction() : this.#endTransaction(true);
+    return hasWork ? this.#commitTransaction(actions) : this.#endTransaction(true);
   }
 
-  async #commitTransaction(): Promise<void> {
+  async #commitTransaction(actions: readonly string[]): Promise<void> {
+    for (const text of actions) await this.#runInternal(text);
     await this.#materialize(({ hold }) => hold === 'wanted');
     this.#closePortals(({ hold }) => hold === 'no');
     await this.block.commit();
@@ -542,6 +568,30 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.#closePortals(({ hold }) => hold !== 'held');
     this.parameters.endTransaction(isCommitted);
     this.#startMs = undefined;
+    this.#hasWritten = false;
+  }
+
+  /** Runs a statement without results as part of the running one. */
+  async #runInternal(text: string): Promise<void> {
+    const portal = new Portal(await this.prepare(text, []), []);
+    await this.start(portal).finally(() => portal.close());
+  }
+
+  async discardTemporary(): Promise<void> {
+    if (this.catalog.usedTemporarySchema !== undefined) await this.#runInternal(discardTemporary);
+  }
+
+  /** Drops the temporary objects of a session that has been closed. */
+  async dropTemporaryObjects(signal: AbortSignal): Promise<void> {
+    const { temporarySchema } = this;
+    if (signal.aborted || this.catalog.usedTemporarySchema === undefined) return;
+    await this.#options.changeSchema({
+      text: discardTemporary,
+      timeZone: 'UTC',
+      searchPath: '',
+      temporarySchema,
+      signal,
+    });
   }
 
   addStatement(name: string, statement: SessionStatement): void {

@@ -14,13 +14,13 @@ import {
   type ResultColumn,
 } from '@themisdb/query';
 import {
+  enumOf,
   loadSqlParser,
   sqlError,
   types,
   unsupported,
   type ParsedStatement,
   type pg,
-  type SqlContext,
   type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
@@ -34,12 +34,15 @@ import {
 import { mustBeAllowed } from '../access/permission.ts';
 import { holderOf } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
-import type { Session } from '../session/session.ts';
-import { bindingSchema, contextOf } from './catalog/binding-schema.ts';
+import { bindingSchema, contextOf, type StatementContext } from './catalog/binding-schema.ts';
 import type { SqlScope } from './catalog/scope.ts';
-import { SessionCatalog, type RunningStatement } from './catalog/session-catalog.ts';
+import {
+  SessionCatalog,
+  type NameScope,
+  type RunningStatement,
+} from './catalog/session-catalog.ts';
 import { Ddl, isOn, optionsOf, type RunStatement } from './ddl/ddl-context.ts';
-import { schemaChangeOf } from './ddl/run-ddl.ts';
+import { objectWord, schemaChangeOf } from './ddl/run-ddl.ts';
 
 export type { SqlScope };
 
@@ -71,8 +74,8 @@ export interface PreparedStatement {
 }
 
 /** Resolves the names in the text forms of `regclass` and similar types. */
-export function sqlCatalogOf(session: Session): SqlContext['catalog'] {
-  return new SessionCatalog(session);
+export function sqlCatalogOf(scope: NameScope): SessionCatalog {
+  return new SessionCatalog(scope);
 }
 
 let parser: SqlParser | undefined;
@@ -149,7 +152,7 @@ interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns'>
   readonly encrypted: readonly CollectionInfo[];
   /** The plan of a statement without parameters, until its first execution has used it. */
   unused:
-    | { readonly bound: BoundStatement; readonly catalog: Catalog; readonly timeZone: string }
+    | { readonly bound: BoundStatement; readonly catalog: Catalog; readonly settings: string }
     | undefined;
 }
 
@@ -158,6 +161,23 @@ const describedLengthMax = 256 * 1024;
 
 function typesKey(parameterTypes: readonly (SqlType | undefined)[]): string {
   return parameterTypes.map((type) => type?.oid).join();
+}
+
+function pathKey(catalog: SessionCatalog): string {
+  return catalog.hasPlainPath ? '' : JSON.stringify(catalog.path.searchPath);
+}
+
+/** The settings on which a plan depends. */
+function settingsKey({ timeZone, catalog }: StatementContext): string {
+  return timeZone + pathKey(catalog);
+}
+
+/** Replaces the enum types among those of parameters by their current definitions. */
+function currentTypes<Type extends SqlType | undefined>(
+  given: readonly Type[],
+  catalog: SessionCatalog,
+): readonly (Type | SqlType)[] {
+  return given.map((type) => (type && enumOf(type) && catalog.typeByOid(type.oid)) ?? type);
 }
 
 async function describe(
@@ -178,7 +198,7 @@ async function describe(
       })),
     );
   const keyFor = (catalog: Catalog): string =>
-    `${namespace} ${catalogKey(catalog)} ${typesKey(declared)} ${text}`;
+    `${namespace} ${catalogKey(catalog)} ${pathKey(contextOf(running).catalog)} ${typesKey(declared)} ${text}`;
   let catalog = catalogNow();
   const known = cache.get(keyFor(catalog));
   if (known !== undefined) return { ...known };
@@ -208,7 +228,7 @@ async function describe(
     ...description,
     unused:
       parameterTypes.length === 0
-        ? { bound, catalog, timeZone: scope.context.timeZone }
+        ? { bound, catalog, settings: settingsKey(contextOf(running)) }
         : undefined,
   };
 }
@@ -221,7 +241,6 @@ async function syncCatalog({ scope, transaction }: RunningStatement): Promise<vo
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
 class Query implements PreparedStatement {
   readonly kind: 'read' | 'write';
-  readonly parameterTypes: readonly SqlType[];
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: SqlScope;
   readonly #statement: ParsedStatement;
@@ -231,14 +250,20 @@ class Query implements PreparedStatement {
 
   constructor(scope: SqlScope, statement: ParsedStatement, description: Description) {
     this.kind = description.modifies ? 'write' : 'read';
-    this.parameterTypes = description.parameterTypes;
     this.columns = description.columns;
     this.#scope = scope;
     this.#statement = statement;
     this.#description = description;
     // A plan is shared only by statements that expect the same columns.
-    this.#variant = `${typesKey(this.parameterTypes)} ${typesKey(this.columns?.map(({ type }) => type) ?? [])}`;
+    this.#variant = `${typesKey(description.parameterTypes)} ${typesKey(this.columns?.map(({ type }) => type) ?? [])}`;
     this.#readsCatalog = /pg_|information_schema|regclass/i.test(statement.text);
+  }
+
+  get parameterTypes(): readonly SqlType[] {
+    const { parameterTypes } = this.#description;
+    return parameterTypes.some(enumOf)
+      ? currentTypes(parameterTypes, sqlCatalogOf(this.#scope))
+      : parameterTypes;
   }
 
   request(params: readonly Value[], { transaction, signal }: ExecuteOptions): QueryRequest {
@@ -259,7 +284,7 @@ class Query implements PreparedStatement {
     return {
       text: this.#statement.text,
       params: statementParams(params, context),
-      sql: { variant: `${context.timeZone} ${this.#variant}`, bind, context },
+      sql: { variant: `${settingsKey(context)} ${this.#variant}`, bind, context },
       namespace,
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),
@@ -274,16 +299,17 @@ class Query implements PreparedStatement {
   #bind(
     running: RunningStatement,
     catalog: Catalog,
-    context: SqlContext,
+    context: StatementContext,
     params: readonly Value[],
   ): BoundStatement {
     const { unused } = this.#description;
     this.#description.unused = undefined;
-    if (unused?.catalog === catalog && unused.timeZone === context.timeZone) return unused.bound;
+    if (unused?.catalog === catalog && unused.settings === settingsKey(context))
+      return unused.bound;
     const bound = bindStatement(
       this.#statement.tree,
       bindingSchema(running, catalog, context),
-      this.parameterTypes,
+      currentTypes(this.#description.parameterTypes, context.catalog),
       params,
     );
     const isSame =
@@ -373,6 +399,9 @@ async function prepareExplain(
   };
 }
 
+/** Their functions are available as far as ThemisDB has them, whether or not the extension was created. */
+const builtInExtensions = ['vector', 'pgcrypto', 'uuid-ossp', 'plpgsql'];
+
 /** The statements that are refused, by a pattern for the type of their node, each with its way out. */
 const refusals: readonly (readonly [RegExp, string, string])[] = [
   [
@@ -381,9 +410,9 @@ const refusals: readonly (readonly [RegExp, string, string])[] = [
     'Put the logic into the application, or follow the change feed.',
   ],
   [
-    /Enum|Domain|CompositeType|Range/,
-    'a user-defined type',
-    'Use text with a CHECK constraint, or jsonb.',
+    /Domain|CompositeType|Range/,
+    'a domain, composite or range type',
+    'Use a CHECK constraint, or jsonb.',
   ],
   [
     /Grant|Role|Policy|Privileges|Owned/,
@@ -398,12 +427,7 @@ const refusals: readonly (readonly [RegExp, string, string])[] = [
     'LOCK',
     'Transactions take no locks. Use SERIALIZABLE, and retry after SQLSTATE 40001.',
   ],
-  [
-    /Schema/,
-    'a schema other than public',
-    'Use another database, or a prefix in the names of the tables.',
-  ],
-  [/Extension/, 'this extension', 'The type vector and its operators are built in.'],
+  [/Extension/, 'this extension', `Only these are built in: ${builtInExtensions.join(', ')}.`],
 ];
 
 function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
@@ -417,11 +441,13 @@ function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
       return Promise.resolve(tree.VacuumStmt.is_vacuumcmd === true ? 'VACUUM' : 'ANALYZE');
     });
   if ('CheckPointStmt' in tree) return done('CHECKPOINT');
-  if (sqlTree.nodeAs(tree, 'CreateExtensionStmt')?.extname === 'vector')
+  if (builtInExtensions.includes(sqlTree.nodeAs(tree, 'CreateExtensionStmt')?.extname ?? ''))
     return done('CREATE EXTENSION');
-  const schema = sqlTree.nodeAs(tree, 'CreateSchemaStmt');
-  if (schema?.schemaname === 'public' && schema.if_not_exists === true)
-    return done('CREATE SCHEMA');
+  if (sqlTree.nodeAs(tree, 'DropStmt')?.removeType === 'OBJECT_EXTENSION')
+    return done('DROP EXTENSION');
+  // A comment on any other object than an extension is a schema change.
+  if ('CommentStmt' in tree) return done('COMMENT');
+  if ('AlterOwnerStmt' in tree) return done(`ALTER ${objectWord(tree.AlterOwnerStmt.objectType)}`);
   const type = sqlTree.typeOfNode(tree);
   const [, feature, wayOut] = refusals.find(([pattern]) => pattern.test(type)) ?? [];
   const words =

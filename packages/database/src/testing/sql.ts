@@ -1,4 +1,5 @@
 import { Cancellation, isThemisError, type Value } from '@themisdb/base';
+import { temporarySchemaName } from '@themisdb/models';
 import { loadSqlParser, toSqlError } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { embeddedCaller } from '../access/caller.ts';
@@ -32,9 +33,13 @@ export class TestSql {
     const session = new Session(database, embeddedCaller(namespace, principal));
     const { clock, random } = database.env;
     const settings = new Map([['timezone', 'UTC']]);
-    this.scope = {
+    const names = {
       session,
-      setting: (name) => settings.get(name.toLowerCase()),
+      temporarySchema: temporarySchemaName(1, '0'.repeat(16)),
+      setting: (name: string) => settings.get(name.toLowerCase()),
+    };
+    this.scope = {
+      ...names,
       setSetting: (name, value) => void settings.set(name.toLowerCase(), value),
       settings: () => settings,
       backendPid: 1,
@@ -45,7 +50,7 @@ export class TestSql {
         clockMs: () => clock.nowMs(),
         random: () => random.float(),
         charge() {},
-        catalog: sqlCatalogOf(session),
+        catalog: sqlCatalogOf(names),
       },
     };
   }

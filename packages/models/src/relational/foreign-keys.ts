@@ -16,7 +16,8 @@ import { uuidOfKey } from '@themisdb/sharding';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
 import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
-import { shownValues, sqlNameOf, sqlViolation } from './sql-rules.ts';
+import { shownValues, sqlViolation } from './sql-rules.ts';
+import { sqlNameOf } from './sql-names.ts';
 
 interface ForeignKey {
   readonly from: CollectionInfo;

@@ -1,33 +1,26 @@
 import { attribute, isArray, isThemisError, type Value, type ValueObject } from '@themisdb/base';
-import { isName, themisError, type ErrorCode } from '@themisdb/protocol';
+import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
   columnStorage,
+  enumType,
   sqlTypeOfColumn,
   typeByName,
   types,
   type ColumnType,
   type SqlContext,
   type SqlErrorFacts,
+  type SqlType,
 } from '@themisdb/sql';
 import {
   encryptionOf,
   type CollectionInfo,
   type CollectionRules,
   type ColumnSpec,
+  type SqlColumn,
 } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { keyOfPrimaryKey, shardKeyPosition } from './primary-key.ts';
-
-/** Returns the name of the collection that holds the relation with this name in SQL. */
-export function collectionNameOf(sqlName: string): string {
-  if (isName(sqlName)) return sqlName;
-  return `_${sqlName.replace(/[^A-Za-z0-9]/gu, (each) => `-${each.codePointAt(0)!.toString(36)}-`)}`;
-}
-
-/** Returns the name of a collection in SQL. A restore under another name makes the declared name obsolete. */
-export function sqlNameOf({ name, sql }: Pick<CollectionInfo, 'name' | 'sql'>): string {
-  return sql?.name !== undefined && collectionNameOf(sql.name) === name ? sql.name : name;
-}
+import { sqlKindOf, sqlNameOf, sqlSchemaOf } from './sql-names.ts';
 
 const columnTypes = new WeakMap<ColumnSpec, ColumnType>();
 
@@ -35,11 +28,16 @@ const columnTypes = new WeakMap<ColumnSpec, ColumnType>();
 export function sqlColumnType(column: ColumnSpec): ColumnType {
   let found = columnTypes.get(column);
   if (found !== undefined) return found;
-  const type = column.sql && typeByName(column.sql.type);
+  const type = column.sql && declaredType(column.sql);
   const typmod = column.sql?.typmod ?? -1;
   found = type ? { ...columnStorage(type, typmod), type, typmod } : sqlTypeOfColumn(column);
   columnTypes.set(column, found);
   return found;
+}
+
+function declaredType({ type: name, enum: definition }: SqlColumn): SqlType | undefined {
+  if (definition === undefined) return typeByName(name);
+  return name === definition.name ? enumType(definition) : enumType(definition).array;
 }
 
 /** Formats stored values as PostgreSQL does in the detail of a constraint violation. Encrypted values are withheld. */
@@ -70,7 +68,11 @@ export function sqlViolation(
   message: string,
   facts: SqlErrorFacts & { readonly sqlstate: string; readonly references?: object },
 ): Error {
-  const names = { collection: collection.name, schema: 'public', table: sqlNameOf(collection) };
+  const names = {
+    collection: collection.name,
+    schema: sqlSchemaOf(collection),
+    table: sqlNameOf(collection),
+  };
   return themisError(code, { message, details: { ...names, ...facts } });
 }
 
@@ -83,7 +85,8 @@ export function sqlRules(
   compile: CompileRowExpression,
 ): CollectionRules {
   const { columns = [], sql } = collection;
-  const { checks = [], primaryKey, view } = sql!;
+  const { checks = [], primaryKey } = sql!;
+  const kind = sqlKindOf(collection);
   const table = sqlNameOf(collection);
   const narrowed = columns.filter(isNarrowerInSql);
   const required = columns.filter(({ notNull }) => notNull === true);
@@ -98,9 +101,9 @@ export function sqlRules(
   };
   return {
     prepare(given, { before, isStatement }) {
-      if (view !== undefined)
+      if (kind !== 'table')
         throw themisError('SCHEMA_VIOLATION', {
-          message: `${table} is a view, and cannot be written`,
+          message: `${collection.name} is a ${kind}, and cannot be written`,
         });
       const row = given as Record<string, Value>;
       if (isStatement !== true)

@@ -351,7 +351,7 @@ function bindBooleanTest({ arg, booltesttype }: pg.BooleanTest, site: Site): Typ
 }
 
 function bindCast({ arg, typeName, location }: pg.TypeCast, site: Site): Typed {
-  const target = resolveTypeName(typeName!);
+  const target = resolveTypeName(typeName!, site.context.schema);
   const array = target.type.element?.array === target.type ? nodeAs(arg, 'A_ArrayExpr') : undefined;
   const value = array === undefined ? bindExpression(arg!, site) : bindArray(array, target, site);
   return cast(value, target, site.context, location);

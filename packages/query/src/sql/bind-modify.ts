@@ -1,5 +1,5 @@
 import { sqlNameOf } from '@themisdb/models';
-import { quoteIdentifier, quoteLiteral, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { qualifiedName, quoteLiteral, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
@@ -125,7 +125,10 @@ class Target {
   defaultOf(column: TableColumn, site: Site): Typed | undefined {
     const { sql, generated, defaultExpression, default: preset } = column.spec ?? {};
     if (generated !== undefined) return undefined;
-    const text = sql?.identity === undefined ? sql?.expression : nextvalText(sql.sequence!);
+    const text =
+      sql?.identity === undefined
+        ? sql?.expression
+        : nextvalText(sql.sequence!, this.collection.sql?.schema);
     if (text !== undefined) {
       const { context } = this;
       return assigned(
@@ -207,8 +210,9 @@ class Target {
   }
 }
 
-export function nextvalText(sequence: string): string {
-  return `nextval(${quoteLiteral(quoteIdentifier(sequence))}::regclass)`;
+/** The stored text of a default that draws from a sequence. */
+export function nextvalText(sequence: string, schema: string = 'public'): string {
+  return `nextval(${quoteLiteral(qualifiedName(sequence, schema === 'public' ? undefined : schema))}::regclass)`;
 }
 
 export function parseExpression(

@@ -1,5 +1,6 @@
 import { isArray, isThemisError, type Value } from '@themisdb/base';
 import {
+  enumOf,
   findCast,
   commonType,
   modifierId,
@@ -178,6 +179,8 @@ function literalAs(
 ): Typed {
   try {
     const value = text === null ? null : type.input(text as string, context.schema.context);
+    if (value !== null && enumOf(type) !== undefined && context.viewDepth === 0)
+      context.schema.onEnumLiteral?.(type, value, location);
     return constantOf(value, type, context, location);
   } catch (error) {
     if (!isThemisError(error)) throw error;

@@ -1,7 +1,13 @@
 // Every collection is a table. This file derives the columns of each data model, and the way from and to its entities.
 
 import { isObject, type Value } from '@themisdb/base';
-import { collectionNameOf, sqlColumnType, sqlNameOf, vectorIndex } from '@themisdb/models';
+import {
+  collectionNameOf,
+  sqlColumnType,
+  sqlNameOf,
+  sqlSchemaOf,
+  vectorIndex,
+} from '@themisdb/models';
 import {
   columnStorage,
   sqlError,
@@ -189,21 +195,35 @@ function metricsOf({ indexes }: CollectionInfo, field: string): string[] {
 
 export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;
 
-type Names = Pick<SqlSchema, 'catalog' | 'namespace'>;
+type Names = Pick<SqlSchema, 'catalog' | 'namespace' | 'searchPath' | 'temporarySchema'>;
+
+/** Returns the schemas in which a name with this qualifier is looked up. */
+export function schemasFor(
+  qualifier: string | undefined,
+  { searchPath, temporarySchema }: Pick<Names, 'searchPath' | 'temporarySchema'>,
+): readonly string[] {
+  if (qualifier === undefined) return searchPath;
+  return [qualifier === 'pg_temp' ? (temporarySchema ?? qualifier) : qualifier];
+}
 
 /** Finds the collection of a table, view or sequence. */
 export function findRelation(
-  { catalogname, schemaname = 'public', relname }: RelationName,
-  { catalog, namespace }: Names,
+  { catalogname, schemaname, relname }: RelationName,
+  names: Names,
 ): CollectionInfo | undefined {
+  const { catalog, namespace } = names;
   if (catalogname !== undefined && catalogname !== namespace)
     throw sqlError(
       '0A000',
       `cross-database references are not implemented: "${catalogname}.${schemaname}.${relname}"`,
     );
-  const found =
-    schemaname === 'public' ? catalog.find(namespace, collectionNameOf(relname!)) : undefined;
-  return found !== undefined && sqlNameOf(found) === relname ? found : undefined;
+  for (const schema of schemasFor(schemaname, names)) {
+    const found = catalog.find(namespace, collectionNameOf(relname!, schema));
+    if (found === undefined || found.sql?.enum !== undefined || found.sql?.isSchema === true)
+      continue;
+    if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
+  }
+  return undefined;
 }
 
 /** @throws 42P01 */
@@ -213,6 +233,7 @@ export function mustRelation(name: RelationName, schema: Names): CollectionInfo 
   const { schemaname, relname, location } = name;
   const other = schema.catalog
     .collections(schema.namespace)
+    .filter((each) => schemasFor(schemaname, schema).includes(sqlSchemaOf(each)))
     .map(sqlNameOf)
     .find((each) => each !== relname && each.toLowerCase() === relname);
   const hint =

@@ -27,6 +27,14 @@ import {
 export interface SqlSchema {
   readonly namespace: string;
   readonly catalog: Catalog;
+  /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
+  readonly searchPath: readonly string[];
+  /** The schema that `pg_temp` stands for. */
+  readonly temporarySchema: string | undefined;
+  /** Finds an enum type. @throws 3F000 if the schema does not exist. */
+  userType(name: string, schema: string | undefined): SqlType | undefined;
+  /** Called for each literal that is read as an enum or an array of one, except in the views that are expanded. */
+  readonly onEnumLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
   /** For the conversion of literals. */
   readonly context: SqlContext;
   /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table. */
@@ -36,7 +44,7 @@ export interface SqlSchema {
   /** Returns the columns of a system table. */
   systemTable(schema: string, name: string): readonly RecordField[] | undefined;
   oidOf(collection: CollectionInfo): number;
-  /** Parses the stored text of a view, or of an expression after SELECT. */
+  /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
   parse(text: string): pg.Node;
 }
 

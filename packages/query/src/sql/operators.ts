@@ -58,8 +58,14 @@ export function ownKey(value: Typed, need: 'ordering' | 'equality', context: Bin
 }
 
 /** Returns the key of `value`, and the function that computes the keys of values of its type that are compared with it. */
-function keysFor(value: Typed, context: BindContext): readonly [Typed, (other: Typed) => Typed] {
+function keysFor(
+  value: Typed,
+  context: BindContext,
+  isEquality: boolean = true,
+): readonly [Typed, (other: Typed) => Typed] {
   const { stored, type } = value;
+  // Equal labels are equal values, so an index on the column serves the comparison.
+  if (isEquality && type.enum !== undefined) return [value, (other) => other];
   if (stored === undefined) return [sortKey(value, context), (other) => sortKey(other, context)];
   const keyOfOther = (other: Typed): Typed =>
     other.stored?.comparableId === stored.comparableId
@@ -84,7 +90,7 @@ function comparedKeys(
   ).parameterTypes;
   const [a, b] = [coerce(left, leftType!, context), coerce(right, rightType!, context)];
   const isSwapped = a.stored === undefined && b.stored !== undefined;
-  const [key, keyOfOther] = keysFor(isSwapped ? b : a, context);
+  const [key, keyOfOther] = keysFor(isSwapped ? b : a, context, name === '=' || name === '<>');
   return isSwapped ? [keyOfOther(a), key] : [key, keyOfOther(b)];
 }
 

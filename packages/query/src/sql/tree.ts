@@ -72,15 +72,22 @@ export interface ModifiedType {
 const refusedTypes =
   /^_?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|tsvector|tsquery|\w+range|pg_lsn|regoper\w*|regprocedure|regconfig|regdictionary|regcollation|refcursor|cid|xid8|txid_snapshot|pg_snapshot|cstring|gtsvector|any(array|element|nonarray|enum|compatible\w*)?|(event_)?trigger|internal|\w+_handler|pg_\w+|cardinal_number|character_data|sql_identifier|time_stamp|yes_or_no)$/;
 
+/** The type `vector` comes from an extension in PostgreSQL, so it is also found in `public`. */
+export function builtInType(name: string, schema: string | undefined): SqlType | undefined {
+  const isBuiltIn =
+    schema === undefined ||
+    schema === 'pg_catalog' ||
+    (schema === 'public' && /^_?vector$/.test(name));
+  return isBuiltIn ? typeByName(name) : undefined;
+}
+
 /** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
-export function resolveTypeName({
-  names,
-  typmods = [],
-  arrayBounds,
-  location,
-}: pg.TypeName): ModifiedType {
-  const name = unqualified(names, location);
-  const element = typeByName(name);
+export function resolveTypeName(
+  { names, typmods = [], arrayBounds, location }: pg.TypeName,
+  userTypes?: { userType(name: string, schema: string | undefined): SqlType | undefined },
+): ModifiedType {
+  const [name, schema] = namesOf(names).reverse() as [string, string?];
+  const element = builtInType(name, schema) ?? userTypes?.userType(name, schema);
   if (element === undefined && refusedTypes.test(name))
     throw unsupported(`type ${name}`, 'Store such values as text or jsonb.', location);
   if (element === undefined) throw sqlError('42704', `type "${name}" does not exist`, { location });

@@ -1,7 +1,10 @@
 import type { CancelKey } from '@themisdb/pgwire';
 
 /** The open PostgreSQL connections of a process, by process ID, as a CancelRequest addresses them. */
-export type SqlConnections = Map<number, { readonly key: CancelKey; cancel(): void }>;
+export type SqlConnections = Map<
+  number,
+  { readonly key: CancelKey; readonly temporarySchema: string; cancel(): void }
+>;
 
 /** Cancels the running statement of a connection, provided that the secret is right. */
 export function cancelStatement(
@@ -10,4 +13,21 @@ export function cancelStatement(
 ): void {
   const connection = connections.get(processId);
   if (connection?.key.secret === secret) connection.cancel();
+}
+
+/** The process ID of a connection has its node in the upper half, so that any node can find the connection. */
+export const idsPerNode: number = 2 ** 16;
+
+export function nodeTag(node: number): number {
+  return node % 2 ** 15;
+}
+
+/** Returns the nodes that can have a connection with this process ID. */
+export function nodesOfConnection(processId: number, members: readonly number[]): number[] {
+  return members.filter((id) => nodeTag(id) === Math.floor(processId / idsPerNode));
+}
+
+/** Returns the names of the temporary schemas that the open connections would use. */
+export function temporarySchemasInUse(connections: SqlConnections): string[] {
+  return Array.from(connections.values(), ({ temporarySchema }) => temporarySchema);
 }

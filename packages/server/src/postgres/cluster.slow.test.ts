@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
   connectSql,
   execute,
@@ -22,6 +22,9 @@ import { startTestServer, testClient } from '../testing/test-server.ts';
 const portOf = ({ url }: Pick<TestNode, 'url'>): number => Number(new URL(url).port);
 const endless = query('select generate_series(1, 2000000000)');
 let cluster: TestCluster;
+/** A connection to each node with a temporary table, and the collections of sessions that no longer exist. */
+let owners: Awaited<ReturnType<typeof connectSql>>[];
+const orphans: string[] = [];
 let ports: [first: number, second: number, router: number];
 
 beforeAll(async () => {
@@ -33,6 +36,15 @@ beforeAll(async () => {
   });
   await cluster.untilReady(router);
   ports = [portOf(first), portOf(second), portOf(router)];
+  // The periodic cleanup runs during the other tests.
+  owners = await Promise.all(ports.slice(0, 2).map((port) => connectSql(port)));
+  for (const owner of owners) await owner.query('create temp table kept as select 1 as a');
+  for (const node of [1, 2, 9]) {
+    const schema = `pg_temp_${node * 2 ** 16 + 1}_${'0'.repeat(16)}`;
+    const json = { query: 'create temp table lost (id serial)', temporary_schema: schema };
+    expect((await testClient(first.url).send('POST', '/query/sql', { json })).status).toBe(200);
+    orphans.push(`${schema}-lost`);
+  }
 });
 afterAll(() => cluster.stop());
 
@@ -153,4 +165,17 @@ test('psql binds SCRAM to the channel, and a client can start with TLS at once',
     error.code === 'ENOENT' ? skip('psql is not installed') : Promise.reject(error),
   );
   expect(stdout).toBe('42\n');
+});
+
+test('temporary tables without a session are dropped, and those of open sessions are kept', async () => {
+  const client = testClient(cluster.nodes[0]!.url);
+  for (const name of orphans)
+    await vi.waitFor(
+      async () => expect((await client.send('GET', `/collections/${name}`)).status).toBe(404),
+      { timeout: 60_000, interval: 200 },
+    );
+  for (const owner of owners) {
+    expect((await owner.query('table kept')).rows).toEqual([{ a: 1 }]);
+    await owner.end();
+  }
 });

@@ -20,15 +20,7 @@ import {
   type CancelKey,
   type Frame,
 } from '@themisdb/pgwire';
-import {
-  decodeText,
-  sqlError,
-  toSqlError,
-  typeByOid,
-  types,
-  unsupported,
-  type SqlType,
-} from '@themisdb/sql';
+import { decodeText, sqlError, toSqlError, types, unsupported, type SqlType } from '@themisdb/sql';
 import { brokenInvariant } from '../http/routing/broken-invariant.ts';
 import type { Services } from '../http/routing/services.ts';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
@@ -51,6 +43,7 @@ export interface ConnectionDeps {
 /** Serves the simple and the extended query protocol to a client that has logged in, one message at a time. */
 export class Connection {
   readonly key: CancelKey;
+  readonly temporarySchema: string;
   readonly #services: Services;
   readonly #wire: Wire;
   readonly #session: SqlSession;
@@ -68,6 +61,7 @@ export class Connection {
 
   constructor({ services, wire, session, key, address, metrics }: ConnectionDeps) {
     this.key = key;
+    this.temporarySchema = session.temporarySchema;
     this.#services = services;
     this.#wire = wire;
     this.#session = session;
@@ -163,7 +157,10 @@ export class Connection {
     if (name === '') this.#session.closeStatement(name);
     this.#session.addStatement(
       name,
-      await this.#session.prepare(text, typeOids.map(parameterType)),
+      await this.#session.prepare(
+        text,
+        typeOids.map((oid) => parameterType(oid, this.#session)),
+      ),
     );
     this.#wire.out.empty('ParseComplete');
   }
@@ -360,9 +357,9 @@ export function shuttingDown(): Error {
   return sqlError('57P01', 'terminating connection due to administrator command');
 }
 
-function parameterType(oid: number): SqlType | undefined {
+function parameterType(oid: number, { catalog }: SqlSession): SqlType | undefined {
   if (oid === 0 || oid === types.unknown.oid) return undefined;
-  const type = typeByOid(oid);
+  const type = catalog.typeByOid(oid);
   if (type === undefined)
     throw unsupported(`a parameter of the type with OID ${oid}`, 'Send the parameter as text.');
   return type;

@@ -10,20 +10,23 @@ import {
 } from '@themisdb/database';
 import { settingsInOptions, type CancelKey, type StartupMessage } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import { cancelStatement } from '../contract/sql-connections.ts';
+import {
+  cancelStatement,
+  idsPerNode,
+  nodesOfConnection,
+  nodeTag,
+} from '../contract/sql-connections.ts';
 import { brokenInvariant } from '../http/routing/broken-invariant.ts';
 import type { Services } from '../http/routing/services.ts';
 import type { PostgresSocket } from '../http/transport/shared-port.ts';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import { Connection, shuttingDown } from './connection.ts';
 import { logIn, namespaceOf } from './login.ts';
+import { keepDroppingOrphanedSchemas } from './orphaned-schemas.ts';
 import { changeSchema, type HandleRequest } from './schema-change.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
 
-/** The process ID of a connection has its node in the upper half, so that any node can forward a cancellation. */
-const idsPerNode = 2 ** 16;
-const nodeTag = (node: number): number => node % 2 ** 15;
 const cancelDeadlineMs = 5_000;
 
 /** The PostgreSQL connections of a node. */
@@ -45,6 +48,7 @@ export class PostgresListener {
       for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
     });
     services.stopNow.addEventListener('abort', () => this.#terminateAll());
+    keepDroppingOrphanedSchemas(services);
   }
 
   /** Serves a client until its connection ends. Never rejects. */
@@ -168,6 +172,8 @@ export class PostgresListener {
       this.#connections.delete(connection);
       sqlConnections.delete(key.processId);
       session.close();
+      // After a failure, the periodic cleanup drops them.
+      await session.dropTemporaryObjects(services.stopping).catch(() => undefined);
     }
   }
 
@@ -191,8 +197,8 @@ export class PostgresListener {
     } = this.#services;
     const key = { processId, secret };
     cancelStatement(sqlConnections, key);
-    const owners = nodes.memberIds.filter(
-      (id) => id !== nodes.nodeId && nodeTag(id) === Math.floor(processId / idsPerNode),
+    const owners = nodesOfConnection(processId, nodes.memberIds).filter(
+      (id) => id !== nodes.nodeId,
     );
     await Promise.allSettled(
       owners.map(async (id) =>

@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { freePorts } from '@themisdb/testing/server-process';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
   connectSql,
   int32,
@@ -51,6 +51,49 @@ test('node-postgres runs queries with parameters in text and binary, beside HTTP
     position: '17',
   });
   expect((await server.send('GET', '/livez')).status).toBe(200);
+  await client.end();
+});
+
+test('a temporary table belongs to its session, and ends with it', async () => {
+  const [own, other] = await Promise.all([connectSql(port), connectSql(port)]);
+  await other.query('create table shadowed as select 1 as a');
+  await own.query('create temp table shadowed as select 2 as a');
+  await own.query('create temp table emptied (a int) on commit delete rows');
+  await own.query('insert into emptied values (1)');
+  expect((await own.query('table emptied')).rows).toEqual([]);
+  expect((await own.query('table shadowed')).rows).toEqual([{ a: 2 }]);
+  expect((await other.query('table shadowed')).rows).toEqual([{ a: 1 }]);
+  expect((await other.query("select from pg_class where relpersistence = 't'")).rowCount).toBe(0);
+  expect((await server.send('GET', '/collections')).text).not.toContain('emptied');
+  await own.query('discard temp');
+  expect((await own.query('table shadowed')).rows).toEqual([{ a: 1 }]);
+
+  await own.query('create temp table last (id serial)');
+  const { rows } = await own.query<{ name: string }>(
+    'select pg_my_temp_schema()::regnamespace as name',
+  );
+  const read = async (): Promise<number> =>
+    (await server.send('GET', `/collections/${rows[0]!.name}-last`)).status;
+  expect(await read()).toBe(200);
+  await Promise.all([own.end(), other.end()]);
+  await vi.waitFor(async () => expect(await read()).toBe(404), { timeout: 60_000 });
+});
+
+test('a prepared statement follows the search path and the labels of an enum', async () => {
+  const client = await connectSql(port);
+  await client.query(
+    "create schema one; create type level as enum ('low'); create table one.t (a level)",
+  );
+  await client.query('create schema two; create table two.t (a level); set search_path = one');
+  const insert = { name: 'insert', text: 'insert into t values ($1)' };
+  await client.query({ ...insert, values: ['low'] });
+  await client.query("alter type public.level add value 'high'; set search_path = two");
+  await client.query({ ...insert, values: ['high'] });
+  expect((await client.query('select * from one.t union all table t order by 1')).rows).toEqual([
+    { a: 'low' },
+    { a: 'high' },
+  ]);
+  expect((await client.query('table t')).rows).toEqual([{ a: 'high' }]);
   await client.end();
 });
 

@@ -16,9 +16,16 @@ export async function changeSchema(
   { cluster, config }: Services,
   handle: HandleRequest,
   { principal, namespace, address }: Owner & { readonly address: string },
-  { text, timeZone, signal }: SchemaChangeRequest,
+  { text, timeZone, searchPath, temporarySchema, signal }: SchemaChangeRequest,
 ): Promise<SqlResponse> {
-  const body = Buffer.from(JSON.stringify({ query: text, time_zone: timeZone }));
+  const body = Buffer.from(
+    JSON.stringify({
+      query: text,
+      time_zone: timeZone,
+      search_path: searchPath,
+      temporary_schema: temporarySchema,
+    }),
+  );
   const headers = {
     host: 'localhost',
     'content-type': 'application/json',

@@ -222,7 +222,7 @@ export function defineAggregates(library: Library): void {
   defineExactSpreads(library);
   defineFloatStatistics(library);
   defineOrderedSets(library);
-  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval anyarray'.split(
+  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval anyarray anyenum'.split(
     ' ',
   )) {
     for (const [name, direction] of [

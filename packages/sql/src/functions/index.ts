@@ -4,6 +4,7 @@ import { defineArrays } from './arrays.ts';
 import { defineBinary } from './binary.ts';
 import { defineComparisons } from './comparison.ts';
 import { defineDateTime } from './datetime.ts';
+import { defineEnums } from './enums.ts';
 import { defineExtract } from './extract.ts';
 import { defineDateTimeFormats } from './format-datetime.ts';
 import { defineNumberFormats } from './format-number.ts';
@@ -25,6 +26,7 @@ export function builtIns(): Library {
     defineBinary,
     definePatterns,
     defineArrays,
+    defineEnums,
     defineAggregates,
     defineDateTime,
     defineExtract,

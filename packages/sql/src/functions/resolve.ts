@@ -22,6 +22,7 @@ import {
   type Candidate,
 } from '../routines/overloads.ts';
 import { findCast } from '../types/casts.ts';
+import { enumOf } from '../types/enums.ts';
 import { typeByKey, typeKey, types, type TypeKey } from '../types/registry.ts';
 import { columnStorage } from '../types/storage.ts';
 
@@ -138,7 +139,7 @@ export function resolveOperator(
   location?: number,
 ): ResolvedRoutine {
   const args = left === undefined ? [right] : [left, right];
-  const cacheKey = args.some((type) => type.category === 'P')
+  const cacheKey = args.some((type) => type.category === 'P' || enumOf(type) !== undefined)
     ? undefined
     : `${left?.oid} ${name} ${right.oid}`;
   let routine = cacheKey === undefined ? undefined : operators.get(cacheKey);

@@ -21,6 +21,7 @@ const polymorphics = [
   'any',
   'anyelement',
   'anynonarray',
+  'anyenum',
   'anyarray',
   'anycompatible',
   'anycompatiblearray',

@@ -50,6 +50,7 @@ function tryBind(
         parameter === 'anyarray' || parameter === 'anycompatiblearray' ? type.element : type;
       if (element === undefined || (parameter === 'anynonarray' && type.element !== undefined))
         return undefined;
+      if (parameter === 'anyenum' && type.enum === undefined) return undefined;
       if (parameter.startsWith('anycompatible')) compatibles.push(element);
       else if ((bindings.element ??= element) !== element) return undefined;
       if (parameter === 'anyarray')
@@ -77,6 +78,7 @@ export function callTypes(
         return argument === types.unknown ? types.text : argument!;
       case 'anyelement':
       case 'anynonarray':
+      case 'anyenum':
         return determined(element);
       case 'anyarray':
         return array ?? arrayTypeOf(determined(element));

@@ -1,6 +1,6 @@
 /** All types, by name and by oid. */
 import { LRUCache } from 'lru-cache';
-import type { RecordField, SqlType } from '../contract.ts';
+import type { EnumDefinition, RecordField, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
   addArrayType,
@@ -10,6 +10,7 @@ import {
   vector,
 } from './containers.ts';
 import { date, time, timestamp, timestamptz } from './datetime.ts';
+import { enumOf, enumType } from './enums.ts';
 import { float4, float8 } from './floats.ts';
 import {
   bool,
@@ -151,19 +152,26 @@ export function arrayTypeOf(element: SqlType): SqlType {
   throw sqlError('42704', `could not find array type for data type ${element.displayName}`);
 }
 
-/** A type as plain data: an oid, the fields of a record, or an array of records. */
+/** A type as plain data: an oid, the fields of a record, the definition of an enum, or an array of one of the last two. */
 export type TypeKey =
-  number | readonly (readonly [name: string, type: TypeKey])[] | { readonly of: TypeKey };
+  | number
+  | readonly (readonly [name: string, type: TypeKey])[]
+  | EnumDefinition
+  | { readonly of: TypeKey };
 
 export function typeKey(type: SqlType): TypeKey {
   if (type.fields !== undefined)
     return type.fields.map((field) => [field.name, typeKey(field.type)]);
-  return type.element?.fields === undefined ? type.oid : { of: typeKey(type.element) };
+  if (type.enum !== undefined) return type.enum;
+  return (type.element?.fields ?? enumOf(type)) === undefined
+    ? type.oid
+    : { of: typeKey(type.element!) };
 }
 
 export function typeByKey(key: TypeKey): SqlType {
   if (typeof key === 'number') return byOid.get(key)!;
   if ('of' in key) return typeByKey(key.of).array!;
+  if ('labels' in key) return enumType(key);
   return recordType(key.map(([field, type]) => ({ name: field, type: typeByKey(type) })));
 }
 

@@ -3,8 +3,10 @@
  * and for later schema changes, and as a row expression, which every writer evaluates without an SQL parser.
  */
 export interface SqlDefinition {
-  /** The name in SQL, if it had to be escaped to become the name of a collection. */
+  /** The name in SQL, if it differs from the name of the collection. */
   readonly name?: string | undefined;
+  /** Undefined for the schema `public`. */
+  readonly schema?: string | undefined;
   /** The values of these columns make the `_key` of a row. */
   readonly primaryKey?: { readonly name: string; readonly columns: readonly string[] } | undefined;
   readonly checks?: readonly SqlCheck[] | undefined;
@@ -13,17 +15,39 @@ export interface SqlDefinition {
   readonly view?: SqlView | undefined;
   /** Set if the collection stands for a sequence. Its only entity holds the last value that was handed out. */
   readonly sequence?: SqlSequence | undefined;
+  /** Set if the collection stands for an enum type. It then has no entities. */
+  readonly enum?: SqlEnum | undefined;
+  /** Set if the collection stands for the schema itself. Its name in SQL is then empty, and it has no entities. */
+  readonly isSchema?: boolean | undefined;
+  /** For a temporary table: the action at the end of each transaction. */
+  readonly onCommit?: 'drop' | 'delete rows' | undefined;
   readonly comment?: string | undefined;
+  readonly indexComments?: readonly SqlComment[] | undefined;
+  readonly constraintComments?: readonly SqlComment[] | undefined;
+}
+
+export interface SqlComment {
+  readonly name: string;
+  readonly text: string;
+}
+
+export interface SqlEnum {
+  readonly oid: number;
+  readonly schema: string;
+  readonly name: string;
+  readonly labels: readonly string[];
 }
 
 export interface SqlColumn {
   /** `pg_type.typname`. */
   readonly type: string;
   readonly typmod?: number | undefined;
+  /** For an enum or an array of one: a copy of the type's definition, so that every writer can check values. */
+  readonly enum?: SqlEnum | undefined;
   /** The SQL text of the default, or of the generation expression. */
   readonly expression?: string | undefined;
   readonly identity?: 'always' | 'by default' | undefined;
-  /** The SQL name of the sequence that belongs to a serial or identity column. */
+  /** The SQL name of the sequence that belongs to the column. It is in the schema of the table. */
   readonly sequence?: string | undefined;
   readonly comment?: string | undefined;
 }

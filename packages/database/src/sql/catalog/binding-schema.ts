@@ -2,15 +2,16 @@ import type { SqlSchema } from '@themisdb/query';
 import type { SqlContext } from '@themisdb/sql';
 import type { Catalog } from '@themisdb/storage';
 import { awaitedFunctions, sessionFunctions } from './functions.ts';
-import { oidOfCollection } from './relations.ts';
+import { oidOfCollection } from './oids.ts';
 import { SessionCatalog, type RunningStatement } from './session-catalog.ts';
+import { referencesIn } from './stored-text.ts';
 import { systemTables } from './system-tables.ts';
 
 /** The context of a statement's routines, which is fixed when the statement starts. */
-export function contextOf(
-  statement: RunningStatement,
-): SqlContext & { readonly catalog: SessionCatalog } {
-  const { context, session } = statement.scope;
+export type StatementContext = SqlContext & { readonly catalog: SessionCatalog };
+
+export function contextOf(statement: RunningStatement): StatementContext {
+  const { context } = statement.scope;
   const { timeZone, nowMs, clockMs, random, charge } = context;
   return {
     timeZone,
@@ -18,18 +19,23 @@ export function contextOf(
     clockMs,
     random,
     charge,
-    catalog: new SessionCatalog(session, statement),
+    catalog: new SessionCatalog(statement.scope, statement),
   };
 }
 
 export function bindingSchema(
   statement: RunningStatement,
   catalog: Catalog,
-  context: SqlContext = contextOf(statement),
+  context: StatementContext = contextOf(statement),
 ): SqlSchema {
+  const names = context.catalog;
+  const { searchPath, temporarySchema } = names.path;
   return {
     namespace: statement.scope.session.namespace,
     catalog,
+    searchPath,
+    temporarySchema,
+    userType: (name, schema) => names.userType(name, schema),
     context,
     functions: sessionFunctions,
     awaitedFunctions,
@@ -38,6 +44,11 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
-    parse: (text) => statement.parser.parse(text)[0]!.tree,
+    parse(text) {
+      const tree = names.parse(text);
+      for (const reference of names.hasPlainPath ? [] : referencesIn(tree))
+        if (reference.schema === undefined) reference.qualify('public');
+      return tree;
+    },
   };
 }

@@ -4,12 +4,11 @@ import type { Numeric, Value } from '@themisdb/base';
 import { version } from '@themisdb/protocol';
 import {
   defineFunction,
-  formatType,
+  enumOf,
   parseQualifiedName,
-  quoteIdentifier,
+  qualifiedName,
   restrictedKeywords,
   sqlError,
-  typeByOid,
   types,
   type RoutineDefinition,
   type RoutineFlags,
@@ -17,9 +16,16 @@ import {
 } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { mustBeAllowed, type Permission } from '../../access/permission.ts';
+import {
+  constraintDefinition,
+  indexDefinition,
+  indexKeyText,
+  viewDefinition,
+} from './definitions.ts';
+import { descriptionsOf } from './descriptions.ts';
 import { informationSchemaRows } from './information-schema.ts';
+import { oidOfSchema, ownerOid } from './oids.ts';
 import { pgCatalogRows } from './pg-catalog.ts';
-import { indexDefinition, indexKeyText, ownerOid } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import { sequencesOf } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
@@ -90,16 +96,24 @@ define<[string]>('system_rows', '(text) → setof record', ([qualified], catalog
 // The session.
 define('version', '() → text', () => `PostgreSQL 15.0 (ThemisDB ${version})`);
 define('current_database', '() → name', (_, { session }) => session.namespace);
-define('current_schema', '() → name', () => 'public');
-define('current_schemas', '(bool) → name[]', ([withImplicit]) =>
-  withImplicit === true ? ['pg_catalog', 'public'] : ['public'],
+define('current_schema', '() → name', (_, { path }) => path.listed[0]);
+define(
+  'current_schemas',
+  '(bool) → name[]',
+  ([withImplicit], { path: { listed }, usedTemporarySchema }) => {
+    const implicit =
+      withImplicit === true ? [usedTemporarySchema ?? 'pg_catalog', 'pg_catalog'] : [];
+    return [...new Set([...implicit.filter((schema) => !listed.includes(schema)), ...listed])];
+  },
 );
 define('current_user session_user', '() → name', (_, { userName }) => userName);
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
 // Connection pools call this function. No session holds an advisory lock, because none can be taken.
 define('pg_advisory_unlock_all', '() → void', () => '');
 define('pg_is_in_recovery', '() → bool', () => false);
-define('pg_my_temp_schema', '() → oid', () => 0);
+define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
+  schema === undefined ? 0 : oidOfSchema(schema),
+);
 define('pg_is_other_temp_schema', '(oid) → bool', () => false);
 define('pg_client_encoding getdatabaseencoding', '() → name', () => 'UTF8');
 define('pg_encoding_to_char', '(int4) → name', ([encoding]) => (encoding === 6 ? 'UTF8' : ''));
@@ -141,15 +155,15 @@ defineAwaited<[number | string]>(
 define<[number | null, number | null]>(
   'format_type',
   '(oid, int4) → text',
-  ([oid, typmod]) => {
-    const type = oid === null ? undefined : typeByOid(oid);
+  ([oid, typmod], catalog) => {
+    const type = oid === null ? undefined : catalog.typeByOid(oid);
     return oid === null
       ? null
       : type === undefined
         ? oid === 0
           ? '-'
           : '???'
-        : formatType(type, typmod ?? undefined);
+        : catalog.shownType(type, typmod ?? undefined);
   },
   { isStrict: false },
 );
@@ -157,60 +171,69 @@ define('pg_get_userbyid', '(oid) → name', ([oid], { userName }) =>
   oid === ownerOid ? userName : `unknown (OID=${oid as number})`,
 );
 define('pg_table_is_visible', '(oid) → bool', ([oid], catalog) => {
+  const own = catalog.relations.relation(oid as number) ?? catalog.relations.index(oid as number);
+  if (own !== undefined) return catalog.isVisible('relation', own);
   const name = catalog.nameOf('regclass', oid as number);
   return name === undefined ? null : !name.startsWith('information_schema.');
 });
+define<[number]>('pg_type_is_visible', '(oid) → bool', ([oid], catalog) => {
+  const type = catalog.typeByOid(oid);
+  return type && (enumOf(type) === undefined || catalog.isVisible('type', enumOf(type)!));
+});
 define(
-  'pg_type_is_visible pg_function_is_visible pg_collation_is_visible pg_opclass_is_visible pg_operator_is_visible',
+  'pg_function_is_visible pg_collation_is_visible pg_opclass_is_visible pg_operator_is_visible',
   '(oid) → bool',
   () => true,
 );
-define('pg_get_expr', '(pg_node_tree, oid, bool?) → text', ([text]) => text);
+define('pg_get_expr', '(pg_node_tree, oid, bool?) → text', ([text], catalog) =>
+  catalog.shownExpression(text as string),
+);
 define<[number, number?, boolean?]>(
   'pg_get_indexdef',
   '(oid, int4?, bool?) → text',
-  ([oid, position = 0, isPretty], { relations }) => {
-    const index = relations.index(oid);
+  ([oid, position = 0, isPretty], catalog) => {
+    const index = catalog.relations.index(oid);
     const key = index?.keys[position - 1];
     return (
       index &&
-      (position === 0 ? indexDefinition(index, isPretty !== true) : key ? indexKeyText(key) : '')
+      (position === 0
+        ? indexDefinition(index, isPretty !== true, catalog)
+        : key
+          ? indexKeyText(key, catalog)
+          : '')
     );
   },
 );
 define<[number, boolean?]>(
   'pg_get_constraintdef',
   '(oid, bool?) → text',
-  ([oid, isPretty], { relations }) => {
-    const { definition, check } = relations.constraint(oid) ?? {};
-    return check === undefined || isPretty === true ? definition : `CHECK ((${check}))`;
+  ([oid, isPretty], catalog) => {
+    const constraint = catalog.relations.constraint(oid);
+    return constraint && constraintDefinition(constraint, isPretty === true, catalog);
   },
 );
-const viewText = (oid: number | undefined, { relations }: SessionCatalog): string | undefined => {
-  const text = relations.relation(oid ?? 0)?.collection.sql?.view?.text;
-  return text && ` ${text};`;
-};
 define<[number]>('pg_get_viewdef', '(oid, bool?) → text', ([oid], catalog) =>
-  viewText(oid, catalog),
+  viewDefinition(catalog.relations.relation(oid), catalog),
 );
 define<[string]>('pg_get_viewdef', '(text, bool?) → text', ([name], catalog) =>
-  viewText(mustOid(name, catalog), catalog),
+  viewDefinition(catalog.relations.relation(mustOid(name, catalog)), catalog),
 );
 define<[string, string]>(
   'pg_get_serial_sequence',
   '(text, text) → text',
   ([name, column], catalog) => {
-    const sequence = catalog.relations
-      .relation(mustOid(name, catalog))
-      ?.columns.find((each) => each.name === column)?.spec?.sql?.sequence;
-    return sequence && `public.${quoteIdentifier(sequence)}`;
+    const table = catalog.relations.relation(mustOid(name, catalog));
+    const sequence = table?.columns.find((each) => each.name === column)?.spec?.sql?.sequence;
+    return sequence && qualifiedName(sequence, table!.schema);
   },
 );
 define<[number, string?]>(
   'obj_description',
   '(oid, name?) → text',
-  ([oid, table = 'pg_class'], { relations }) =>
-    table === 'pg_class' ? relations.relation(oid)?.collection.sql?.comment : null,
+  ([oid, table], { relations }) =>
+    descriptionsOf(relations)
+      .get(oid)
+      ?.find((each) => each.position === 0 && each.table === (table ?? each.table))?.text,
 );
 define<[number, number]>(
   'col_description',
@@ -354,7 +377,7 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionI
   if (statement!.transaction?.readOnly === true)
     throw sqlError('25006', 'cannot change a sequence in a read-only transaction');
   if (session.caller.principal.type !== 'unrestricted') {
-    const { collection } = relations.ownerOf(relation.name)?.table ?? relation;
+    const { collection } = relations.ownerOf(relation)?.table ?? relation;
     mustBeAllowed(session.caller, 'entity:write', session.database.isAllowed, collection.name);
   }
   return relation.collection;

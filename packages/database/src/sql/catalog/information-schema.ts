@@ -1,19 +1,26 @@
 // The rows of the views in `information_schema`. A view that is not listed here is empty.
 
+import { isTemporary } from '@themisdb/models';
 import type { TableColumn } from '@themisdb/query';
-import { typeByName, types, type SqlType } from '@themisdb/sql';
+import { enumOf, typeByName, types, type SqlType } from '@themisdb/sql';
 import { columnPairsOf } from '@themisdb/storage';
-import type { RowSource, SystemRow } from './pg-catalog.ts';
-import { defaultText, schemaOids, type Constraint, type Relation } from './relations.ts';
+import { defaultText, viewDefinition } from './definitions.ts';
+import type { Constraint, Relation } from './relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
+import type { QualifiedName } from './stored-text.ts';
+import type { RowSource, SystemRow } from './system-row.ts';
 
 const yesOrNo = (value: boolean): string => (value ? 'YES' : 'NO');
 
 /** The three columns that name an object, such as `table_catalog`, `table_schema` and `table_name`. */
-function named(prefix: string, { session }: SessionCatalog, name: string | undefined): SystemRow {
+function named(
+  prefix: string,
+  { session }: SessionCatalog,
+  { schema, name }: Partial<QualifiedName> = {},
+): SystemRow {
   return {
     [`${prefix}_catalog`]: session.namespace,
-    [`${prefix}_schema`]: 'public',
+    [`${prefix}_schema`]: schema,
     [`${prefix}_name`]: name,
   };
 }
@@ -34,25 +41,26 @@ function numericFacts(type: SqlType, typmod: number): SystemRow {
     : {};
 }
 
-function columnFacts(column: TableColumn, catalog: SessionCatalog): SystemRow {
+function columnFacts(column: TableColumn, schema: string, catalog: SessionCatalog): SystemRow {
   const { name, type, typmod, isNotNull, spec } = column;
   const identity = spec?.sql?.identity;
-  const owned = identity && catalog.relations.named(spec.sql!.sequence!);
+  const owned = identity && catalog.relations.named({ schema, name: spec.sql!.sequence! });
   const sequence = owned && 'collection' in owned ? owned.collection.sql?.sequence : undefined;
+  const expression = defaultText(column);
   const length = type.category === 'S' && typmod >= 0 ? typmod - 4 : undefined;
   return {
     column_name: name,
     is_nullable: yesOrNo(!isNotNull),
-    data_type: type.category === 'A' ? 'ARRAY' : type.displayName,
+    data_type: type.category === 'A' ? 'ARRAY' : type.enum ? 'USER-DEFINED' : type.displayName,
     [spec?.generated === undefined ? 'column_default' : 'generation_expression']:
-      defaultText(column),
+      expression && catalog.shownExpression(expression),
     character_maximum_length: length,
     character_octet_length: type.category === 'S' ? 4 * (length ?? 2 ** 28) : null,
     ...numericFacts(type, typmod),
     datetime_precision:
       type === types.date ? 0 : 'DT'.includes(type.category) ? Math.min(6, typmod & 0xffff) : null,
     udt_catalog: catalog.session.namespace,
-    udt_schema: 'pg_catalog',
+    udt_schema: enumOf(type)?.schema ?? 'pg_catalog',
     udt_name: type.name,
     is_self_referencing: 'NO',
     is_identity: yesOrNo(identity !== undefined),
@@ -77,7 +85,7 @@ function perConstraint(
     catalog.relations.all.flatMap((table) =>
       table.constraints.flatMap((each) =>
         rowsOf(each, table, catalog).map((row) => ({
-          ...named('constraint', catalog, each.name),
+          ...named('constraint', catalog, { schema: table.schema, name: each.name }),
           ...row,
         })),
       ),
@@ -87,8 +95,8 @@ function perConstraint(
 const constraintTypes = { p: 'PRIMARY KEY', u: 'UNIQUE', c: 'CHECK', f: 'FOREIGN KEY' } as const;
 
 export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
-  schemata: ({ session, userName }) =>
-    Object.keys(schemaOids).map((name) => ({
+  schemata: ({ session, userName, relations }) =>
+    relations.schemas.map((name) => ({
       catalog_name: session.namespace,
       schema_name: name,
       schema_owner: userName,
@@ -96,17 +104,17 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   tables: (catalog) =>
     catalog.relations.all
       .filter(({ kind }) => kind !== 'S')
-      .map(({ name, kind }) => ({
-        ...named('table', catalog, name),
-        table_type: kind === 'v' ? 'VIEW' : 'BASE TABLE',
+      .map(({ schema, name, kind }) => ({
+        ...named('table', catalog, { schema, name }),
+        table_type: isTemporary(schema) ? 'LOCAL TEMPORARY' : kind === 'v' ? 'VIEW' : 'BASE TABLE',
         is_insertable_into: yesOrNo(kind === 'r'),
         is_typed: 'NO',
       })),
   columns: (catalog) =>
-    catalog.relations.all.flatMap(({ name, kind, columns }) =>
+    catalog.relations.all.flatMap(({ schema, name, kind, columns }) =>
       columns.map((column, i) => ({
-        ...named('table', catalog, name),
-        ...columnFacts(column, catalog),
+        ...named('table', catalog, { schema, name }),
+        ...columnFacts(column, schema, catalog),
         ordinal_position: i + 1,
         dtd_identifier: String(i + 1),
         is_updatable: yesOrNo(kind === 'r' && column.isReadOnly !== true),
@@ -115,9 +123,9 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   views: (catalog) =>
     catalog.relations.all
       .filter(({ kind }) => kind === 'v')
-      .map(({ name, collection }) => ({
-        ...named('table', catalog, name),
-        view_definition: ` ${collection.sql!.view!.text};`,
+      .map((view) => ({
+        ...named('table', catalog, view),
+        view_definition: viewDefinition(view, catalog),
         check_option: 'NONE',
         is_updatable: 'NO',
         is_insertable_into: 'NO',
@@ -128,10 +136,10 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   sequences: (catalog) =>
     catalog.relations.all
       .filter(({ kind }) => kind === 'S')
-      .map(({ name, collection }) => {
+      .map(({ schema, name, collection }) => {
         const { type, start, min, max, increment, cycles } = collection.sql!.sequence!;
         return {
-          ...named('sequence', catalog, name),
+          ...named('sequence', catalog, { schema, name }),
           ...numericFacts(typeByName(type)!, -1),
           data_type: typeByName(type)!.displayName,
           start_value: start,
@@ -143,7 +151,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
       }),
   table_constraints: perConstraint(({ kind, index }, table, catalog) => [
     {
-      ...named('table', catalog, table.name),
+      ...named('table', catalog, table),
       constraint_type: constraintTypes[kind],
       is_deferrable: 'NO',
       initially_deferred: 'NO',
@@ -151,21 +159,21 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
       nulls_distinct: kind === 'u' ? yesOrNo(index!.nullsNotDistinct !== true) : null,
     },
   ]),
-  check_constraints: perConstraint(({ check }) =>
-    check === undefined ? [] : [{ check_clause: `((${check}))` }],
+  check_constraints: perConstraint(({ check }, _, catalog) =>
+    check === undefined ? [] : [{ check_clause: `((${catalog.shownExpression(check)}))` }],
   ),
   key_column_usage: perConstraint(({ kind, columns }, table, catalog) =>
     (kind === 'c' ? [] : columns).map((column, i) => ({
-      ...named('table', catalog, table.name),
+      ...named('table', catalog, table),
       column_name: column,
       ordinal_position: i + 1,
       position_in_unique_constraint: kind === 'f' ? i + 1 : null,
     })),
   ),
   constraint_column_usage: perConstraint(({ columns, foreignKey: key }, table, catalog) => {
-    const { name } = key ? catalog.relations.ofCollection(key.references.collection)! : table;
+    const owner = key ? catalog.relations.ofCollection(key.references.collection)! : table;
     const used = key ? columnPairsOf(key).map(({ references }) => references) : columns;
-    return used.map((column) => ({ ...named('table', catalog, name), column_name: column }));
+    return used.map((column) => ({ ...named('table', catalog, owner), column_name: column }));
   }),
   referential_constraints: perConstraint(({ foreignKey: key }, _, catalog) => {
     if (key === undefined) return [];
@@ -181,7 +189,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
     );
     return [
       {
-        ...named('unique_constraint', catalog, unique?.name),
+        ...named('unique_constraint', catalog, unique?.index),
         match_option: 'NONE',
         update_rule,
         delete_rule,

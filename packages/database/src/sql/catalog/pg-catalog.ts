@@ -1,23 +1,18 @@
 // The rows of the tables in `pg_catalog`. A table that is not listed here is empty.
 
-import { crc32c, utf8Encode, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
+import { isTemporary } from '@themisdb/models';
 import { allTypes, builtInRoutines, typeByName, types, type SqlType } from '@themisdb/sql';
 import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themisdb/storage';
-import {
-  defaultText,
-  indexDefinition,
-  ownerOid,
-  schemaOids,
-  type Relation,
-  type Relations,
-} from './relations.ts';
+import { defaultText, indexDefinition, viewDefinition } from './definitions.ts';
+import { databaseOid, oidOfSchema, ownerOid } from './oids.ts';
+import { dependencyRows } from './pg-depend.ts';
+import { collationOf, layoutOf, typeRows } from './pg-type.ts';
+import type { Relation, Relations } from './relations.ts';
 import { asInteger } from './sequences.ts';
-import { namedRoutines, type SessionCatalog } from './session-catalog.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import type { RowSource, SystemRow } from './system-row.ts';
 import { systemTables } from './system-tables.ts';
-
-/** A row by column name. A column that is left out gets the neutral value of its type. */
-export type SystemRow = Readonly<Record<string, Value | undefined>>;
-export type RowSource = (catalog: SessionCatalog) => readonly SystemRow[];
 
 const methodOids: Readonly<Record<string, number>> = {
   heap: 2,
@@ -27,7 +22,6 @@ const methodOids: Readonly<Record<string, number>> = {
   gin: 2742,
   hnsw: 9100,
 };
-const classOids = { pg_class: 1259, pg_constraint: 2606 };
 const tablespaceOid = 1663;
 const firstOperatorClassOid = 1_000_000_000;
 const actionCodes: Readonly<Record<ReferentialAction, string>> = {
@@ -36,25 +30,6 @@ const actionCodes: Readonly<Record<ReferentialAction, string>> = {
   'set null': 'n',
   'set default': 'd',
 };
-
-function collationOf(type: SqlType): number {
-  const base = type.element ?? type;
-  return base === types.name
-    ? 950
-    : [types.text, types.varchar, types.bpchar].includes(base)
-      ? 100
-      : 0;
-}
-
-function layoutOf(type: SqlType): { byValue: boolean; align: string; storage: string } {
-  const { length } = type;
-  const byValue = [1, 2, 4, 8].includes(length);
-  return {
-    byValue,
-    align: length === 8 ? 'd' : length === 2 ? 's' : length === 1 ? 'c' : 'i',
-    storage: length !== -1 ? 'p' : type === types.numeric ? 'm' : 'x',
-  };
-}
 
 function attribute(
   attrelid: number,
@@ -101,10 +76,6 @@ function integer(text: string): Value {
   return asInteger(BigInt(text));
 }
 
-export function databaseOid(name: string): number {
-  return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
-}
-
 function classRows({ relations, session }: SessionCatalog): SystemRow[] {
   const common = {
     relowner: ownerOid,
@@ -113,48 +84,55 @@ function classRows({ relations, session }: SessionCatalog): SystemRow[] {
     relreplident: 'n',
     reltuples: -1,
   };
-  const own = { ...common, relnamespace: schemaOids.public };
+  const own = (schema: string): SystemRow => ({
+    ...common,
+    relnamespace: oidOfSchema(schema),
+    relpersistence: isTemporary(schema) ? 't' : 'p',
+  });
   return [
     ...[...systemTables().values()].map(({ oid, name, schema, isView, columns }) => ({
       ...common,
       oid,
       relname: name,
-      relnamespace: schemaOids[schema as keyof typeof schemaOids],
+      relnamespace: oidOfSchema(schema),
       relkind: isView ? 'v' : 'r',
       relnatts: columns.length,
     })),
-    ...relations.all.flatMap(({ oid, name, kind, collection, columns, indexes, constraints }) => [
-      {
-        ...own,
-        oid,
-        relname: name,
-        relkind: kind,
-        relnatts: columns.length,
-        relhasindex: indexes.length > 0,
-        relhasrules: kind === 'v',
-        relchecks: constraints.filter((each) => each.kind === 'c').length,
-        // psql looks for foreign keys only in tables with triggers, by which PostgreSQL implements them.
-        relhastriggers: relations.all.some((other) =>
-          other.collection.foreignKeys?.some(
-            (key) => other.oid === oid || key.references.collection === collection.name,
+    ...relations.all.flatMap(
+      ({ oid, schema, name, kind, collection, columns, indexes, constraints }) => [
+        {
+          ...own(schema),
+          oid,
+          relname: name,
+          relkind: kind,
+          relnatts: columns.length,
+          relhasindex: indexes.length > 0,
+          relhasrules: kind === 'v',
+          relchecks: constraints.filter((each) => each.kind === 'c').length,
+          // psql looks for foreign keys only in tables with triggers, by which PostgreSQL implements them.
+          relhastriggers: relations.all.some((other) =>
+            other.collection.foreignKeys?.some(
+              (key) => other.oid === oid || key.references.collection === collection.name,
+            ),
           ),
-        ),
-        reloptions: collection.shardKey === undefined ? null : [`shard_key=${collection.shardKey}`],
-        ...(kind === 'r' && {
-          relam: methodOids['heap'],
-          relreplident: 'd',
-          reltuples: Math.fround(session.database.store.approximateCount(collection)),
-        }),
-      },
-      ...indexes.map((index) => ({
-        ...own,
-        oid: index.oid,
-        relname: index.name,
-        relkind: 'i',
-        relam: methodOids[index.method],
-        relnatts: index.keys.length,
-      })),
-    ]),
+          reloptions:
+            collection.shardKey === undefined ? null : [`shard_key=${collection.shardKey}`],
+          ...(kind === 'r' && {
+            relam: methodOids['heap'],
+            relreplident: 'd',
+            reltuples: Math.fround(session.database.store.approximateCount(collection)),
+          }),
+        },
+        ...indexes.map((index) => ({
+          ...own(schema),
+          oid: index.oid,
+          relname: index.name,
+          relkind: 'i',
+          relam: methodOids[index.method],
+          relnatts: index.keys.length,
+        })),
+      ],
+    ),
   ];
 }
 
@@ -201,7 +179,7 @@ function constraintRows({ relations }: SessionCatalog): SystemRow[] {
       return {
         oid,
         conname: name,
-        connamespace: schemaOids.public,
+        connamespace: oidOfSchema(table.schema),
         contype: kind,
         convalidated: true,
         conislocal: true,
@@ -221,11 +199,17 @@ function constraintRows({ relations }: SessionCatalog): SystemRow[] {
 }
 
 export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
+  ...typeRows,
+  ...dependencyRows,
   pg_class: classRows,
   pg_attribute: attributeRows,
   pg_constraint: constraintRows,
-  pg_namespace: () =>
-    Object.entries(schemaOids).map(([nspname, oid]) => ({ oid, nspname, nspowner: ownerOid })),
+  pg_namespace: ({ relations }) =>
+    relations.schemas.map((nspname) => ({
+      oid: oidOfSchema(nspname),
+      nspname,
+      nspowner: ownerOid,
+    })),
   pg_attrdef: ({ relations }) =>
     relations.all.flatMap(({ oid, columns }) =>
       columns
@@ -268,60 +252,6 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
         }),
       ),
     ),
-  pg_type: () =>
-    allTypes.map((type) => {
-      const { byValue, align, storage } = layoutOf(type);
-      const [typinput, typreceive, typsubscript] =
-        type.element?.array === type ? namedRoutines.keys() : [];
-      return {
-        oid: type.oid,
-        typname: type.name,
-        typnamespace: schemaOids.pg_catalog,
-        typowner: ownerOid,
-        typlen: type.length,
-        typbyval: byValue,
-        typtype: 'PX'.includes(type.category) ? 'p' : 'b',
-        typcategory: type.category,
-        typispreferred: type.isPreferred,
-        typisdefined: true,
-        typdelim: ',',
-        typelem: type.element?.oid,
-        typarray: type.array?.oid,
-        typinput,
-        typreceive,
-        typsubscript,
-        typalign: align,
-        typstorage: storage,
-        typtypmod: -1,
-        typcollation: collationOf(type),
-      };
-    }),
-  pg_depend: ({ relations }) =>
-    sequencesIn(relations).flatMap(({ oid, name }) => {
-      const owner = relations.ownerOf(name);
-      if (owner === undefined) return [];
-      const { table, column } = owner;
-      const deptype = column.spec!.sql!.identity === undefined ? 'a' : 'i';
-      return {
-        classid: classOids.pg_class,
-        objid: oid,
-        refclassid: classOids.pg_class,
-        refobjid: table.oid,
-        refobjsubid: numberOf(table, column.name),
-        deptype,
-      };
-    }),
-  pg_description: ({ relations }) =>
-    relations.all.flatMap(({ oid, collection, columns }) =>
-      [collection.sql?.comment, ...columns.map(({ spec }) => spec?.sql?.comment)]
-        .map((description, objsubid) => ({
-          objoid: oid,
-          classoid: classOids.pg_class,
-          objsubid,
-          description,
-        }))
-        .filter(({ description }) => description !== undefined),
-    ),
   pg_sequence: ({ relations }) =>
     sequencesIn(relations).map(
       ({ oid, sequence: { type, start, increment, min, max, cycles } }) => ({
@@ -337,8 +267,8 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
     ),
   pg_sequences: ({ relations, userName }) =>
     sequencesIn(relations).map(
-      ({ name, sequence: { type, start, increment, min, max, cycles } }) => ({
-        schemaname: 'public',
+      ({ schema, name, sequence: { type, start, increment, min, max, cycles } }) => ({
+        schemaname: schema,
         sequencename: name,
         sequenceowner: userName,
         data_type: typeByName(type)!.oid,
@@ -363,7 +293,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
         oid: firstOperatorClassOid + oid,
         opcmethod: methodOids['btree'],
         opcname: `${name}_ops`,
-        opcnamespace: schemaOids.pg_catalog,
+        opcnamespace: oidOfSchema('pg_catalog'),
         opcowner: ownerOid,
         opcintype: oid,
         opcdefault: true,
@@ -378,7 +308,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
     ).map(([oid, collname]) => ({
       oid,
       collname,
-      collnamespace: schemaOids.pg_catalog,
+      collnamespace: oidOfSchema('pg_catalog'),
       collowner: ownerOid,
       collprovider: oid === 100 ? 'd' : 'c',
       collisdeterministic: true,
@@ -440,7 +370,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
         return {
           oid: 7000 + i,
           proname: name,
-          pronamespace: schemaOids.pg_catalog,
+          pronamespace: oidOfSchema('pg_catalog'),
           proowner: ownerOid,
           prolang: 12,
           prokind: kind === 'aggregate' ? 'a' : 'f',
@@ -478,8 +408,8 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
   pg_tables: ({ relations, userName }) =>
     relations.all
       .filter(({ kind }) => kind === 'r')
-      .map(({ name, indexes }) => ({
-        schemaname: 'public',
+      .map(({ schema, name, indexes }) => ({
+        schemaname: schema,
         tablename: name,
         tableowner: userName,
         hasindexes: indexes.length > 0,
@@ -487,22 +417,22 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
         hastriggers: false,
         rowsecurity: false,
       })),
-  pg_views: ({ relations, userName }) =>
-    relations.all
+  pg_views: (catalog) =>
+    catalog.relations.all
       .filter(({ kind }) => kind === 'v')
-      .map(({ name, collection }) => ({
-        schemaname: 'public',
-        viewname: name,
-        viewowner: userName,
-        definition: ` ${collection.sql!.view!.text};`,
+      .map((view) => ({
+        schemaname: view.schema,
+        viewname: view.name,
+        viewowner: catalog.userName,
+        definition: viewDefinition(view, catalog),
       })),
-  pg_indexes: ({ relations }) =>
-    relations.all.flatMap(({ name, indexes }) =>
+  pg_indexes: (catalog) =>
+    catalog.relations.all.flatMap(({ schema, name, indexes }) =>
       indexes.map((index) => ({
-        schemaname: 'public',
+        schemaname: schema,
         tablename: name,
         indexname: index.name,
-        indexdef: indexDefinition(index, true),
+        indexdef: indexDefinition(index, true, catalog),
       })),
     ),
 };

@@ -1,8 +1,8 @@
 // The catalog of a namespace in PostgreSQL's terms: relations, indexes and constraints, each with an oid.
 
-import { sqlNameOf } from '@themisdb/models';
-import { tableColumns, type TableColumn } from '@themisdb/query';
-import { quoteIdentifier, quoteLiteral } from '@themisdb/sql';
+import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import {
   columnIndexes,
   columnPairsOf,
@@ -13,22 +13,11 @@ import {
   type IndexInfo,
   type SqlIndex,
 } from '@themisdb/storage';
+import { constraintsAt, oidOfCollection } from './oids.ts';
+import type { QualifiedName } from './stored-text.ts';
 
-export const schemaOids = { pg_catalog: 11, public: 2200, information_schema: 13_209 } as const;
-export const ownerOid = 10;
-
-/** Each collection has a block of oids: its own, then those of its indexes, and then those of its constraints. */
-const firstOid = 16_384;
-const blockOids = 512;
-const constraintsAt = 200;
-
-export function oidOfCollection({ id }: CollectionInfo): number {
-  return firstOid + (id % 4_000_000) * blockOids;
-}
-
-export interface Relation {
+export interface Relation extends QualifiedName {
   readonly oid: number;
-  readonly name: string;
   readonly kind: 'r' | 'v' | 'S';
   readonly collection: CollectionInfo;
   /** Without those that `*` leaves out. */
@@ -39,7 +28,8 @@ export interface Relation {
 
 export interface Index extends Omit<SqlIndex, 'fields' | 'isEnforcing'> {
   readonly oid: number;
-  readonly table: Pick<Relation, 'oid' | 'name' | 'collection'>;
+  readonly schema: string;
+  readonly table: Pick<Relation, 'oid' | 'schema' | 'name' | 'collection'>;
   readonly method: string;
   /** Set if the index was not declared in the definition of an SQL table. */
   readonly stored?: IndexInfo | undefined;
@@ -50,45 +40,93 @@ export interface Constraint {
   readonly name: string;
   readonly kind: 'p' | 'u' | 'c' | 'f';
   readonly columns: readonly string[];
-  readonly definition: string;
   readonly index?: Index | undefined;
   readonly check?: string | undefined;
   readonly foreignKey?: ForeignKeySpec | undefined;
 }
 
-/** The tables, views and sequences of a namespace that a catalog shows. */
+/** The key of an object in a map. */
+function keyOf({ schema, name }: QualifiedName): string {
+  return `${schema}\0${name}`;
+}
+
+/** The schemas, types, tables, views and sequences of a namespace that a catalog shows. */
 export class Relations {
   readonly all: readonly Relation[];
+  readonly schemas: readonly string[];
+  /** The enum types. Those of the visible columns are included. */
+  readonly types: readonly SqlType[];
+  /** The collections that stand for schemas and types. */
+  readonly others: readonly CollectionInfo[];
   readonly #byName = new Map<string, Relation | Index>();
   readonly #byOid = new Map<number, Relation | Index | Constraint>();
+  readonly #typesByName = new Map<string, SqlType>();
 
-  /** @param whole The catalog without restrictions, which has the sequences that belong to the visible tables. */
-  constructor(catalog: Catalog, whole: Catalog, namespace: string) {
-    const visible = catalog.collections(namespace);
+  /**
+   * @param whole The catalog without restrictions, which has the sequences that belong to the visible tables.
+   * @param temporarySchema The only temporary schema that is shown.
+   */
+  constructor(
+    catalog: Catalog,
+    whole: Catalog,
+    namespace: string,
+    temporarySchema: string | undefined,
+  ) {
+    const visible = catalog
+      .collections(namespace)
+      .filter((each) => !isTemporary(each.name) || sqlSchemaOf(each) === temporarySchema);
+    const isOther = (each: CollectionInfo): boolean => /type|schema/.test(sqlKindOf(each));
     const owned = new Set(
-      visible.flatMap(({ columns = [] }) => columns.flatMap(({ sql }) => sql?.sequence ?? [])),
+      visible.flatMap(({ columns = [], sql: table }) =>
+        columns.flatMap(({ sql }) =>
+          sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
+        ),
+      ),
     );
     const sequences = whole
       .collections(namespace)
       .filter(
         (each) =>
           each.sql?.sequence !== undefined &&
-          owned.has(sqlNameOf(each)) &&
+          owned.has(each.name) &&
           catalog.byId(each.id) === undefined,
       );
-    this.all = [...visible, ...sequences]
+    this.others = visible.filter(isOther);
+    this.all = [...visible.filter((each) => !isOther(each)), ...sequences]
       .map((each) => relationOf(each, catalog))
       .sort((a, b) => a.oid - b.oid);
     for (const relation of this.all) {
       for (const each of [relation, ...relation.indexes, ...relation.constraints])
         this.#byOid.set(each.oid, each);
-      for (const index of relation.indexes) this.#byName.set(index.name, index);
+      for (const index of relation.indexes) this.#byName.set(keyOf(index), index);
     }
-    for (const relation of this.all) this.#byName.set(relation.name, relation);
+    for (const relation of this.all) this.#byName.set(keyOf(relation), relation);
+    const enums = [...visible.flatMap(({ columns = [] }) => columns), ...this.others].flatMap(
+      ({ sql }) => sql?.enum ?? [],
+    );
+    for (const each of enums) this.#typesByName.set(keyOf(each), enumType(each));
+    this.types = [...this.#typesByName.values()];
+    this.schemas = [
+      ...new Set([
+        ...sqlTree.schemaNames,
+        ...visible.map(sqlSchemaOf),
+        ...enums.map(({ schema }) => schema),
+      ]),
+    ];
   }
 
-  named(name: string): Relation | Index | undefined {
-    return this.#byName.get(name);
+  named(name: QualifiedName): Relation | Index | undefined {
+    return this.#byName.get(keyOf(name));
+  }
+
+  typeNamed(name: QualifiedName): SqlType | undefined {
+    return this.#typesByName.get(keyOf(name));
+  }
+
+  /** Finds an enum type, or the array type of one. */
+  type(oid: number): SqlType | undefined {
+    const found = this.types.find((type) => type.oid === oid || type.array!.oid === oid);
+    return found?.oid === oid ? found : found?.array;
   }
 
   ofCollection(name: string): Relation | undefined {
@@ -107,15 +145,16 @@ export class Relations {
 
   constraint(oid: number): Constraint | undefined {
     const found = this.#byOid.get(oid);
-    return found !== undefined && 'definition' in found ? found : undefined;
+    return found !== undefined && 'kind' in found && !('collection' in found) ? found : undefined;
   }
 
   /** The table and column to which a sequence belongs. */
   ownerOf(
-    sequence: string,
+    sequence: QualifiedName,
   ): { readonly table: Relation; readonly column: TableColumn } | undefined {
     for (const table of this.all) {
-      const column = table.columns.find(({ spec }) => spec?.sql?.sequence === sequence);
+      if ((table.collection.sql?.schema ?? 'public') !== sequence.schema) continue;
+      const column = table.columns.find(({ spec }) => spec?.sql?.sequence === sequence.name);
       if (column !== undefined) return { table, column };
     }
     return undefined;
@@ -124,13 +163,23 @@ export class Relations {
 
 function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
   const { sql } = collection;
-  const table = { oid: oidOfCollection(collection), name: sqlNameOf(collection), collection };
+  const table = {
+    oid: oidOfCollection(collection),
+    schema: sqlSchemaOf(collection),
+    name: sqlNameOf(collection),
+    collection,
+  };
   const kind = sql?.view ? 'v' : sql?.sequence ? 'S' : 'r';
   const columns =
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
   const indexes =
     kind === 'r'
-      ? indexesOf(table, columns).map((each, i) => ({ ...each, table, oid: table.oid + 1 + i }))
+      ? indexesOf(table, columns).map((each, i) => ({
+          ...each,
+          table,
+          schema: table.schema,
+          oid: table.oid + 1 + i,
+        }))
       : [];
   const constraints = [
     ...indexes.flatMap(keyConstraint),
@@ -138,13 +187,12 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
       name,
       kind: 'c' as const,
       columns: columns.map((column) => column.name).filter((column) => text.includes(column)),
-      definition: `CHECK (${text})`,
       check: text,
     })),
     // A foreign key to a hidden table would reveal its name.
     ...(collection.foreignKeys ?? []).flatMap((key) => {
       const target = catalog.find(collection.namespace, key.references.collection);
-      return target === undefined ? [] : [foreignConstraint(table.name, key, sqlNameOf(target))];
+      return target === undefined ? [] : [foreignConstraint(table.name, key)];
     }),
   ].map((each, i) => ({ ...each, oid: table.oid + constraintsAt + i }));
   return { ...table, kind, columns, indexes, constraints };
@@ -153,11 +201,11 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
 function indexesOf(
   { name, collection }: Index['table'],
   columns: readonly TableColumn[],
-): Omit<Index, 'oid' | 'table'>[] {
+): Omit<Index, 'oid' | 'schema' | 'table'>[] {
   const { sql, indexes, foreignKeys, shardKey } = collection;
   const implied = [...columnIndexes({ foreignKeys, shardKey }), ...columnIndexes({ sql })];
   const rest = columns.find((column) => column.rest !== undefined)?.name;
-  const keyOf = (field: string): SqlIndex['keys'][number] => {
+  const indexKeyOf = (field: string): SqlIndex['keys'][number] => {
     if (columns.some((column) => column.name === field && column.rest === undefined))
       return { column: field, text: quoteIdentifier(field) };
     const steps = field.split('.').map(quoteLiteral);
@@ -170,7 +218,7 @@ function indexesOf(
   };
   const byKey = {
     name: `${name}_pkey`,
-    keys: [keyOf('_key')],
+    keys: [indexKeyOf('_key')],
     isUnique: true,
     constraint: 'primary' as const,
     method: 'hash',
@@ -192,7 +240,7 @@ function indexesOf(
         name: /^(edge_|unique_|foreign_|vector$)/.test(stored.name)
           ? `${name}_${stored.name}`
           : stored.name,
-        keys: stored.fields.map(keyOf),
+        keys: stored.fields.map(indexKeyOf),
         isUnique: stored.unique,
         isGlobal: stored.global,
         nullsNotDistinct: stored.unique && !stored.sparse,
@@ -210,26 +258,14 @@ function indexesOf(
   ];
 }
 
-function listOf(names: readonly string[]): string {
-  return names.map(quoteIdentifier).join(', ');
-}
-
 function keyConstraint(index: Index): Omit<Constraint, 'oid'>[] {
-  const { name, constraint, keys, nullsNotDistinct } = index;
+  const { name, constraint, keys } = index;
   if (constraint === undefined) return [];
-  const columns = keys.map(({ column }) => column!);
-  const words =
-    constraint === 'primary'
-      ? 'PRIMARY KEY'
-      : nullsNotDistinct === true
-        ? 'UNIQUE NULLS NOT DISTINCT'
-        : 'UNIQUE';
   return [
     {
       name,
       kind: constraint === 'primary' ? 'p' : 'u',
-      columns,
-      definition: `${words} (${listOf(columns)})`,
+      columns: keys.map(({ column }) => column!),
       index,
     },
   ];
@@ -239,55 +275,7 @@ export function foreignKeyName(table: string, { name, column }: ForeignKeySpec):
   return name ?? `${table}_${column}_fkey`;
 }
 
-function foreignConstraint(
-  table: string,
-  key: ForeignKeySpec,
-  target: string,
-): Omit<Constraint, 'oid'> {
-  const pairs = columnPairsOf(key);
-  const columns = pairs.map(({ column }) => column);
-  const actions = [
-    ['UPDATE', key.onUpdate],
-    ['DELETE', key.onDelete],
-  ].map(([event, action]) => (action ? ` ON ${event} ${action.toUpperCase()}` : ''));
-  const definition = `FOREIGN KEY (${listOf(columns)}) REFERENCES ${quoteIdentifier(target)}(${listOf(pairs.map(({ references }) => references))})${actions.join('')}`;
-  return { name: foreignKeyName(table, key), kind: 'f', columns, definition, foreignKey: key };
-}
-
-/** The text of one key of an index, without its order. */
-export function indexKeyText({ column, text }: SqlIndex['keys'][number]): string {
-  return column !== undefined || /^\w+\(.*\)$/s.test(text) ? text : `(${text})`;
-}
-
-export function indexDefinition(
-  { name, table, keys, isUnique, method, predicate, nullsNotDistinct, isGlobal }: Index,
-  isQualified: boolean,
-): string {
-  const listed = keys.map((key) => {
-    const { isDescending = false, nullsFirst = isDescending } = key;
-    return (
-      indexKeyText(key) +
-      (isDescending ? ' DESC' : '') +
-      (nullsFirst === isDescending ? '' : nullsFirst ? ' NULLS FIRST' : ' NULLS LAST')
-    );
-  });
-  return [
-    `CREATE ${isUnique ? 'UNIQUE ' : ''}INDEX ${quoteIdentifier(name)} ON ${isQualified ? 'public.' : ''}${quoteIdentifier(table.name)}`,
-    `USING ${method} (${listed.join(', ')})`,
-    ...(nullsNotDistinct === true ? ['NULLS NOT DISTINCT'] : []),
-    ...(isGlobal === true ? ["WITH (global='true')"] : []),
-    ...(predicate === undefined ? [] : [`WHERE ${predicate}`]),
-  ].join(' ');
-}
-
-/** The default or the generation expression of a column, as SQL. */
-export function defaultText({ spec }: TableColumn): string | undefined {
-  if (spec === undefined || spec.sql !== undefined) return spec?.sql?.expression;
-  const { default: preset = null, defaultExpression, generated } = spec;
-  if (preset === null) return defaultExpression ?? generated;
-  return typeof preset === 'string'
-    ? quoteLiteral(preset)
-    : typeof preset === 'object'
-      ? quoteLiteral(JSON.stringify(preset))
-      : String(preset);
+function foreignConstraint(table: string, key: ForeignKeySpec): Omit<Constraint, 'oid'> {
+  const columns = columnPairsOf(key).map(({ column }) => column);
+  return { name: foreignKeyName(table, key), kind: 'f', columns, foreignKey: key };
 }

@@ -8,6 +8,8 @@ export interface SqlScope {
   setSetting(name: string, value: string, isLocal: boolean): void;
   settings(): Iterable<[string, string]>;
   readonly backendPid: number;
+  /** The schema for the temporary objects of the session. It exists only while it has any. */
+  readonly temporarySchema: string | undefined;
   notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;

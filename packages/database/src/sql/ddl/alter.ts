@@ -1,296 +1,13 @@
-import { isThemisError, objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
-import {
-  bindStatement,
-  nextvalText,
-  rowExpressionCompiler,
-  sqlTree,
-  tableColumns,
-} from '@themisdb/query';
-import { formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
-import {
-  columnPairsOf,
-  indexOfSql,
-  isUniqueOn,
-  type Catalog,
-  type CollectionInfo,
-  type ColumnSpec,
-  type IndexSpec,
-} from '@themisdb/storage';
-import { foreignKeyName, type Index } from '../catalog/relations.ts';
-import { withSequences } from './create.ts';
-import { isOn, kindOf, optionsOf, relationNameOf, type Ddl } from './ddl-context.ts';
-import {
-  dependedOn,
-  dropAll,
-  dropForeignKeys,
-  dropOrphans,
-  ownedSequences,
-  refuseRenameWithViews,
-  relationKinds,
-  viewsOn,
-} from './drop.ts';
-import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { objectFrom } from '@themisdb/base';
+import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlTree, tableColumns, type RelationName } from '@themisdb/query';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
+import type { Index } from '../catalog/relations.ts';
+import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import { hasNoEffect, TableChange } from './table-change.ts';
 
-const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
-
-/** Computes the new value of a column from the old row. */
-type Conversion = (row: ValueObject) => Value | Promise<Value>;
-
-/** One atomic change of a table, which the store carries out as a migration. */
-class TableChange {
-  readonly draft: TableDraft;
-  readonly #old: CollectionInfo;
-  readonly #conversions = new Map<string, Conversion>();
-  /** The old columns whose values may change or go. */
-  readonly #changed = new Set<string>();
-  readonly #dropped: string[] = [];
-  renamed: Record<string, string> = {};
-  cascades = false;
-
-  constructor(old: CollectionInfo, ddl: Ddl) {
-    this.#old = old;
-    this.draft = draftOf(old, ddl);
-  }
-
-  apply(command: pg.AlterTableCmd): void {
-    const { draft } = this;
-    const { subtype, def, missing_ok, behavior } = command;
-    const name = command.name!;
-    this.cascades ||= behavior === 'DROP_CASCADE';
-    switch (subtype) {
-      case 'AT_AddColumn':
-        return this.#addColumn(nodeAs(def, 'ColumnDef')!, missing_ok === true);
-      case 'AT_DropColumn':
-        if (missing_ok === true && !draft.columns.some((column) => column.name === name))
-          return draft.ddl.notice(
-            `column "${name}" of relation "${draft.name}" does not exist, skipping`,
-          );
-        if (this.#old.columns!.some((column) => column.name === name)) this.#dropped.push(name);
-        return draft.dropColumn(name);
-      case 'AT_ColumnDefault':
-        return draft.setDefault(name, def);
-      case 'AT_SetNotNull':
-        return draft.change(name, { notNull: true });
-      case 'AT_DropNotNull':
-        if (draft.primaryKey?.columns.includes(name))
-          throw sqlError('42P16', `column "${name}" is in a primary key`);
-        if (draft.column(name).sql?.identity !== undefined)
-          throw sqlError(
-            '42601',
-            `column "${name}" of relation "${draft.name}" is an identity column`,
-          );
-        return draft.change(name, { notNull: undefined });
-      case 'AT_AlterColumnType':
-        return this.#setType(name, nodeAs(def, 'ColumnDef')!);
-      case 'AT_AddConstraint':
-        return draft.addConstraint(nodeAs(def, 'Constraint')!);
-      case 'AT_DropConstraint':
-        return this.#dropConstraint(name, missing_ok === true);
-      case 'AT_AddIdentity':
-        if (
-          draft.column(name).notNull !== true ||
-          (draft.column(name).sql?.expression ?? draft.column(name).sql?.identity) !== undefined
-        )
-          throw sqlError(
-            '55000',
-            `column "${name}" of relation "${draft.name}" must be declared NOT NULL, and have no default, before identity can be added`,
-          );
-        return draft.addIdentity(name, nodeAs(def, 'Constraint')!);
-      case 'AT_DropIdentity':
-        if (draft.column(name).sql?.identity !== undefined)
-          return draft.change(name, {}, { identity: undefined, sequence: undefined });
-        if (missing_ok !== true)
-          throw sqlError(
-            '55000',
-            `column "${name}" of relation "${draft.name}" is not an identity column`,
-          );
-        return;
-      default:
-        if (!hasNoEffect(command))
-          throw unsupported(
-            `ALTER TABLE … ${subtype!.slice(3)}`,
-            'Create a new table, and copy the rows with INSERT … SELECT.',
-          );
-    }
-  }
-
-  #addColumn(definition: pg.ColumnDef, mayExist: boolean): void {
-    const { draft } = this;
-    const { ddl } = draft;
-    const name = definition.colname!;
-    if (mayExist && draft.columns.some((column) => column.name === name))
-      return ddl.notice(
-        `column "${name}" of relation "${draft.name}" already exists, skipping`,
-        '42701',
-      );
-    for (const constraint of draft.addColumn(definition)) draft.addConstraint(constraint, name);
-    const column = draft.column(name);
-    const { sequence, expression } = column.sql!;
-    if (column.generated !== undefined || (sequence ?? expression) === undefined) return;
-    if (
-      sequence === undefined &&
-      draft.compile(expression!, { kind: 'DEFAULT expression', column }).text !== undefined
-    )
-      return;
-    // Only a session can compute this default.
-    const { type, typmod, store } = sqlColumnType(column);
-    const query = ddl.parse(
-      `SELECT (${sequence === undefined ? expression : nextvalText(sequence)})::${formatType(type, typmod)}`,
-    );
-    this.#conversions.set(name, async () => {
-      const value = (await ddl.run(query)).rows[0]![0]!;
-      return value === null || store === undefined ? value : store(value);
-    });
-  }
-
-  #setType(name: string, { typeName, raw_default: using }: pg.ColumnDef): void {
-    const { draft } = this;
-    const before = draft.column(name);
-    const { precision, scale, type, sql } = columnOfType(name, sqlTree.resolveTypeName(typeName!));
-    draft.change(name, { type, precision, scale }, sql);
-    if (
-      before.sql?.identity !== undefined &&
-      !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
-    )
-      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
-    if (before.sql === undefined && before.default !== undefined)
-      draft.change(name, { default: undefined });
-    if (before.generated !== undefined) return void this.#changed.add(name);
-    const old = this.#old.columns!;
-    const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
-    const { text } = draft.compile(
-      value,
-      { kind: 'transform expression', column: draft.column(name) },
-      old,
-    );
-    if (text === undefined)
-      throw unsupported(
-        'a function of the session in USING',
-        'Change the type first, and then update the rows.',
-      );
-    const evaluate = rowExpressionCompiler(draft.ddl.session.database.env)(text, old);
-    this.#conversions.set(name, (row) => evaluate(row, { units: 0, bytes: 0 }));
-    if (using !== undefined) this.#changed.add(name);
-  }
-
-  #dropConstraint(name: string, mayBeMissing: boolean): void {
-    const { draft } = this;
-    const count = (): number =>
-      draft.checks.length + draft.indexes.length + draft.foreignKeys.length;
-    const before = count();
-    draft.checks = draft.checks.filter((each) => each.name !== name);
-    draft.indexes = draft.indexes.filter(
-      (each) => each.name !== name || each.constraint === undefined,
-    );
-    draft.foreignKeys = draft.foreignKeys.filter((key) => foreignKeyName(draft.name, key) !== name);
-    if (count() < before) return;
-    const message = `constraint "${name}" of relation "${draft.name}" does not exist`;
-    if (!mayBeMissing) throw sqlError('42704', message);
-    draft.ddl.notice(`${message}, skipping`);
-  }
-
-  async commit(): Promise<void> {
-    const { draft } = this;
-    const { ddl } = draft;
-    const old = this.#old;
-    const sequences = ownedSequences(old, ddl);
-    await withSequences(draft, async () => {
-      const { columns, foreignKeys, sql } = draft.finish();
-      await this.#releaseDependents({ ...old, columns, sql });
-      const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
-        primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
-      const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
-      const conversions = [...this.#conversions].filter(([name]) =>
-        columns.some((column) => column.name === name),
-      );
-      await ddl.collections.alter(old.name, {
-        name: collectionNameOf(draft.name),
-        dropColumns: this.#dropped,
-        renameColumns: this.renamed,
-        columns,
-        foreignKeys,
-        sql: {
-          definition: sql,
-          changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
-          conversions: new Map(conversions),
-        },
-      });
-    });
-    await dropOrphans(sequences, ddl);
-  }
-
-  /** Checks the views and foreign keys that depend on the table, and with CASCADE drops those that the change breaks. */
-  async #releaseDependents(after: CollectionInfo): Promise<void> {
-    const { ddl, name } = this.draft;
-    const old = this.#old;
-    if (name !== sqlNameOf(old)) return refuseRenameWithViews(old, ddl);
-    const what =
-      this.#dropped.length > 0
-        ? `column ${this.#dropped[0]} of table ${name}`
-        : `a constraint of table ${name}`;
-    const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
-    if (views.length > 0 && this.#dropped.length === 0) refuseRenameWithViews(old, ddl);
-    const kept = (index: CollectionInfo['indexes'][number]): boolean =>
-      !old.sql?.indexes?.some(({ fields }) => fields.join() === index.fields.join()) ||
-      after.sql!.indexes!.some(
-        ({ fields, isEnforcing }) => isEnforcing && fields.join() === index.fields.join(),
-      );
-    const isBroken = (key: NonNullable<CollectionInfo['foreignKeys']>[number]): boolean => {
-      const columns = columnPairsOf(key).map(({ references }) => references);
-      if (
-        key.references.collection !== old.name ||
-        columns[0] === '_key' ||
-        Object.keys(this.renamed).length > 0
-      )
-        return false;
-      return !isUniqueOn(
-        { sql: after.sql, indexes: old.indexes.filter(kept) },
-        columns,
-        old.shardKey,
-      );
-    };
-    const tables = ddl.everyCollection.filter(
-      (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
-    );
-    const [dependent] = [...views, ...tables];
-    if (dependent !== undefined && !this.cascades) throw dependedOn(what, dependent, ddl);
-    await dropAll(views, true, ddl);
-    for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
-  }
-}
-
-/** Whether a view has the same columns once a table has its new definition. */
-function survives(view: CollectionInfo, table: CollectionInfo, ddl: Ddl): boolean {
-  const whole = ddl.session.database.store.catalog();
-  const find: Catalog['find'] = (namespace, name) =>
-    name === table.name ? table : whole.find(namespace, name);
-  const catalog = {
-    find,
-    collections: (namespace: string) => whole.collections(namespace),
-  } as Catalog;
-  const query: pg.Node = {
-    SelectStmt: {
-      targetList: [{ ResTarget: { val: { ColumnRef: { fields: [{ A_Star: {} }] } } } }],
-      fromClause: [{ RangeVar: { relname: sqlNameOf(view) } }],
-    },
-  };
-  try {
-    const { columns } = bindStatement(query, { ...ddl.schema, catalog }, []);
-    return tableColumns(view).every(({ type }, i) => columns![i]!.type === type);
-  } catch (error) {
-    if (isThemisError(error)) return false;
-    throw error;
-  }
-}
-
-/** The commands that concern only PostgreSQL's storage, planner or roles. */
-function hasNoEffect({ subtype, def }: pg.AlterTableCmd): boolean {
-  if (subtype === 'AT_SetRelOptions') return !optionsOf(itemsOf(def)).has('shard_key');
-  return /^AT_(ChangeOwner|ResetRelOptions|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|SetLogged|ValidateConstraint|ReplicaIdentity|DisableRowSecurity)$/.test(
-    subtype!,
-  );
-}
+const { namesOf, nodeAs, nodesAs } = sqlTree;
 
 export async function alterTable(
   { relation, cmds, missing_ok }: pg.AlterTableStmt,
@@ -312,74 +29,21 @@ export async function alterTable(
   await change.commit();
 }
 
-export async function rename(
-  { renameType, relation, subname, newname, missing_ok }: pg.RenameStmt,
+/** Finds an index that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
+export function targetIndex(
+  { schemaname: schema, relname }: RelationName,
   ddl: Ddl,
-): Promise<void> {
-  const to = newname!;
-  if (renameType === 'OBJECT_INDEX')
-    return renameIndex(mustIndex(relation!.relname!, ddl), to, ddl);
-  if (relation === undefined || !/TABLE|VIEW|SEQUENCE|COLUMN|TABCONSTRAINT/.test(renameType!))
-    throw unsupported('renaming this kind of object', 'Create it under the new name.');
-  const isPart = renameType === 'OBJECT_COLUMN' || renameType === 'OBJECT_TABCONSTRAINT';
-  const old = ddl.target(relation, isPart ? ['table'] : ['table', 'view', 'sequence'], missing_ok);
-  if (old === undefined) return;
-  if (!isPart) {
-    ddl.mustManage(collectionNameOf(to));
-    ddl.isNew({ relname: to });
-    if (ddl.relations.ownerOf(sqlNameOf(old)) !== undefined)
-      throw unsupported(
-        'renaming the sequence of a column',
-        'The column keeps its sequence under the old name.',
-      );
-    refuseRenameWithViews(old, ddl);
-    const sql = old.sql && { sql: { definition: { ...old.sql, name: to } } };
-    if (kindOf(old) !== 'table' || sql === undefined)
-      return void (await ddl.collections.alter(old.name, { name: collectionNameOf(to), ...sql }));
+  mayBeMissing: boolean = false,
+): Index | undefined {
+  const found = ddl.names.findRelation({ schema, name: relname! });
+  if (found === undefined && mayBeMissing) {
+    ddl.notice(`index "${relname}" does not exist, skipping`);
+    return undefined;
   }
-  const change = new TableChange(old, ddl);
-  const { draft } = change;
-  if (renameType === 'OBJECT_TABCONSTRAINT') renameConstraint(draft, subname!, to);
-  else if (renameType === 'OBJECT_COLUMN') {
-    const column: ColumnSpec = draft.column(subname!);
-    if (draft.columns.some(({ name }) => name === to))
-      throw sqlError('42701', `column "${to}" of relation "${draft.name}" already exists`);
-    columnOfType(to, sqlColumnType(column));
-    draft.renameColumn(subname, to);
-    if (draft.shardKey === subname) draft.shardKey = to;
-    change.renamed = { [subname!]: to };
-  } else {
-    draft.name = to;
-    draft.renameColumn();
-  }
-  await change.commit();
-}
-
-function renameConstraint(draft: TableDraft, from: string, to: string): void {
-  if (!draft.hasConstraint(from))
-    throw sqlError('42704', `constraint "${from}" for table "${draft.name}" does not exist`);
-  if (draft.hasConstraint(to))
-    throw sqlError('42710', `constraint "${to}" for relation "${draft.name}" already exists`);
-  const renamed = <Item extends { readonly name?: string | undefined }>(item: Item): Item =>
-    item.name === from ? { ...item, name: to } : item;
-  draft.checks = draft.checks.map(renamed);
-  draft.indexes = draft.indexes.map(renamed);
-  draft.foreignKeys = draft.foreignKeys.map(renamed);
-}
-
-function mustIndex(name: string, ddl: Ddl): Index {
-  const found = ddl.relations.named(name);
-  if (found === undefined) throw sqlError('42704', `index "${name}" does not exist`);
-  if (!('table' in found)) throw sqlError('42809', `"${name}" is not an index`);
+  if (found === undefined) throw sqlError('42704', `index "${relname}" does not exist`);
+  if (!('table' in found)) throw sqlError('42809', `"${relname}" is not an index`);
   ddl.mustManage(found.table.collection.name);
   return found;
-}
-
-async function renameIndex(index: Index, to: string, ddl: Ddl): Promise<void> {
-  ddl.isNew({ relname: to });
-  const change = new TableChange(index.table.collection, ddl);
-  renameConstraint(change.draft, index.name, to);
-  await change.commit();
 }
 
 export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void> {
@@ -390,7 +54,11 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
       `the index method "${accessMethod}"`,
       'Use hnsw for vectors. Create text and geospatial indexes with themisdb index create, and query them with aql().',
     );
-  if (idxname !== undefined && !ddl.isNew({ relname: idxname }, if_not_exists)) return;
+  if (
+    idxname !== undefined &&
+    !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
+  )
+    return;
   if (accessMethod === 'hnsw')
     return void (await ddl.collections.createIndex(table.name, hnswIndex(create, table, ddl)));
   // A collection that was declared over HTTP stays that way if it can.
@@ -439,9 +107,7 @@ function hnswIndex(
       },
     );
   return {
-    name: collectionNameOf(
-      idxname ?? ddl.freeName([sqlNameOf(table), column.name], 'idx', () => false),
-    ),
+    name: collectionNameOf(idxname ?? ddl.freeName(qualifiedNameOf(table), [column.name], 'idx')),
     type: 'vector',
     fields: [column.name],
     params: objectFrom({ dimension: column.typmod, metric: metricOfOperatorClass[operatorClass]! }),
@@ -477,7 +143,11 @@ function plainIndex(
   return {
     name: collectionNameOf(
       idxname ??
-        ddl.freeName([sqlNameOf(table), ...paths.map((path) => path!.at(-1)!)], 'idx', () => false),
+        ddl.freeName(
+          qualifiedNameOf(table),
+          paths.map((path) => path!.at(-1)!),
+          'idx',
+        ),
     ),
     type: 'persistent',
     fields: paths.map((path) => path!.join('.')),
@@ -492,12 +162,9 @@ export async function dropIndexes(
   ddl: Ddl,
 ): Promise<void> {
   for (const object of objects!) {
-    const name = namesOf(itemsOf(object)).at(-1)!;
-    if (missing_ok === true && ddl.relations.named(name) === undefined) {
-      ddl.notice(`index "${name}" does not exist, skipping`);
-      continue;
-    }
-    const { table, stored, constraint } = mustIndex(name, ddl);
+    const index = targetIndex(objectNameOf(object), ddl, missing_ok);
+    if (index === undefined) continue;
+    const { name, table, stored, constraint } = index;
     if (constraint !== undefined)
       throw sqlError(
         '2BP01',
@@ -510,29 +177,8 @@ export async function dropIndexes(
     else {
       const change = new TableChange(table.collection, ddl);
       change.cascades = behavior === 'DROP_CASCADE';
-      change.draft.indexes = change.draft.indexes.filter((index) => index.name !== name);
+      change.draft.indexes = change.draft.indexes.filter((each) => each.name !== name);
       await change.commit();
     }
   }
-}
-
-export async function comment(
-  { objtype, object, comment: text }: pg.CommentStmt,
-  ddl: Ddl,
-): Promise<void> {
-  const kind = relationKinds[objtype!];
-  if (kind === undefined && objtype !== 'OBJECT_COLUMN')
-    throw unsupported('a comment on this kind of object', 'Comment on the table or on a column.');
-  const parts = namesOf(itemsOf(object));
-  const column = kind === undefined ? parts.pop() : undefined;
-  if (parts.length === 0) throw sqlError('42601', 'column name must be qualified');
-  const old = ddl.target(relationNameOf(parts), [kind ?? 'table'])!;
-  if (column === undefined && old.sql !== undefined)
-    return void (await ddl.collections.alter(old.name, {
-      sql: { definition: { ...old.sql, comment: text || undefined } },
-    }));
-  const change = new TableChange(old, ddl);
-  if (column === undefined) change.draft.comment = text || undefined;
-  else change.draft.change(column, {}, { comment: text || undefined });
-  await change.commit();
 }

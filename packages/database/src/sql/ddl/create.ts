@@ -1,38 +1,27 @@
-import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
-import {
-  bindStatement,
-  mustRelation,
-  sqlTree,
-  tableColumns,
-  type BoundStatement,
-} from '@themisdb/query';
+import { collectionNameOf, isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
 import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
+import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
+import { referencesIn } from '../catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
-import { dropOrphans } from './drop.ts';
+import { addLike } from './like-clause.ts';
+import { withSequences } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
-/** Creates the sequences that a draft needs, and drops them again unless `commit` makes a column own them. */
-export async function withSequences(
-  draft: TableDraft,
-  commit: () => Promise<unknown>,
-): Promise<void> {
-  const { ddl } = draft;
-  const created: CollectionInfo[] = [];
-  try {
-    for (const [name, sequence] of draft.sequences)
-      created.push(await ddl.create(name, { sql: { sequence } }));
-    await commit();
-  } catch (error) {
-    await dropOrphans(created, ddl).catch(() => undefined);
-    throw error;
-  }
-}
+const commitActions: Readonly<Partial<Record<pg.OnCommitAction, SqlDefinition['onCommit']>>> = {
+  ONCOMMIT_DROP: 'drop',
+  ONCOMMIT_DELETE_ROWS: 'delete rows',
+};
 
-function createFrom(draft: TableDraft, options: readonly pg.Node[] | undefined): Promise<void> {
-  const { ddl, name } = draft;
+function createFrom(
+  draft: TableDraft,
+  options: readonly pg.Node[] | undefined,
+  action: pg.OnCommitAction = 'ONCOMMIT_NOOP',
+): Promise<void> {
+  if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
+    throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
   const shardKey = (draft.shardKey = optionsOf(options).get('shard_key'));
   if (shardKey !== undefined) {
@@ -43,9 +32,15 @@ function createFrom(draft: TableDraft, options: readonly pg.Node[] | undefined):
         'Choose a column of type text, varchar, uuid or an integer type.',
       );
   }
-  return withSequences(draft, () =>
-    ddl.create(name, { model: 'relational', shardKey, ...draft.finish() }),
-  );
+  return withSequences(draft, () => {
+    const { sql, ...rest } = draft.finish();
+    return draft.ddl.create(draft, {
+      model: 'relational',
+      shardKey,
+      ...rest,
+      sql: { ...sql, onCommit: commitActions[action] },
+    });
+  });
 }
 
 export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void> {
@@ -57,33 +52,25 @@ export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void
     ofTypename,
     if_not_exists,
     options,
+    oncommit,
   } = create;
-  ddl.mustManage(collectionNameOf(relation!.relname!));
+  const name = ddl.place(relation!);
   if (inhRelations ?? partspec ?? ofTypename)
     throw unsupported(
       'table inheritance or partitioning',
       'Rows are distributed over the shards automatically. Use WITH (shard_key = …) to keep related rows together.',
     );
-  if (!ddl.isNew(relation!, if_not_exists)) return;
-  const draft = new TableDraft(ddl, relation!.relname!);
+  if (!ddl.isNew(name, if_not_exists)) return;
+  const draft = new TableDraft(ddl, name);
   const constraints = tableElts.flatMap((element): [pg.Constraint, string | undefined][] => {
     if ('Constraint' in element) return [[element.Constraint, undefined]];
     if ('ColumnDef' in element)
       return draft.addColumn(element.ColumnDef).map((each) => [each, element.ColumnDef.colname]);
-    const like = nodeAs(element, 'TableLikeClause')!;
-    if (like.options)
-      throw unsupported('LIKE … INCLUDING', 'List the defaults, constraints and indexes.');
-    for (const column of tableColumns(mustRelation(like.relation!, ddl.schema)).filter(
-      ({ isHidden }) => isHidden !== true,
-    ))
-      draft.columns.push({
-        ...columnOfType(column.name, column),
-        notNull: column.isNotNull || undefined,
-      });
+    addLike(draft, nodeAs(element, 'TableLikeClause')!);
     return [];
   });
   for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
-  await createFrom(draft, options);
+  await createFrom(draft, options, oncommit);
 }
 
 /** The columns that hold the results of a query. */
@@ -108,29 +95,37 @@ export async function createTableAs(
   { query, into, objtype, if_not_exists }: pg.CreateTableAsStmt,
   ddl: Ddl,
 ): Promise<string> {
-  const { rel, colNames, options, skipData } = into!;
+  const { rel, colNames, options, skipData, onCommit } = into!;
   if (objtype === 'OBJECT_MATVIEW')
     throw unsupported('a materialized view', 'Use CREATE TABLE … AS, or a plain view.');
   if (!('SelectStmt' in query!))
     throw unsupported('CREATE TABLE AS EXECUTE', 'Write the query in the statement.');
-  ddl.mustManage(collectionNameOf(rel!.relname!));
-  if (!ddl.isNew(rel!, if_not_exists)) return 'CREATE TABLE AS';
-  const draft = new TableDraft(ddl, rel!.relname!);
+  const name = ddl.place(rel!);
+  if (!ddl.isNew(name, if_not_exists)) return 'CREATE TABLE AS';
+  const draft = new TableDraft(ddl, name);
   draft.columns = columnsOf(
     bindStatement(query, ddl.schema, []),
     namesOf(colNames),
     'CREATE TABLE AS',
   );
-  await createFrom(draft, options);
+  // The new table must not take the place of one that the query reads.
+  const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
+  for (const each of referencesIn(selectStmt)) {
+    const schema = ddl.names.schemaOf(each.kind, each);
+    if (schema !== undefined) each.qualify(schema);
+  }
+  await createFrom(draft, options, onCommit);
   if (skipData === true) return 'CREATE TABLE AS';
   try {
     const { count } = await ddl.run({
       ...ddl.statement,
-      tree: { InsertStmt: { relation: rel!, selectStmt: query } },
+      tree: {
+        InsertStmt: { relation: { schemaname: name.schema, relname: name.name }, selectStmt },
+      },
     });
     return `SELECT ${count}`;
   } catch (error) {
-    await ddl.collections.drop(collectionNameOf(draft.name)).catch(() => undefined);
+    await ddl.collections.drop(collectionNameOf(name.name, name.schema)).catch(() => undefined);
     throw error;
   }
 }
@@ -139,15 +134,18 @@ export async function createView(
   { view, aliases, query, replace, withCheckOption }: pg.ViewStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const name = view!.relname!;
-  ddl.mustManage(collectionNameOf(name));
+  const bound = bindStatement(query!, ddl.schema, []);
+  const readsTemporary = bound.named.some((each) => isTemporary(each.name));
+  if (readsTemporary && view!.relpersistence !== 't')
+    ddl.notice(`view "${view!.relname}" will be a temporary view`);
+  const name = ddl.place(readsTemporary ? { ...view, relpersistence: 't' } : view!);
   if (withCheckOption !== 'NO_CHECK_OPTION')
     throw unsupported('WITH CHECK OPTION', 'Views are read-only; leave the clause out.');
   const old =
     replace === true && ddl.relations.named(name) !== undefined
-      ? ddl.target(view!, ['view'])
+      ? ddl.target({ schemaname: name.schema, relname: name.name }, ['view'])
       : undefined;
-  if (old === undefined) ddl.isNew(view!);
+  if (old === undefined) ddl.isNew(name);
   const text = ddl.source.afterAs;
   // CREATE RECURSIVE VIEW, for example, has a query that differs from its text.
   if (
@@ -155,7 +153,6 @@ export async function createView(
     nodeAs(query, 'SelectStmt')!.withClause?.recursive
   )
     throw unsupported('CREATE RECURSIVE VIEW', 'Write WITH RECURSIVE in the query of the view.');
-  const bound = bindStatement(query!, ddl.schema, []);
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
   const definition = {
     text,

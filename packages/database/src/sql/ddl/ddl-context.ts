@@ -1,5 +1,5 @@
 import { mayUse, type Value } from '@themisdb/base';
-import { collectionNameOf, sqlNameOf } from '@themisdb/models';
+import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import {
   findRelation,
   mustRelation,
@@ -8,19 +8,40 @@ import {
   type SqlSchema,
 } from '@themisdb/query';
 import { sqlError, unsupported, type ParsedStatement, type pg } from '@themisdb/sql';
-import type { CollectionInfo, CollectionSpec } from '@themisdb/storage';
+import type { CollectionInfo, CollectionSpec, SqlDefinition } from '@themisdb/storage';
 import { mustBeAllowed } from '../../access/permission.ts';
 import { Collections } from '../../collections/collections.ts';
 import type { Session } from '../../session/session.ts';
 import { bindingSchema, contextOf } from '../catalog/binding-schema.ts';
 import type { Relations } from '../catalog/relations.ts';
 import type { RunningStatement, SessionCatalog } from '../catalog/session-catalog.ts';
+import {
+  respelled,
+  storedName,
+  type Definition,
+  type QualifiedName,
+} from '../catalog/stored-text.ts';
 import { SourceText } from './source-text.ts';
 
 export type RelationKind = 'table' | 'view' | 'sequence';
 
-export function kindOf({ sql }: CollectionInfo): RelationKind {
-  return sql?.view ? 'view' : sql?.sequence ? 'sequence' : 'table';
+export function qualifiedNameOf(collection: CollectionInfo): QualifiedName {
+  return { schema: sqlSchemaOf(collection), name: sqlNameOf(collection) };
+}
+
+/** Returns the name of the collection for an object, and the part of its definition that has the name in SQL. */
+export function storageNames({ schema, name }: QualifiedName): {
+  readonly name: string;
+  readonly sql: Pick<SqlDefinition, 'name' | 'schema'>;
+} {
+  const stored = collectionNameOf(name, schema);
+  return {
+    name: stored,
+    sql: {
+      name: stored === name ? undefined : name,
+      schema: schema === 'public' ? undefined : schema,
+    },
+  };
 }
 
 /** Runs a statement of the same session in a transaction of its own. */
@@ -36,8 +57,9 @@ export class Ddl {
   readonly session: Session;
   readonly collections: Collections;
   readonly run: RunStatement;
+  /** Resolves names as the session does. */
+  readonly names: SessionCatalog;
   readonly #running: RunningStatement;
-  readonly #catalog: SessionCatalog;
   #source: SourceText | undefined;
 
   constructor(statement: ParsedStatement, running: RunningStatement, run: RunStatement) {
@@ -46,7 +68,7 @@ export class Ddl {
     this.collections = new Collections(this.session);
     this.run = run;
     this.#running = running;
-    this.#catalog = contextOf(running).catalog;
+    this.names = contextOf(running).catalog;
   }
 
   /** Has the current catalog, which the earlier steps of the statement have changed. */
@@ -55,11 +77,13 @@ export class Ddl {
   }
 
   get relations(): Relations {
-    return this.#catalog.relations;
+    return this.names.relations;
   }
 
   get source(): SourceText {
-    return (this.#source ??= new SourceText(this.statement, this.schema));
+    return (this.#source ??= new SourceText(this.statement, this.names.parse, (text) =>
+      this.stored(text),
+    ));
   }
 
   /** All collections of the namespace, also those that the caller may not see. They can depend on a visible one. */
@@ -69,6 +93,21 @@ export class Ddl {
 
   parse(text: string): ParsedStatement {
     return this.#running.parser.parse(text)[0]!;
+  }
+
+  /** Parses a statement that is made of stored texts. */
+  parseStored(text: string): ParsedStatement {
+    return this.parse(
+      respelled(text, this.names.parse, ({ schema = 'public', name }) => ({ schema, name })),
+    );
+  }
+
+  /** Turns a statement of the session into a stored text. */
+  stored(text: string): string {
+    return respelled(text, this.names.parse, (written) => {
+      const schema = this.names.schemaOf(written.kind, written);
+      return schema === undefined ? undefined : storedName({ schema, name: written.name });
+    });
   }
 
   notice(message: string, sqlstate: string = '00000'): void {
@@ -101,53 +140,94 @@ export class Ddl {
       this.notice(`${kinds[0]} "${name.relname}" does not exist, skipping`);
       return undefined;
     }
-    if (!kinds.includes(kindOf(collection)))
+    if (!kinds.some((kind) => kind === sqlKindOf(collection)))
       throw sqlError('42809', `"${name.relname}" is not a ${kinds[0]}`);
     this.mustManage(collection.name);
     return collection;
   }
 
-  /** Checks the name of a new relation. Returns false, with a notice, if it may exist and does. */
-  isNew(
-    { schemaname = 'public', relname, relpersistence, location }: pg.RangeVar,
-    mayExist: boolean = false,
-  ): boolean {
-    if (relpersistence === 't')
+  /** Returns the schema that a name stands for, if objects can be created in it. @throws 3F000, 42501 */
+  mustSchema(name: string, location?: number): string {
+    const { temporarySchema, existing } = this.names.path;
+    if (name === 'pg_temp' || name === temporarySchema) {
+      if (temporarySchema !== undefined) return temporarySchema;
       throw unsupported(
-        'a temporary table',
+        'a temporary object outside a PostgreSQL connection',
         'Create an ordinary table and drop it afterwards, or use WITH.',
         location,
       );
-    if (schemaname !== 'public')
-      throw sqlTree.schemaNames.includes(schemaname)
-        ? sqlError('42501', `permission denied to create "${schemaname}.${relname}"`)
-        : sqlError('3F000', `schema "${schemaname}" does not exist`, { location });
-    if (this.relations.named(relname!) === undefined) return true;
-    if (!mayExist) throw sqlError('42P07', `relation "${relname}" already exists`);
-    this.notice(`relation "${relname}" already exists, skipping`, '42P07');
+    }
+    if (name === 'pg_catalog' || name === 'information_schema')
+      throw sqlError('42501', `permission denied for schema ${name}`);
+    if (!existing.has(name) || isTemporary(name))
+      throw sqlError('3F000', `schema "${name}" does not exist`, { location });
+    return name;
+  }
+
+  /** Determines the schema of a new object. */
+  place({ schemaname, relname, relpersistence, location }: pg.RangeVar): QualifiedName {
+    const written = schemaname ?? (relpersistence === 't' ? 'pg_temp' : this.names.path.listed[0]);
+    if (written === undefined)
+      throw sqlError('3F000', 'no schema has been selected to create in', { location });
+    const schema = this.mustSchema(written, location);
+    if (relpersistence === 't' && !isTemporary(schema))
+      throw sqlError('42P16', 'cannot create temporary relation in non-temporary schema', {
+        location,
+      });
+    this.mustManage(collectionNameOf(relname!, schema));
+    return { schema, name: relname! };
+  }
+
+  /** Checks the name of a new relation. Returns false, with a notice, if it may exist and does. */
+  isNew(relation: QualifiedName, mayExist: boolean = false): boolean {
+    const { name } = relation;
+    if (this.relations.typeNamed(relation) !== undefined)
+      throw sqlError('42710', `type "${name}" already exists`);
+    if (this.relations.named(relation) === undefined) return true;
+    if (!mayExist) throw sqlError('42P07', `relation "${name}" already exists`);
+    this.notice(`relation "${name}" already exists, skipping`, '42P07');
     return false;
   }
 
-  /** Makes a name as PostgreSQL does, such as `orders_customer_id_fkey`. */
-  freeName(parts: readonly string[], label: string, isTaken: (name: string) => boolean): string {
+  /** Makes a name for a part of a table as PostgreSQL does, such as `orders_customer_id_fkey`. */
+  freeName(
+    { schema, name: table }: QualifiedName,
+    parts: readonly string[],
+    label: string,
+    isTaken: (name: string) => boolean = () => false,
+  ): string {
     for (let n = 0; ; n++) {
       const suffix = `_${label}${n === 0 ? '' : n}`;
-      const name = parts.join('_').slice(0, nameLengthMax - suffix.length) + suffix;
-      if (!isTaken(name) && this.relations.named(name) === undefined) return name;
+      const name = [table, ...parts].join('_').slice(0, nameLengthMax - suffix.length) + suffix;
+      if (!isTaken(name) && this.relations.named({ schema, name }) === undefined) return name;
     }
   }
 
-  async create(name: string, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
-    const stored = collectionNameOf(name);
-    const sql = { ...spec.sql, name: stored === name ? undefined : name };
-    return (await this.collections.create({ ...spec, name: stored, sql })).collection;
+  async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
+    const { name, sql } = storageNames(object);
+    return (await this.collections.create({ ...spec, name, sql: { ...spec.sql, ...sql } }))
+      .collection;
+  }
+
+  /** Changes parts of a definition that affect neither the rows nor the compiled expressions. `to` is a new name. */
+  redefine(
+    old: CollectionInfo,
+    { columns, sql }: Definition,
+    to?: QualifiedName,
+  ): Promise<CollectionInfo> {
+    const names = to && storageNames(to);
+    return this.collections.alter(old.name, {
+      name: names?.name,
+      columns,
+      sql: { definition: { ...old.sql, ...sql, ...names?.sql } },
+    });
   }
 
   /** The name of a collection in a message, unless the caller may not see it. */
   shown(collection: CollectionInfo): string {
     return this.session.catalog.byId(collection.id) === undefined
-      ? `a ${kindOf(collection)}`
-      : `${kindOf(collection)} ${sqlNameOf(collection)}`;
+      ? `a ${sqlKindOf(collection)}`
+      : `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
   }
 }
 
@@ -177,4 +257,15 @@ export function relationNameOf(parts: readonly string[]): RelationName {
     ...(schemaname && { schemaname }),
     ...(catalogname && { catalogname }),
   };
+}
+
+/** The name of the object in DROP, COMMENT and similar statements. */
+export function objectNameOf(object: pg.Node): RelationName {
+  const parts =
+    'TypeName' in object
+      ? object.TypeName.names
+      : 'String' in object
+        ? [object]
+        : sqlTree.itemsOf(object);
+  return relationNameOf(sqlTree.namesOf(parts));
 }

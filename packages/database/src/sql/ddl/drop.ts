@@ -1,29 +1,13 @@
 import { hasCode } from '@themisdb/base';
-import { collectionNameOf, sqlNameOf } from '@themisdb/models';
-import { findRelation, sqlTree } from '@themisdb/query';
-import { quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlTree } from '@themisdb/query';
+import { qualifiedName, sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
 import { sequencesOf } from '../catalog/sequences.ts';
-import { kindOf, relationNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
+import type { Ddl } from './ddl-context.ts';
+import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
 
-const { itemsOf, namesOf, nodesAs } = sqlTree;
-
-export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
-  OBJECT_TABLE: 'table',
-  OBJECT_VIEW: 'view',
-  OBJECT_SEQUENCE: 'sequence',
-};
-
-export function viewsOn({ name }: CollectionInfo, ddl: Ddl): CollectionInfo[] {
-  return ddl.everyCollection.filter(({ sql }) => sql?.view?.sources.includes(name));
-}
-
-export function dependedOn(what: string, dependent: CollectionInfo, ddl: Ddl): Error {
-  return sqlError('2BP01', `cannot drop ${what} because other objects depend on it`, {
-    detail: `${ddl.shown(dependent)} depends on ${what}`,
-    hint: 'Use DROP ... CASCADE to drop the dependent objects too.',
-  });
-}
+const { nodesAs } = sqlTree;
 
 /** Removes the foreign keys of a table that `isDropped` selects. */
 export async function dropForeignKeys(
@@ -39,18 +23,6 @@ export async function dropForeignKeys(
   });
 }
 
-export function ownedSequences(
-  { columns = [] }: Pick<CollectionInfo, 'columns'>,
-  ddl: Ddl,
-): CollectionInfo[] {
-  const names = columns.flatMap(({ sql }) =>
-    sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence),
-  );
-  return ddl.everyCollection.filter(
-    ({ name, sql }) => names.includes(name) && sql?.sequence !== undefined,
-  );
-}
-
 /** Drops those sequences that no column owns any more. A restored copy of a table shares the sequence of the original. */
 export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
   for (const sequence of sequences)
@@ -58,13 +30,7 @@ export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl
       await ddl.session.database.store.dropCollection(sequence);
 }
 
-function ownersOf(sequence: CollectionInfo, ddl: Ddl): CollectionInfo[] {
-  return ddl.everyCollection.filter((table) =>
-    ownedSequences(table, ddl).some(({ id }) => id === sequence.id),
-  );
-}
-
-/** Drops relations, each after those that depend on it. All dependencies are checked before the first is dropped. */
+/** Drops tables and views, each after those that depend on it. All dependencies are checked before the first is dropped. */
 export async function dropAll(
   given: readonly CollectionInfo[],
   cascades: boolean,
@@ -78,14 +44,7 @@ export async function dropAll(
   const visit = (collection: CollectionInfo): void => {
     if (seen.has(collection.name)) return;
     seen.add(collection.name);
-    const what = `${kindOf(collection)} ${sqlNameOf(collection)}`;
-    const owner = ddl.everyCollection.find((table) =>
-      ownedSequences(table, ddl).some(({ id }) => id === collection.id),
-    );
-    if (owner !== undefined)
-      throw sqlError('2BP01', `cannot drop ${what} because ${ddl.shown(owner)} requires it`, {
-        hint: 'Drop the column instead.',
-      });
+    const what = `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
     for (const other of [
       ...viewsOn(collection, ddl),
       ...ddl.everyCollection.filter((table) => refersTo(table, collection)),
@@ -93,7 +52,7 @@ export async function dropAll(
       const isGiven = given.some(({ id }) => id === other.id);
       if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
       ddl.mustManage(other.name);
-      if (isGiven || kindOf(other) === 'view') visit(other);
+      if (isGiven || sqlKindOf(other) === 'view') visit(other);
     }
     order.push(collection);
   };
@@ -109,24 +68,6 @@ export async function dropAll(
     await ddl.collections.drop(collection.name);
     await dropOrphans(sequences, ddl);
   }
-}
-
-export async function dropRelations(
-  { objects, removeType, behavior, missing_ok }: pg.DropStmt,
-  ddl: Ddl,
-): Promise<void> {
-  const kind = relationKinds[removeType!]!;
-  const given = objects!.flatMap((object) => {
-    const name = relationNameOf(namesOf(itemsOf(object)));
-    if (
-      missing_ok !== true &&
-      findRelation(name, ddl.schema) === undefined &&
-      !name.relname!.startsWith('pg_')
-    )
-      throw sqlError('42P01', `${kind} "${name.relname}" does not exist`);
-    return ddl.target(name, [kind], missing_ok) ?? [];
-  });
-  await dropAll(given, behavior === 'DROP_CASCADE', ddl);
 }
 
 export async function truncate(
@@ -159,7 +100,9 @@ export async function truncate(
   for (const table of order) {
     // The store does not truncate a table that another one refers to.
     if (referring(table).length > 0)
-      await ddl.run(ddl.parse(`DELETE FROM ${quoteIdentifier(sqlNameOf(table))}`));
+      await ddl.run(
+        ddl.parse(`DELETE FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`),
+      );
     else await ddl.collections.truncate(table.name);
     for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : []) {
       const other = ownersOf(sequence, ddl).find((owner) =>
@@ -183,13 +126,4 @@ export async function ignoringEmpty(drop: Promise<void>): Promise<void> {
   await drop.catch((error: unknown) => {
     if (!hasCode(error, 'NAMESPACE_NOT_FOUND')) throw error;
   });
-}
-
-export function refuseRenameWithViews(table: CollectionInfo, ddl: Ddl): void {
-  const [view] = viewsOn(table, ddl);
-  if (view !== undefined)
-    throw unsupported(
-      `this change of "${sqlNameOf(table)}", on which ${ddl.shown(view)} depends,`,
-      'Drop the view, and create it again afterwards.',
-    );
 }

@@ -5,10 +5,15 @@ import { embeddedCaller } from '../../access/caller.ts';
 import { everyCollection, mustBeAllowed } from '../../access/permission.ts';
 import { Collections } from '../../collections/collections.ts';
 import { Session } from '../../session/session.ts';
-import { alterTable, comment, createIndex, dropIndexes, rename } from './alter.ts';
+import { alterTable, createIndex, dropIndexes } from './alter.ts';
+import { comment } from './comment.ts';
 import { createTable, createTableAs, createView } from './create.ts';
 import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
-import { dropRelations, ignoringEmpty, relationKinds, truncate } from './drop.ts';
+import { dropRelations, relationKinds } from './drop-objects.ts';
+import { ignoringEmpty, truncate } from './drop.ts';
+import { alterEnum, createEnum, dropTypes } from './enum-statements.ts';
+import { rename, setSchema } from './rename.ts';
+import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
 import { alterSequence, createSequence } from './sequence-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
@@ -17,7 +22,7 @@ export interface SchemaChange {
   run(ddl: Ddl): Promise<string | void>;
 }
 
-function objectWord(type: pg.ObjectType | undefined): string {
+export function objectWord(type: pg.ObjectType | undefined): string {
   return type!.replace('OBJECT_', '').replaceAll('_', ' ');
 }
 
@@ -47,13 +52,27 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
       tag: `ALTER ${objectWord(tree.AlterTableStmt.objtype)}`,
       run: (ddl) => alterTable(tree.AlterTableStmt, ddl),
     };
+  if ('CreateSchemaStmt' in tree)
+    return { tag: 'CREATE SCHEMA', run: (ddl) => createSchema(tree.CreateSchemaStmt, ddl) };
+  if ('CreateEnumStmt' in tree)
+    return { tag: 'CREATE TYPE', run: (ddl) => createEnum(tree.CreateEnumStmt, ddl) };
+  if ('AlterEnumStmt' in tree)
+    return { tag: 'ALTER TYPE', run: (ddl) => alterEnum(tree.AlterEnumStmt, ddl) };
+  if ('AlterObjectSchemaStmt' in tree)
+    return {
+      tag: `ALTER ${objectWord(tree.AlterObjectSchemaStmt.objectType)}`,
+      run: (ddl) => setSchema(tree.AlterObjectSchemaStmt, ddl),
+    };
   if ('RenameStmt' in tree) {
     const word = objectWord(tree.RenameStmt.renameType).replace(/COLUMN|TABCONSTRAINT/, 'TABLE');
-    return { tag: `ALTER ${word}`, run: (ddl) => rename(tree.RenameStmt, ddl) };
+    return {
+      tag: `ALTER ${word}`,
+      run: (ddl) => (word === 'SCHEMA' ? renameSchema : rename)(tree.RenameStmt, ddl),
+    };
   }
   if ('TruncateStmt' in tree)
     return { tag: 'TRUNCATE TABLE', run: (ddl) => truncate(tree.TruncateStmt, ddl) };
-  if ('CommentStmt' in tree)
+  if ('CommentStmt' in tree && tree.CommentStmt.objtype !== 'OBJECT_EXTENSION')
     return { tag: 'COMMENT', run: (ddl) => comment(tree.CommentStmt, ddl) };
   if ('CreatedbStmt' in tree)
     return { tag: 'CREATE DATABASE', run: (ddl) => createDatabase(tree.CreatedbStmt, ddl) };
@@ -62,6 +81,10 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   const drop = sqlTree.nodeAs(tree, 'DropStmt');
   if (drop?.removeType === 'OBJECT_INDEX')
     return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
+  if (drop?.removeType === 'OBJECT_SCHEMA')
+    return { tag: 'DROP SCHEMA', run: (ddl) => dropSchemas(drop, ddl) };
+  if (drop?.removeType === 'OBJECT_TYPE')
+    return { tag: 'DROP TYPE', run: (ddl) => dropTypes(drop, ddl) };
   if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
   return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
 }

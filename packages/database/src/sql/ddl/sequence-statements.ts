@@ -1,79 +1,57 @@
+import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
-import { sqlError, typeByName, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
-import type { SqlSequence } from '@themisdb/storage';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
 import { sequencesOf } from '../catalog/sequences.ts';
-import { optionsOf, type Ddl } from './ddl-context.ts';
+import type { QualifiedName } from '../catalog/stored-text.ts';
+import { optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
+import { ownersOf, withSequenceRenamed } from './dependencies.ts';
+import { defineSequence } from './sequence-options.ts';
+import { draftOf } from './table-draft.ts';
 
-/** Applies the options of CREATE SEQUENCE, or those of ALTER SEQUENCE to `before`. @throws 22023 */
-export function defineSequence(
-  nodes: readonly pg.Node[] | undefined,
-  defaultType: SqlType = types.int8,
-  before?: SqlSequence,
-): SqlSequence {
-  const options = optionsOf(nodes);
-  const invalid = (message: string): Error => sqlError('22023', message);
-  const type = typeByName(options.get('as') ?? before?.type ?? defaultType.name);
-  if (type === undefined || !/^int\d$/.test(type.name))
-    throw invalid('sequence type must be smallint, integer, or bigint');
-  const limit = 2n ** BigInt(8 * type.length - 1);
-  const number = (name: string, kept: string | undefined, otherwise: bigint): bigint => {
-    const text = options.get(name) ?? kept;
-    // NO MINVALUE and NO MAXVALUE have no value.
-    return text === undefined || text === 'true'
-      ? otherwise
-      : BigInt(types.int8.input(text, undefined as never) as number);
-  };
-  const increment = number('increment', before?.increment, 1n);
-  // A bound that was the limit of the old type becomes that of the new one.
-  const oldLimit = before && 2n ** BigInt(8 * typeByName(before.type)!.length - 1);
-  const moved = (bound: string | undefined): string | undefined =>
-    bound === undefined
-      ? undefined
-      : BigInt(bound) === -oldLimit!
-        ? String(-limit)
-        : BigInt(bound) === oldLimit! - 1n
-          ? String(limit - 1n)
-          : bound;
-  const min = number('minvalue', moved(before?.min), increment > 0n ? 1n : -limit);
-  const max = number('maxvalue', moved(before?.max), increment > 0n ? limit - 1n : -1n);
-  const start = number('start', before?.start, increment > 0n ? min : max);
-  if (increment === 0n) throw invalid('INCREMENT must not be zero');
-  if (min < -limit || max >= limit)
-    throw invalid(
-      `MINVALUE or MAXVALUE is out of range for sequence data type ${type.displayName}`,
-    );
-  if (min >= max) throw invalid(`MINVALUE (${min}) must be less than MAXVALUE (${max})`);
-  if (start < min || start > max)
-    throw invalid(`START value (${start}) must be between MINVALUE (${min}) and MAXVALUE (${max})`);
-  const cycles = options.has('cycle') ? options.get('cycle') === 'true' : (before?.cycles ?? false);
-  return {
-    type: type.name,
-    start: String(start),
-    increment: String(increment),
-    min: String(min),
-    max: String(max),
-    cycles,
-  };
-}
-
-function refuseOwner(nodes: readonly pg.Node[] | undefined): void {
-  const owner = sqlTree.nodesAs(nodes, 'DefElem').find(({ defname }) => defname === 'owned_by');
-  if (sqlTree.itemsOf(owner?.arg).length > 1)
+/** Checks the option OWNED BY, and returns the function that applies it. */
+function ownership(
+  name: QualifiedName,
+  options: readonly pg.Node[] | undefined,
+  ddl: Ddl,
+): (sequence: CollectionInfo) => Promise<void> {
+  const option = sqlTree.nodesAs(options, 'DefElem').find(({ defname }) => defname === 'owned_by');
+  if (option === undefined) return () => Promise.resolve();
+  const parts = sqlTree.namesOf(sqlTree.itemsOf(option.arg));
+  const column = parts.pop()!;
+  if (parts.length === 0 && column !== 'none') throw sqlError('42601', 'invalid OWNED BY option');
+  const table = parts.length === 0 ? undefined : ddl.target(relationNameOf(parts), ['table']);
+  if (table !== undefined && sqlSchemaOf(table) !== name.schema)
+    throw sqlError('55000', 'sequence must be in same schema as table it is linked to');
+  if (ddl.relations.ownerOf(name)?.column.spec?.sql?.identity !== undefined)
+    throw sqlError('0A000', 'cannot change ownership of identity sequence');
+  const present = table && draftOf(table, ddl).column(column).sql?.sequence;
+  if ((present ?? name.name) !== name.name)
     throw unsupported(
-      'OWNED BY',
-      'Declare the column as serial or as an identity column.',
-      owner!.location,
+      'a second sequence for one column',
+      `Run ALTER SEQUENCE ${present} OWNED BY NONE first.`,
+      option.location,
     );
+  return async (sequence) => {
+    for (const owner of ownersOf(sequence, ddl)) {
+      ddl.mustManage(owner.name);
+      await ddl.redefine(owner, withSequenceRenamed(owner, name.name, undefined));
+    }
+    if (table === undefined) return;
+    const draft = draftOf(ddl.collections.get(table.name), ddl);
+    draft.change(column, {}, { sequence: sqlNameOf(sequence) });
+    await ddl.redefine(draft.old!, { columns: draft.columns });
+  };
 }
 
 export async function createSequence(
   { sequence, options, if_not_exists }: pg.CreateSeqStmt,
   ddl: Ddl,
 ): Promise<void> {
-  ddl.mustManage(sequence!.relname!);
-  refuseOwner(options);
-  if (ddl.isNew(sequence!, if_not_exists))
-    await ddl.create(sequence!.relname!, { sql: { sequence: defineSequence(options) } });
+  const name = ddl.place(sequence!);
+  if (!ddl.isNew(name, if_not_exists)) return;
+  const setOwner = ownership(name, options, ddl);
+  await setOwner(await ddl.create(name, { sql: { sequence: defineSequence(options) } }));
 }
 
 export async function alterSequence(
@@ -82,15 +60,23 @@ export async function alterSequence(
 ): Promise<void> {
   const old = ddl.target(sequence!, ['sequence'], missing_ok);
   if (old === undefined) return;
-  refuseOwner(options);
+  const setOwner = ownership(qualifiedNameOf(old), options, ddl);
+  await setOwner(await changeSequence(old, options, ddl));
+}
+
+/** Applies the options of ALTER SEQUENCE, except OWNED BY. */
+export async function changeSequence(
+  old: CollectionInfo,
+  options: readonly pg.Node[] | undefined,
+  ddl: Ddl,
+): Promise<CollectionInfo> {
   const definition = defineSequence(options, types.int8, old.sql!.sequence);
   const restart = optionsOf(options).get('restart');
   const { start } =
     restart === undefined || restart === 'true'
       ? definition
       : defineSequence(undefined, types.int8, { ...definition, start: restart });
-  const changed = await ddl.collections.alter(old.name, {
-    sql: { definition: { ...old.sql, sequence: definition } },
-  });
+  const changed = await ddl.redefine(old, { sql: { sequence: definition } });
   if (restart !== undefined) await sequencesOf(ddl.session.database).set(changed, BigInt(start));
+  return changed;
 }

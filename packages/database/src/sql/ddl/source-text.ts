@@ -1,30 +1,24 @@
 // The catalog stores expressions as SQL text, but the parser gives only the position at which a node begins.
 
-import { isThemisError, utf8Encode } from '@themisdb/base';
-import { countWhile, parseSqlExpression, sqlTree, type SqlSchema } from '@themisdb/query';
+import { isThemisError } from '@themisdb/base';
+import { countWhile, parseSqlExpression, sqlTree } from '@themisdb/query';
 import {
   quoteIdentifier,
-  sqlTokens,
   unsupported,
   type ParsedStatement,
   type pg,
   type SqlToken,
 } from '@themisdb/sql';
+import {
+  edited,
+  inExpression,
+  tokensByOffset,
+  type Edit,
+  type Parse,
+} from '../catalog/stored-text.ts';
 
 /** An expression can end this many tokens after the start of its last node, as in `x IS NOT DISTINCT FROM y::char(2)[]`. */
 const trailingTokensMax = 40;
-
-/** The tokens of a text, by the byte offsets that the parser gives. */
-function tokensByOffset(text: string, offset: number): Map<number, SqlToken> {
-  const tokens = new Map<number, SqlToken>();
-  let previous = 0;
-  for (const token of sqlTokens(text)) {
-    offset += utf8Encode(text.slice(previous, token.start)).length;
-    previous = token.start;
-    tokens.set(offset, token);
-  }
-  return tokens;
-}
 
 function shapeOf(tree: unknown, locations: number[] = []): string {
   return JSON.stringify(tree, (name, value: unknown) => {
@@ -33,17 +27,20 @@ function shapeOf(tree: unknown, locations: number[] = []): string {
   });
 }
 
-/** Finds the text of the parts of one statement. */
+/** Finds the text of the parts of one statement, in the form that the catalog stores. */
 export class SourceText {
   readonly #statement: ParsedStatement;
-  readonly #schema: SqlSchema;
+  readonly #parse: Parse;
+  readonly #stored: (statement: string) => string;
   readonly #offsets: readonly number[];
   readonly #tokens: readonly SqlToken[];
 
-  constructor(statement: ParsedStatement, schema: SqlSchema) {
+  /** @param stored Makes the names in a statement independent of the search path. */
+  constructor(statement: ParsedStatement, parse: Parse, stored: (statement: string) => string) {
     const tokens = tokensByOffset(statement.text, statement.offset);
     this.#statement = statement;
-    this.#schema = schema;
+    this.#parse = parse;
+    this.#stored = stored;
     this.#offsets = [...tokens.keys()];
     this.#tokens = [...tokens.values()];
   }
@@ -60,7 +57,8 @@ export class SourceText {
     const last = this.#tokenAt(high);
     for (let end = last; end < Math.min(this.#tokens.length, last + trailingTokensMax); end++) {
       const text = this.#balanced(first, end);
-      if (text !== undefined && this.#tryShape(text) === shape) return text;
+      if (text !== undefined && this.#tryShape(text) === shape)
+        return inExpression(text, this.#stored);
     }
     throw unsupported(
       'this form of expression in a definition',
@@ -81,7 +79,7 @@ export class SourceText {
       ({ text }) =>
         (depth += Number(text === '(') - Number(text === ')')) === 0 && /^as$/i.test(text),
     );
-    return this.#between(at + 1, this.#tokens.length - 1);
+    return this.#stored(this.#between(at + 1, this.#tokens.length - 1));
   }
 
   /** Includes the opening parentheses that the tokens close. Returns undefined if they leave one open. */
@@ -101,7 +99,7 @@ export class SourceText {
 
   #tryShape(text: string): string | undefined {
     try {
-      return shapeOf(parseSqlExpression(text, { schema: this.#schema }));
+      return shapeOf(parseSqlExpression(text, { schema: { parse: this.#parse } }));
     } catch (error) {
       if (isThemisError(error)) return undefined;
       throw error;
@@ -109,32 +107,20 @@ export class SourceText {
   }
 }
 
-/** Rewrites the references to a column in an expression. They lose the name of their table, which can also change. */
+/** Rewrites the references to a column in a statement. They lose the name of their table, which can also change. */
 export function withRenamedColumn(
-  text: string,
+  statement: string,
   from: string | undefined,
   to: string | undefined,
-  schema: SqlSchema,
+  parse: Parse,
 ): string {
-  const byOffset = tokensByOffset(text, 'SELECT '.length);
-  const tokens = [...byOffset.values()];
-  const edits: { start: number; end: number; name: string }[] = [];
-  sqlTree.walk(parseSqlExpression(text, { schema }), (node) => {
+  const edits: Edit[] = [];
+  sqlTree.walk(parse(statement), (node) => {
     if (!('ColumnRef' in node)) return;
     const parts = sqlTree.namesOf(node.ColumnRef.fields);
     if (parts.length === 1 && parts[0] !== from) return;
-    const first = byOffset.get(node.ColumnRef.location!)!;
-    const last = tokens[tokens.indexOf(first) + 2 * (parts.length - 1)]!;
-    edits.push({
-      start: first.start,
-      end: last.start + last.text.length,
-      name: parts.at(-1) === from ? to! : parts.at(-1)!,
-    });
+    const text = quoteIdentifier(parts.at(-1) === from ? to! : parts.at(-1)!);
+    edits.push({ location: node.ColumnRef.location!, tokens: 2 * parts.length - 1, text });
   });
-  return edits
-    .sort((a, b) => b.start - a.start)
-    .reduce(
-      (out, { start, end, name }) => out.slice(0, start) + quoteIdentifier(name) + out.slice(end),
-      text,
-    );
+  return edited(statement, edits);
 }

@@ -1,17 +1,16 @@
-import { collectionNameOf, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { sqlColumnType } from '@themisdb/models';
 import {
   compileRowExpression,
   mustBePlainCollation,
-  mustRelation,
   nextvalText,
   parseSqlExpression,
   sqlTree,
-  tableColumns,
   type CompiledExpression,
   type ExpressionUse,
 } from '@themisdb/query';
 import {
   columnStorage,
+  enumOf,
   formatType,
   quoteIdentifier,
   sqlError,
@@ -23,20 +22,28 @@ import {
 import {
   columnPairsOf,
   fieldOfColumn,
-  isUniqueOn,
   type CollectionInfo,
   type ColumnSpec,
   type ForeignKeySpec,
-  type ReferentialAction,
   type SqlColumn,
+  type SqlComment,
   type SqlDefinition,
   type SqlIndex,
   type SqlIndexKey,
   type SqlSequence,
 } from '@themisdb/storage';
 import { foreignKeyName } from '../catalog/relations.ts';
-import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
-import { defineSequence } from './sequence-statements.ts';
+import { inExpression, type QualifiedName } from '../catalog/stored-text.ts';
+import {
+  isOn,
+  optionsOf,
+  qualifiedNameOf,
+  relationNameOf,
+  storageNames,
+  type Ddl,
+} from './ddl-context.ts';
+import { foreignKeyOf } from './foreign-key.ts';
+import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -51,12 +58,6 @@ const serialTypes: Readonly<Record<string, SqlType>> = {
   bigserial: types.int8,
   serial8: types.int8,
 };
-const actions: Readonly<Record<string, ReferentialAction>> = {
-  r: 'restrict',
-  c: 'cascade',
-  n: 'set null',
-  d: 'set default',
-};
 const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
 const columnsMax = 1600;
 
@@ -67,7 +68,7 @@ export function columnOfType(name: string, { type, typmod }: sqlTree.ModifiedTyp
   return {
     name,
     ...columnStorage(type, typmod).column,
-    sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod },
+    sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, enum: enumOf(type) },
   };
 }
 
@@ -76,12 +77,15 @@ export function columnOfType(name: string, { type, typmod }: sqlTree.ModifiedTyp
  * `finish` compiles them all for the final columns.
  */
 export class TableDraft {
-  name: string;
+  readonly schema: string;
+  readonly name: string;
   columns: ColumnSpec[];
   foreignKeys: ForeignKeySpec[];
   checks: { readonly name: string; readonly text: string }[];
   indexes: DraftIndex[];
   comment: string | undefined;
+  indexComments: readonly SqlComment[];
+  constraintComments: readonly SqlComment[];
   shardKey: string | undefined;
   /** The sequences that new columns need. */
   readonly sequences: Map<string, SqlSequence> = new Map();
@@ -93,15 +97,18 @@ export class TableDraft {
     readonly columns: readonly string[];
   }[] = [];
 
-  constructor(ddl: Ddl, name: string, old?: CollectionInfo) {
+  constructor(ddl: Ddl, { schema, name }: QualifiedName, old?: CollectionInfo) {
     this.ddl = ddl;
     this.old = old;
+    this.schema = schema;
     this.name = name;
     this.columns = [...(old?.columns ?? [])];
     this.foreignKeys = [...(old?.foreignKeys ?? [])];
     this.checks = [...(old?.sql?.checks ?? [])];
     this.indexes = [...(old?.sql?.indexes ?? [])];
     this.comment = old?.sql?.comment;
+    this.indexComments = old?.sql?.indexComments ?? [];
+    this.constraintComments = old?.sql?.constraintComments ?? [];
     this.shardKey = old?.shardKey;
   }
 
@@ -155,12 +162,16 @@ export class TableDraft {
     this.columns.push(
       columnOfType(
         name,
-        serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!),
+        serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!, this.ddl.names),
       ),
     );
     if (serial !== undefined) {
       const sequence = this.#addSequence(name, undefined);
-      this.change(name, { notNull: true }, { sequence, expression: nextvalText(sequence) });
+      this.change(
+        name,
+        { notNull: true },
+        { sequence, expression: nextvalText(sequence, this.schema) },
+      );
     }
     return nodesAs(constraints, 'Constraint').filter(
       (constraint) => !this.#addColumnConstraint(name, constraint),
@@ -168,7 +179,15 @@ export class TableDraft {
   }
 
   #addSequence(column: string, options: readonly pg.Node[] | undefined): string {
-    const name = this.ddl.freeName([this.name, column], 'seq', (each) => this.sequences.has(each));
+    const given = nodesAs(options, 'DefElem').find(({ defname }) => defname === 'sequence_name');
+    const { schemaname = this.schema, relname } = relationNameOf(
+      namesOf(sqlTree.itemsOf(given?.arg)),
+    );
+    if (this.ddl.mustSchema(schemaname) !== this.schema)
+      throw sqlError('55000', 'sequence must be in same schema as table it is linked to');
+    const name =
+      relname ?? this.ddl.freeName(this, [column], 'seq', (each) => this.sequences.has(each));
+    this.ddl.isNew({ schema: this.schema, name });
     this.sequences.set(name, defineSequence(options, sqlColumnType(this.column(column)).type));
     return name;
   }
@@ -237,9 +256,10 @@ export class TableDraft {
     );
   }
 
-  #constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
+  /** Returns the given name of a new constraint, or makes one. */
+  constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
     if (conname === undefined)
-      return this.ddl.freeName([this.name, ...parts], label, (name) => this.hasConstraint(name));
+      return this.ddl.freeName(this, parts, label, (name) => this.hasConstraint(name));
     if (this.hasConstraint(conname))
       throw sqlError('42710', `constraint "${conname}" for relation "${this.name}" already exists`);
     return conname;
@@ -247,7 +267,7 @@ export class TableDraft {
 
   /** @param column The column in whose definition the constraint stands. */
   addConstraint(constraint: pg.Constraint, column?: string): void {
-    const { contype, deferrable, skip_validation, raw_expr, location } = constraint;
+    const { contype, deferrable, raw_expr, location } = constraint;
     if (
       deferrable === true ||
       contype === 'CONSTR_ATTR_DEFERRABLE' ||
@@ -256,12 +276,6 @@ export class TableDraft {
       throw unsupported(
         'a deferrable constraint',
         'Foreign keys are checked at the end of each statement. Order the statements accordingly.',
-        location,
-      );
-    if (skip_validation === true && this.old !== undefined)
-      throw unsupported(
-        'NOT VALID',
-        'Add the constraint without it, which checks the existing rows.',
         location,
       );
     const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
@@ -273,7 +287,7 @@ export class TableDraft {
     else if (contype === 'CONSTR_CHECK') {
       const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
       this.checks.push({
-        name: this.#constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
+        name: this.constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
         text: this.ddl.source.of(raw_expr!),
       });
     } else if (contype !== 'CONSTR_ATTR_NOT_DEFERRABLE' && contype !== 'CONSTR_ATTR_IMMEDIATE')
@@ -287,8 +301,7 @@ export class TableDraft {
   #addKey(constraint: pg.Constraint, columns: readonly string[]): void {
     const { contype, indexname, nulls_not_distinct, location } = constraint;
     const isPrimary = contype === 'CONSTR_PRIMARY';
-    if (indexname !== undefined)
-      throw unsupported('USING INDEX', 'List the columns of the constraint.', location);
+    if (indexname !== undefined) return this.#adoptIndex(indexname, constraint);
     if (isPrimary && this.primaryKey !== undefined)
       throw sqlError('42P16', `multiple primary keys for table "${this.name}" are not allowed`, {
         location,
@@ -304,7 +317,7 @@ export class TableDraft {
         );
       if (isPrimary) this.change(name, { notNull: true });
     }
-    const name = this.#constraintName(
+    const name = this.constraintName(
       constraint,
       isPrimary ? [] : columns,
       isPrimary ? 'pkey' : 'key',
@@ -320,8 +333,38 @@ export class TableDraft {
     });
   }
 
+  /** Replaces a unique index by a constraint on the same columns. */
+  #adoptIndex(name: string, { indexname: _, ...constraint }: pg.Constraint): void {
+    const { location } = constraint;
+    const index = this.indexes.find((each) => each.name === name);
+    if (index === undefined)
+      throw sqlError('42704', `index "${name}" does not exist`, { location });
+    if (index.constraint !== undefined)
+      throw sqlError('55000', `index "${name}" is already associated with a constraint`, {
+        location,
+      });
+    if (
+      !index.isUnique ||
+      index.predicate !== undefined ||
+      index.keys.some(({ column }) => column === undefined)
+    )
+      throw sqlError('42809', `"${name}" is not a unique index on columns of the whole table`, {
+        location,
+      });
+    this.indexes = this.indexes.filter((each) => each !== index);
+    const adopted = {
+      conname: name,
+      ...constraint,
+      nulls_not_distinct: index.nullsNotDistinct === true,
+    };
+    this.#addKey(
+      adopted,
+      index.keys.map(({ column }) => column!),
+    );
+  }
+
   #mustBeFreeIndexName(name: string): void {
-    const found = this.ddl.relations.named(name);
+    const found = this.ddl.relations.named({ schema: this.schema, name });
     const isOwn =
       found !== undefined && 'table' in found && found.table.collection.id === this.old?.id;
     if (name === this.name || (found !== undefined && !isOwn))
@@ -364,8 +407,7 @@ export class TableDraft {
       ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
     );
     const name =
-      idxname ??
-      this.ddl.freeName([this.name, ...parts], 'idx', (each) => this.hasConstraint(each));
+      idxname ?? this.ddl.freeName(this, parts, 'idx', (each) => this.hasConstraint(each));
     const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
     this.indexes.push({
       name,
@@ -377,86 +419,13 @@ export class TableDraft {
     });
   }
 
-  #addForeignKey(
-    constraint: pg.Constraint,
-    columns: readonly string[],
-    own: Pick<CollectionInfo, 'sql' | 'columns' | 'indexes'>,
-  ): void {
-    const {
-      pktable,
-      pk_attrs,
-      fk_matchtype,
-      fk_upd_action,
-      fk_del_action,
-      fk_del_set_cols,
-      location,
-    } = constraint;
-    const invalid = (message: string): Error => sqlError('42830', message);
-    const other =
-      pktable!.relname === this.name ? undefined : mustRelation(pktable!, this.ddl.schema);
-    const target = other ?? own;
-    const targetName = pktable!.relname!;
-    if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
-      throw sqlError('42809', `referenced relation "${targetName}" is not a table`);
-    const available = other
-      ? tableColumns(other)
-      : this.columns.map((spec) => ({ ...sqlColumnType(spec), name: spec.name, isHidden: false }));
-    const hasKey = available.some(({ name, isHidden }) => name === '_key' && isHidden !== true);
-    const referenced = pk_attrs
-      ? namesOf(pk_attrs)
-      : (target.sql?.primaryKey?.columns ?? (hasKey ? ['_key'] : undefined));
-    if (referenced === undefined)
-      throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
-    if (referenced.length !== columns.length)
-      throw invalid('number of referencing and referenced columns for foreign key disagree');
-    if ((fk_matchtype === 'f' && columns.length > 1) || fk_del_set_cols !== undefined)
-      throw unsupported(
-        fk_del_set_cols ? 'a column list in SET NULL or SET DEFAULT' : 'MATCH FULL',
-        'Add a CHECK constraint, or leave the clause out.',
-        location,
-      );
-    const name = this.#constraintName(constraint, columns, 'fkey');
-    for (const [i, column] of columns.entries()) {
-      const from = this.columns.find((each) => each.name === column);
-      const to = available.find((each) => each.name === referenced[i]);
-      if (!from || !to)
-        throw sqlError(
-          '42703',
-          `column "${from ? referenced[i] : column}" referenced in foreign key constraint does not exist`,
-        );
-      mustBeStoredAlike(name, from, to);
-      if ([fk_upd_action, fk_del_action].includes('d') && from.defaultExpression !== undefined)
-        throw unsupported(
-          'SET DEFAULT with a computed default',
-          'Give the column a constant default.',
-          location,
-        );
-    }
-    if (referenced.join() !== '_key' && !isUniqueOn(target, referenced))
-      throw invalid(
-        `there is no unique constraint matching given keys for referenced table "${targetName}"`,
-      );
-    if (other?.encryption !== undefined && referenced.join() !== '_key')
-      throw unsupported(
-        'a foreign key to a column of an encrypted collection',
-        'Refer to its _key.',
-      );
-    const [first, ...more] = columns.map((column, i) => ({ column, references: referenced[i]! }));
-    this.foreignKeys.push({
-      name,
-      column: first!.column,
-      references: { collection: collectionNameOf(targetName), column: first!.references },
-      ...(more.length > 0 && { moreColumns: more }),
-      onUpdate: actions[fk_upd_action!],
-      onDelete: actions[fk_del_action!],
-    });
+  #reads(text: string | undefined, column: string): boolean {
+    return text !== undefined && this.#renamed(text, column, `${column} `) !== this.#renamed(text);
   }
 
-  #reads(text: string | undefined, column: string): boolean {
-    return (
-      text !== undefined &&
-      withRenamedColumn(text, column, `${column} `, this.ddl.schema) !==
-        withRenamedColumn(text, undefined, undefined, this.ddl.schema)
+  #renamed(text: string, from?: string, to?: string): string {
+    return inExpression(text, (statement) =>
+      withRenamedColumn(statement, from, to, this.ddl.names.parse),
     );
   }
 
@@ -483,11 +452,9 @@ export class TableDraft {
     );
   }
 
-  /** Renames a column, or without arguments only removes the table's name from the expressions. */
-  renameColumn(from?: string, to?: string): void {
-    const { schema } = this.ddl;
-    const name = (each: string): string => (each === from ? to! : each);
-    const text = (each: string): string => withRenamedColumn(each, from, to, schema);
+  renameColumn(from: string, to: string): void {
+    const name = (each: string): string => (each === from ? to : each);
+    const text = (each: string): string => this.#renamed(each, from, to);
     const own = this.old!.name;
     this.columns = this.columns.map((column) => ({
       ...column,
@@ -513,9 +480,7 @@ export class TableDraft {
         column: name(pair.column),
         references: isOwn ? name(pair.references) : pair.references,
       }));
-      const references = isOwn
-        ? { collection: collectionNameOf(this.name), column: first!.references }
-        : key.references;
+      const references = isOwn ? { collection: own, column: first!.references } : key.references;
       return {
         ...key,
         column: first!.column,
@@ -545,11 +510,14 @@ export class TableDraft {
       return { ...check, expression: text };
     });
     const sql = {
-      name: collectionNameOf(name) === name ? undefined : name,
+      ...storageNames(this).sql,
+      onCommit: this.old?.sql?.onCommit,
       primaryKey,
       checks,
       indexes,
       comment,
+      indexComments: this.#existing(this.indexComments),
+      constraintComments: this.#existing(this.constraintComments),
     };
     const stored = indexes
       .filter(({ isEnforcing }) => isEnforcing)
@@ -560,8 +528,15 @@ export class TableDraft {
       indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
     };
     for (const { constraint, columns } of this.#pendingKeys.splice(0))
-      this.#addForeignKey(constraint, columns, own);
+      this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
     return { columns: this.columns, foreignKeys: this.foreignKeys, sql };
+  }
+
+  /** Leaves out the comments on dropped indexes and constraints. */
+  #existing(comments: readonly SqlComment[]): SqlComment[] | undefined {
+    return comments.length === 0
+      ? undefined
+      : comments.filter(({ name }) => this.hasConstraint(name));
   }
 
   #compileColumn(column: ColumnSpec): ColumnSpec {
@@ -610,50 +585,32 @@ export class TableDraft {
         throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
       // An index without uniqueness may hold more rows than its predicate asks for, and so serves more queries.
       if (predicate !== undefined && isUnique) return `(${partial.text})`;
-      return type?.isOrdered === true
-        ? fieldOfColumn(column!)
+      return column !== undefined && isIndexedAsStored(this.column(column))
+        ? fieldOfColumn(column)
         : `(${this.compile(text, { kind: 'index expression' }).text})`;
     });
     // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
     const isEnforcing =
       isUnique &&
       (constraint !== 'primary' ||
-        keys.some(({ column }) => !sqlColumnType(this.column(column!)).isOrdered));
+        keys.some(({ column }) => !isIndexedAsStored(this.column(column!))));
     return { ...index, fields: [...new Set(fields)], isEnforcing };
   }
 }
 
-/** A foreign key compares stored values. @throws 42804 */
-function mustBeStoredAlike(
-  constraint: string,
-  from: ColumnSpec,
-  to: sqlTree.ModifiedType & { readonly name: string },
-): void {
-  const own = sqlColumnType(from);
-  const family = ({ type, typmod }: sqlTree.ModifiedType): string =>
-    /^int\d$/.test(type.name)
-      ? 'integer'
-      : type === types.varchar
-        ? 'text'
-        : type === types.bpchar
-          ? `${type.name}${typmod}`
-          : type === types.numeric
-            ? columnStorage(type, typmod).column.type
-            : type.name;
-  if (family(own) === family(to)) return;
-  const detail = `Key columns "${from.name}" and "${to.name}" are of incompatible types: ${formatType(own.type, own.typmod)} and ${formatType(to.type, to.typmod)}.`;
-  throw sqlError('42804', `foreign key constraint "${constraint}" cannot be implemented`, {
-    detail,
-  });
+/** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */
+function isIndexedAsStored(column: ColumnSpec): boolean {
+  const { type, isOrdered } = sqlColumnType(column);
+  return isOrdered || type.enum !== undefined;
 }
 
 /** Opens the definition of an existing table for a change. */
 export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
-  const name = sqlNameOf(collection);
+  const table = qualifiedNameOf(collection);
   if (collection.columns === undefined || collection.encryption !== undefined)
     throw unsupported(
-      `changing the definition of "${name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without columns`},`,
+      `changing the definition of "${table.name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without columns`},`,
       'Use themisdb alter, or PATCH /collections/{name}.',
     );
-  return new TableDraft(ddl, name, collection);
+  return new TableDraft(ddl, table, collection);
 }

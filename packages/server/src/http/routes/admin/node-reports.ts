@@ -3,7 +3,7 @@ import type { CancelKey } from '@themisdb/pgwire';
 import { themisError, version, type NodeSize, type SlowQueryBody } from '@themisdb/protocol';
 import { z } from 'zod';
 import { redactedSettings } from '../../../config/redact.ts';
-import { cancelStatement } from '../../../contract/sql-connections.ts';
+import { cancelStatement, temporarySchemasInUse } from '../../../contract/sql-connections.ts';
 import { sampleMs } from '../../../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
@@ -23,6 +23,7 @@ const request = z.object({
     'backupPiece',
     'recoveryStep',
     'cancelStatement',
+    'temporarySchemas',
   ]),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
   piece: z.unknown().optional(),
@@ -61,6 +62,7 @@ interface Reports {
   readonly requireVersion: true;
   readonly recoveryStep: object;
   readonly cancelStatement: true;
+  readonly temporarySchemas: readonly string[];
 }
 
 const hourMs = 3_600_000;
@@ -100,6 +102,7 @@ const reports: {
     if (key !== undefined) cancelStatement(sqlConnections, key);
     return true;
   },
+  temporarySchemas: ({ sqlConnections }) => temporarySchemasInUse(sqlConnections),
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;

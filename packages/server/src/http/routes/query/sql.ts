@@ -15,6 +15,8 @@ export interface SqlBody {
   readonly query: string;
   readonly params?: readonly unknown[] | undefined;
   readonly time_zone?: string | undefined;
+  readonly search_path?: string | undefined;
+  readonly temporary_schema?: string | undefined;
   readonly consistency?: string | undefined;
 }
 
@@ -76,6 +78,8 @@ export async function respondToSql(
         statements,
         params: body.params as readonly Value[] | undefined,
         timeZone,
+        searchPath: body.search_path,
+        temporarySchema: body.temporary_schema,
       }).then(respond);
     if (
       !statements.some(
@@ -117,6 +121,14 @@ export const sqlRoutes: readonly Route[] = [
             .max(100)
             .optional()
             .meta({ description: 'The setting `TimeZone`. Default: `UTC`.' }),
+          search_path: z
+            .string()
+            .max(16_384)
+            .optional()
+            .meta({ description: 'The setting `search_path`. Default: `"$user", public`.' }),
+          temporary_schema: z.string().max(63).optional().meta({
+            description: 'Set by the server when it forwards DDL for a PostgreSQL connection.',
+          }),
         })
         .meta({ id: 'SqlRequest' }),
     },

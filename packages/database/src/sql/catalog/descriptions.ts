@@ -1,0 +1,51 @@
+// The comments on objects.
+
+import { sqlSchemaOf } from '@themisdb/models';
+import { oidOfSchema } from './oids.ts';
+import type { Relations } from './relations.ts';
+
+export interface Description {
+  /** The system table that lists the object. */
+  readonly table: string;
+  /** The number of a column, or 0 for the object itself. */
+  readonly position: number;
+  readonly text: string;
+}
+
+const cached = new WeakMap<Relations, Map<number, Description[]>>();
+
+/** Returns all comments, by the oid of their object. */
+export function descriptionsOf(relations: Relations): ReadonlyMap<number, readonly Description[]> {
+  if (cached.has(relations)) return cached.get(relations)!;
+  const all = new Map<number, Description[]>();
+  const add = (
+    table: string,
+    oid: number,
+    text: string | undefined,
+    position: number = 0,
+  ): void => {
+    if (text !== undefined) all.set(oid, [...(all.get(oid) ?? []), { table, position, text }]);
+  };
+  for (const { oid, collection, columns, indexes, constraints } of relations.all) {
+    const { comment, indexComments, constraintComments } = collection.sql ?? {};
+    add('pg_class', oid, comment);
+    columns.forEach(({ spec }, i) => add('pg_class', oid, spec?.sql?.comment, i + 1));
+    for (const each of indexes)
+      add('pg_class', each.oid, indexComments?.find(({ name }) => name === each.name)?.text);
+    for (const each of constraints)
+      add(
+        'pg_constraint',
+        each.oid,
+        constraintComments?.find(({ name }) => name === each.name)?.text,
+      );
+  }
+  for (const { sql } of relations.others)
+    if (sql!.enum !== undefined) add('pg_type', sql!.enum.oid, sql!.comment);
+  const schemas = relations.others.filter(({ sql }) => sql!.isSchema);
+  for (const each of schemas)
+    add('pg_namespace', oidOfSchema(sqlSchemaOf(each)), each.sql!.comment);
+  if (schemas.every((each) => sqlSchemaOf(each) !== 'public'))
+    add('pg_namespace', oidOfSchema('public'), 'standard public schema');
+  cached.set(relations, all);
+  return all;
+}

@@ -1,0 +1,34 @@
+import { crc32c, utf8Encode } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/storage';
+
+export const ownerOid = 10;
+
+const builtInSchemas: ReadonlyMap<string, number> = new Map([
+  ['pg_catalog', 11],
+  ['public', 2200],
+  ['information_schema', 13_209],
+]);
+
+/** Each collection has a block of oids: its own, then those of its indexes, and then those of its constraints. */
+const firstOid = 16_384;
+const blockOids = 512;
+export const constraintsAt = 200;
+/** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
+const firstHashedOid = 2_050_000_000;
+
+export function oidOfCollection({ id }: CollectionInfo): number {
+  return firstOid + (id % 4_000_000) * blockOids;
+}
+
+/** Returns an even number, so that a type can give the next one to its array type. */
+export function oidOfName(name: string): number {
+  return firstHashedOid + 2 * (crc32c(utf8Encode(name)) % 48_000_000);
+}
+
+export function oidOfSchema(name: string): number {
+  return builtInSchemas.get(name) ?? oidOfName(name);
+}
+
+export function databaseOid(name: string): number {
+  return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
+}

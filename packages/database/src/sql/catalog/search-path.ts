@@ -1,0 +1,65 @@
+// The schemas of a namespace, and the order in which a session searches them.
+
+import { sqlSchemaOf } from '@themisdb/models';
+import { sqlTree } from '@themisdb/query';
+import type { Catalog } from '@themisdb/storage';
+
+export interface SearchPath {
+  /** The schemas of the setting that exist. New objects are created in the first. */
+  readonly listed: readonly string[];
+  /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
+  readonly searchPath: readonly string[];
+  readonly temporarySchema: string | undefined;
+  /** The schemas that exist, also those that the caller may not see. */
+  readonly existing: ReadonlySet<string>;
+}
+
+export const defaultSearchPath = '"$user", public';
+
+const cached = new WeakMap<Catalog, Map<string, ReadonlySet<string>>>();
+
+/** A schema exists as long as it has a collection, which can be the one that stands for the schema itself. */
+function schemasOf(catalog: Catalog, namespace: string): ReadonlySet<string> {
+  if (!cached.has(catalog)) cached.set(catalog, new Map());
+  const byNamespace = cached.get(catalog)!;
+  if (!byNamespace.has(namespace))
+    byNamespace.set(
+      namespace,
+      new Set([...sqlTree.schemaNames, ...catalog.collections(namespace).map(sqlSchemaOf)]),
+    );
+  return byNamespace.get(namespace)!;
+}
+
+function namesIn(setting: string): readonly string[] {
+  if (setting === defaultSearchPath) return ['$user', 'public'];
+  return Array.from(setting.matchAll(/"((?:[^"]|"")*)"|[^\s,]+/g), ([plain, quoted]) =>
+    quoted === undefined
+      ? plain.replace(/[A-Z]+/g, (word) => word.toLowerCase())
+      : quoted.replaceAll('""', '"'),
+  );
+}
+
+/** Evaluates the setting `search_path`. */
+export function searchPathOf(
+  setting: string,
+  {
+    userName,
+    temporarySchema,
+  }: { readonly userName: string; readonly temporarySchema: string | undefined },
+  catalog: Catalog,
+  namespace: string,
+): SearchPath {
+  const existing = schemasOf(catalog, namespace);
+  const listed: string[] = [];
+  for (const name of namesIn(setting)) {
+    const schema = name === '$user' ? userName : name === 'pg_temp' ? temporarySchema : name;
+    if (schema === undefined || listed.includes(schema)) continue;
+    if (existing.has(schema) || name === 'pg_temp') listed.push(schema);
+  }
+  const first =
+    temporarySchema === undefined || listed.includes(temporarySchema) ? [] : [temporarySchema];
+  const searchPath = [...first, ...listed].filter(
+    (schema) => existing.has(schema) && schema !== 'pg_catalog',
+  );
+  return { listed, searchPath, temporarySchema, existing };
+}

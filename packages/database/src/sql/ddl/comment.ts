@@ -1,0 +1,76 @@
+import { sqlTree } from '@themisdb/query';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo, SqlComment } from '@themisdb/storage';
+import { targetIndex } from './alter.ts';
+import { objectNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
+import { relationKinds } from './drop-objects.ts';
+import { targetType } from './enum-statements.ts';
+import { schemaCollection } from './schema-statements.ts';
+import { TableChange } from './table-change.ts';
+import { draftOf, type TableDraft } from './table-draft.ts';
+
+function changeTable(
+  table: CollectionInfo,
+  ddl: Ddl,
+  edit: (draft: TableDraft) => void,
+): Promise<void> {
+  const change = new TableChange(table, ddl);
+  edit(change.draft);
+  return change.commit();
+}
+
+export async function comment(
+  { objtype, object, comment: given }: pg.CommentStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const text = given || undefined;
+  const replaced = (all: readonly SqlComment[], name: string): SqlComment[] => [
+    ...all.filter((each) => each.name !== name),
+    ...(text === undefined ? [] : [{ name, text }]),
+  ];
+  const onWhole = async (old: CollectionInfo): Promise<void> => {
+    if (old.sql !== undefined) await ddl.redefine(old, { sql: { comment: text } });
+    else await changeTable(old, ddl, (draft) => void (draft.comment = text));
+  };
+  const parts = sqlTree.namesOf(sqlTree.itemsOf(object));
+  switch (objtype) {
+    case 'OBJECT_SCHEMA':
+      return onWhole(await schemaCollection(ddl.mustSchema(objectNameOf(object!).relname!), ddl));
+    case 'OBJECT_TYPE':
+      return onWhole(targetType(objectNameOf(object!), ddl)!);
+    case 'OBJECT_COLUMN': {
+      const column = parts.pop()!;
+      if (parts.length === 0) throw sqlError('42601', 'column name must be qualified');
+      const old = ddl.target(relationNameOf(parts), ['table', 'view'])!;
+      const draft = draftOf(old, ddl);
+      draft.change(column, {}, { comment: text });
+      return void (await ddl.redefine(old, { columns: draft.columns }));
+    }
+    case 'OBJECT_INDEX': {
+      const { name, table } = targetIndex(objectNameOf(object!), ddl)!;
+      if (table.collection.sql?.indexes?.some((each) => each.name === name) !== true)
+        throw unsupported('a comment on this kind of index', 'Comment on the table instead.');
+      return changeTable(
+        table.collection,
+        ddl,
+        (draft) => void (draft.indexComments = replaced(draft.indexComments, name)),
+      );
+    }
+    case 'OBJECT_TABCONSTRAINT': {
+      const name = parts.pop()!;
+      return changeTable(ddl.target(relationNameOf(parts), ['table'])!, ddl, (draft) => {
+        if (!draft.hasConstraint(name))
+          throw sqlError('42704', `constraint "${name}" for table "${draft.name}" does not exist`);
+        draft.constraintComments = replaced(draft.constraintComments, name);
+      });
+    }
+    default: {
+      const kind = relationKinds[objtype!];
+      if (kind !== undefined) return onWhole(ddl.target(relationNameOf(parts), [kind])!);
+      throw unsupported(
+        'a comment on this kind of object',
+        'Comment on a schema or on an object in one.',
+      );
+    }
+  }
+}

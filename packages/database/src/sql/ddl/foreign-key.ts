@@ -1,0 +1,139 @@
+import { collectionNameOf, isTemporary, sqlColumnType } from '@themisdb/models';
+import { mustRelation, schemasFor, sqlTree, tableColumns } from '@themisdb/query';
+import { columnStorage, formatType, sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import {
+  isUniqueOn,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type ReferentialAction,
+} from '@themisdb/storage';
+import type { TableDraft } from './table-draft.ts';
+
+const { namesOf } = sqlTree;
+
+const actions: Readonly<Record<string, ReferentialAction>> = {
+  r: 'restrict',
+  c: 'cascade',
+  n: 'set null',
+  d: 'set default',
+};
+
+/** Whether a name will mean the table of a draft, which may not exist yet. */
+function isOwnName(
+  { ddl, schema, name }: TableDraft,
+  { schemaname, relname }: pg.RangeVar,
+): boolean {
+  if (relname !== name) return false;
+  if (schemaname === undefined && isTemporary(schema)) return true;
+  const first = schemasFor(schemaname, ddl.schema).find(
+    (each) => each === schema || ddl.relations.named({ schema: each, name }),
+  );
+  return first === schema;
+}
+
+/** Checks a foreign key of a draft. `own` is the final definition of the draft, to which the key can refer. */
+export function foreignKeyOf(
+  draft: TableDraft,
+  constraint: pg.Constraint,
+  columns: readonly string[],
+  own: Pick<CollectionInfo, 'sql' | 'columns' | 'indexes'>,
+): ForeignKeySpec {
+  const {
+    pktable,
+    pk_attrs,
+    fk_matchtype,
+    fk_upd_action,
+    fk_del_action,
+    fk_del_set_cols,
+    location,
+  } = constraint;
+  const invalid = (message: string): Error => sqlError('42830', message);
+  const other = isOwnName(draft, pktable!) ? undefined : mustRelation(pktable!, draft.ddl.schema);
+  if (other !== undefined && isTemporary(other.name) !== isTemporary(draft.schema)) {
+    const kind = isTemporary(draft.schema) ? 'temporary' : 'permanent';
+    throw sqlError('42P16', `constraints on ${kind} tables may reference only ${kind} tables`);
+  }
+  const target = other ?? own;
+  const targetName = pktable!.relname!;
+  if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
+    throw sqlError('42809', `referenced relation "${targetName}" is not a table`);
+  const available = other
+    ? tableColumns(other)
+    : draft.columns.map((spec) => ({ ...sqlColumnType(spec), name: spec.name, isHidden: false }));
+  const hasKey = available.some(({ name, isHidden }) => name === '_key' && isHidden !== true);
+  const referenced = pk_attrs
+    ? namesOf(pk_attrs)
+    : (target.sql?.primaryKey?.columns ?? (hasKey ? ['_key'] : undefined));
+  if (referenced === undefined)
+    throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
+  if (referenced.length !== columns.length)
+    throw invalid('number of referencing and referenced columns for foreign key disagree');
+  if ((fk_matchtype === 'f' && columns.length > 1) || fk_del_set_cols !== undefined)
+    throw unsupported(
+      fk_del_set_cols ? 'a column list in SET NULL or SET DEFAULT' : 'MATCH FULL',
+      'Add a CHECK constraint, or leave the clause out.',
+      location,
+    );
+  const name = draft.constraintName(constraint, columns, 'fkey');
+  for (const [i, column] of columns.entries()) {
+    const from = draft.columns.find((each) => each.name === column);
+    const to = available.find((each) => each.name === referenced[i]);
+    if (!from || !to)
+      throw sqlError(
+        '42703',
+        `column "${from ? referenced[i] : column}" referenced in foreign key constraint does not exist`,
+      );
+    mustBeStoredAlike(name, from, to);
+    if ([fk_upd_action, fk_del_action].includes('d') && from.defaultExpression !== undefined)
+      throw unsupported(
+        'SET DEFAULT with a computed default',
+        'Give the column a constant default.',
+        location,
+      );
+  }
+  if (referenced.join() !== '_key' && !isUniqueOn(target, referenced))
+    throw invalid(
+      `there is no unique constraint matching given keys for referenced table "${targetName}"`,
+    );
+  if (other?.encryption !== undefined && referenced.join() !== '_key')
+    throw unsupported('a foreign key to a column of an encrypted collection', 'Refer to its _key.');
+  const [first, ...more] = columns.map((column, i) => ({ column, references: referenced[i]! }));
+  return {
+    name,
+    column: first!.column,
+    references: {
+      collection: other?.name ?? collectionNameOf(draft.name, draft.schema),
+      column: first!.references,
+    },
+    ...(more.length > 0 && { moreColumns: more }),
+    onUpdate: actions[fk_upd_action!],
+    onDelete: actions[fk_del_action!],
+  };
+}
+
+/** A foreign key compares stored values. @throws 42804 */
+function mustBeStoredAlike(
+  constraint: string,
+  from: ColumnSpec,
+  to: sqlTree.ModifiedType & { readonly name: string },
+): void {
+  const own = sqlColumnType(from);
+  const family = ({ type, typmod }: sqlTree.ModifiedType): string =>
+    /^int\d$/.test(type.name)
+      ? 'integer'
+      : type.enum !== undefined
+        ? String(type.oid)
+        : type === types.varchar
+          ? 'text'
+          : type === types.bpchar
+            ? `${type.name}${typmod}`
+            : type === types.numeric
+              ? columnStorage(type, typmod).column.type
+              : type.name;
+  if (family(own) === family(to)) return;
+  const detail = `Key columns "${from.name}" and "${to.name}" are of incompatible types: ${formatType(own.type, own.typmod)} and ${formatType(to.type, to.typmod)}.`;
+  throw sqlError('42804', `foreign key constraint "${constraint}" cannot be implemented`, {
+    detail,
+  });
+}

@@ -1,0 +1,63 @@
+// The names of SQL objects, and those of the collections that store them.
+
+import { isName } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/storage';
+
+type Named = Pick<CollectionInfo, 'name' | 'sql'>;
+
+function escaped(name: string): string {
+  return `_${name.replace(/[^A-Za-z0-9]/gu, (each) => `-${each.codePointAt(0)!.toString(36)}-`)}`;
+}
+
+/** Returns the name of the collection that holds an object of SQL: `table` in `public`, and `schema-table` elsewhere. */
+export function collectionNameOf(sqlName: string, schema: string = 'public'): string {
+  if (schema === 'public') return isName(sqlName) ? sqlName : escaped(sqlName);
+  return `${/^[A-Za-z_]\w*$/.test(schema) ? schema : escaped(schema)}-${/^\w*$/.test(sqlName) ? sqlName : escaped(sqlName)}`;
+}
+
+/** A restore under another name makes the declared name obsolete. */
+function hasDeclaredName({ name, sql }: Named): boolean {
+  return sql?.name !== undefined && collectionNameOf(sql.name, sql.schema) === name;
+}
+
+/** Returns the name of a collection in SQL, without its schema. */
+export function sqlNameOf(collection: Named): string {
+  return hasDeclaredName(collection) ? collection.sql!.name! : collection.name;
+}
+
+export function sqlSchemaOf(collection: Named): string {
+  return (hasDeclaredName(collection) ? collection.sql!.schema : undefined) ?? 'public';
+}
+
+/** Returns the kind of SQL object that a collection stands for. */
+export function sqlKindOf({
+  sql,
+}: Pick<CollectionInfo, 'sql'>): 'table' | 'view' | 'sequence' | 'type' | 'schema' {
+  return sql?.view
+    ? 'view'
+    : sql?.sequence
+      ? 'sequence'
+      : sql?.enum
+        ? 'type'
+        : sql?.isSchema
+          ? 'schema'
+          : 'table';
+}
+
+/** Returns the name of the schema for the temporary objects of a session. `secret` has 16 hexadecimal digits. */
+export function temporarySchemaName(backendPid: number, secret: string): string {
+  return `pg_temp_${backendPid}_${secret}`;
+}
+
+/** Returns the session that owns a temporary object, given the name of its collection or its schema. */
+export function temporaryOwnerOf(
+  name: string,
+): { readonly backendPid: number; readonly schema: string } | undefined {
+  const [schema, pid] = /^pg_temp_(\d{1,10})_[\da-f]{16}(?=-|$)/.exec(name) ?? [];
+  return schema === undefined ? undefined : { backendPid: Number(pid), schema };
+}
+
+/** Whether a name is that of a temporary schema, or of a collection in one. */
+export function isTemporary(name: string): boolean {
+  return temporaryOwnerOf(name) !== undefined;
+}

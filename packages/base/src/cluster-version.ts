@@ -15,6 +15,8 @@ const introducedIn = {
   tracedShardCalls: 2,
   /** Definitions made by SQL, whose constraints an older build would ignore. */
   sqlDefinitions: 2,
+  /** The shard calls for locks, and write sets with locks or with both a schema step and writes. */
+  locks: 2,
 } as const;
 
 /** The cluster version as one node knows it. */

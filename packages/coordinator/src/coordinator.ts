@@ -4,6 +4,7 @@ import { ringRangeOfPrefix, sizeOf, tokensEnd, ShardMap } from '@themisdb/shardi
 import {
   attemptsMaxDefault,
   runTransaction,
+  type AdvisoryLocks,
   type AlterableSpec,
   type AnalyzerInfo,
   type ChangeFeed,
@@ -57,15 +58,19 @@ import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
 import { TransactionCommitter } from './commit/transaction-committer.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
+import { openAdvisoryLocks } from './locks/advisory-locks.ts';
+import type { LockHolder } from './locks/lock-holder.ts';
+import { queueForLocks } from './locks/row-locks.ts';
 import { InPlaceSplit, type SplitNodes } from './moves/in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
+import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
 import {
   allOrFirstError,
   DistributedView,
   viewOf,
   type DistributedViewDeps,
 } from './read/distributed-view.ts';
-import { collectionVersionOnShards, DistributedEngine, scanCached } from './read/engine.ts';
+import { collectionVersion, DistributedEngine, scanCached } from './read/engine.ts';
 import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import type { ShardStates } from './read/shard-states.ts';
@@ -73,6 +78,7 @@ import { highest, SnapshotProvider } from './read/snapshot-provider.ts';
 import { statisticsOver } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
+import { stagingKey } from './schema/schema-transaction.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -126,6 +132,9 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #schema: SchemaChanges;
   readonly #indexBuilder: IndexBuilder;
   readonly #context: TransactionContext;
+  readonly #pessimisticDeps: PessimisticDeps;
+  /** The row locks for which a retry has queued. */
+  readonly #rowLocks = new WeakMap<PriorityLock, LockHolder>();
   /** The shards whose log is known to record their ring ranges. */
   readonly #recordedOwners = new Set<number>();
   #lastSeen: Timestamp = 0n;
@@ -146,16 +155,32 @@ export class Coordinator implements Store, ChangeFeed {
       syncCatalog: () => this.syncCatalog(),
       observe: (timestamp) => this.#observe(timestamp),
     };
-    this.#context = this.#makeContext(
-      new TransactionCommitter({ first, snapshots, twoPhaseCommit }),
-    );
+    const committer = new TransactionCommitter({
+      ...this.#viewDeps,
+      env,
+      first,
+      snapshots,
+      twoPhaseCommit,
+    });
+    this.#context = this.#makeContext(committer);
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
       context: this.#context,
       positions: new BuildPositions(first.context),
       map: () => this.shardMap,
     });
-    this.#schema = this.#makeSchema(new SchemaCommitter({ env, shards, first, snapshots }));
+    const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots });
+    this.#schema = this.#makeSchema(schemaCommitter);
+    this.#pessimisticDeps = {
+      ...this.#viewDeps,
+      env,
+      context: this.#context,
+      committer,
+      schemaCommitter,
+      indexBuilder: this.#indexBuilder,
+      map: () => this.shardMap,
+      indexLoaded: (index) => this.#indexLoaded(index),
+    };
     this.#changes = new ChangeWatch(shards);
     this.#resolver = new Resolver({
       env,
@@ -304,13 +329,12 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   begin(options: TransactionOptions = {}): Transaction {
-    if (this.#isSelfContained) return this.#first.begin(options);
     this.#first.context.pipeline.mustAcceptWork();
-    return new StoreTransaction(this.#context, options);
+    return this.#beginIn(this.#context, options);
   }
 
   async beginSnapshot(options: TransactionOptions = {}): Promise<Transaction> {
-    if (this.#isSelfContained) return this.#first.begin(options);
+    this.#first.context.pipeline.mustAcceptWork();
     const isOnFirst = this.shardCount === 1 && options.asOf === undefined;
     return this.#beginOn(
       await (isOnFirst ? this.#pinnedView(options) : this.#namespaceView(options)),
@@ -323,7 +347,24 @@ export class Coordinator implements Store, ChangeFeed {
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
-    if (before !== undefined && !this.#isSelfContained) {
+    const { transactionState: state } = conflicted as StoreTransaction;
+    if (state.lockedKey !== undefined) {
+      before?.end();
+      const holder = await queueForLocks(this.#pessimisticDeps, state, state.lockedKey, {
+        signal: signal?.(),
+      });
+      try {
+        const priority = await this.#first.acquirePriority(conflicted, before, signal);
+        this.#rowLocks.set(priority, holder);
+        void priority.ended.then(() => holder.close());
+        return priority;
+      } catch (error) {
+        holder.close();
+        throw error;
+      }
+    }
+    const isAlone = this.shardCount === 1 && (this.#options.firstReplica?.isAlone ?? true);
+    if (before !== undefined && !isAlone) {
       // Retry priority applies only within a node, so use a random backoff to keep transactions on
       // different nodes from conflicting again. It grows, so that the attempts outlast a slow commit.
       const { clock, timers, random } = this.#options.env;
@@ -331,6 +372,10 @@ export class Coordinator implements Store, ChangeFeed {
       await timers.sleep(random.float() * Math.max(backOffMs.min, grownMs));
     }
     return this.#first.acquirePriority(conflicted, before, signal);
+  }
+
+  openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks {
+    return openAdvisoryLocks(this.#pessimisticDeps, session, onLost);
   }
 
   createCollection(
@@ -408,7 +453,6 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   indexStatistics(index: IndexInfo): IndexStatistics {
-    if (this.#isSelfContained) return this.#first.indexStatistics(index);
     const parts = this.#held.map((store) => store.indexStatistics(index));
     return statisticsOver(parts, (here) => this.#estimate(here));
   }
@@ -480,8 +524,7 @@ export class Coordinator implements Store, ChangeFeed {
     return {
       commits: sum('commits'),
       conflicts: sum('conflicts'),
-      transactionsOpen:
-        this.#openCount + (this.#isSelfContained ? this.#first.stats().transactionsOpen : 0),
+      transactionsOpen: this.#openCount,
       appliedIndex: sum('appliedIndex'),
       flushedIndex: sum('flushedIndex'),
     };
@@ -499,25 +542,14 @@ export class Coordinator implements Store, ChangeFeed {
     return Promise.resolve();
   }
 
-  /**
-   * Whether this process holds the only replica of the only shard. Its state is then always current, so a
-   * transaction can use it without routing or validation. This is the default deployment.
-   */
-  get #isSelfContained(): boolean {
-    return (
-      this.#shards.size === 1 &&
-      (this.#options.firstReplica?.isAlone ?? true) &&
-      this.#first.participant.isLocal
-    );
-  }
-
   /** Returns a view of the only shard, which a follower may serve. */
   async #pinnedView(options: TransactionOptions): Promise<DistributedView> {
     const view = new DistributedView(this.#viewDeps, options, this.catalog());
+    if (view.tryPin()) return view;
     try {
       await view.pin();
       await view.validate();
-      view.catalog = await this.#catalogAt(view.fixed!);
+      view.committedCatalog = await this.#catalogAt(view.fixed!);
       return view;
     } catch (error) {
       view.release();
@@ -579,7 +611,13 @@ export class Coordinator implements Store, ChangeFeed {
   #beginOn(view: DistributedView, options: TransactionOptions): Transaction {
     this.#openCount++;
     const views = { ...this.#context.views, hold: () => view };
-    return new StoreTransaction({ ...this.#context, views }, options);
+    return this.#beginIn({ ...this.#context, views }, options);
+  }
+
+  #beginIn(context: TransactionContext, options: TransactionOptions): Transaction {
+    return options.lockSession === undefined
+      ? new StoreTransaction(context, options)
+      : new PessimisticTransaction(this.#pessimisticDeps, context, options);
   }
 
   #observe(timestamp: Timestamp): void {
@@ -604,7 +642,9 @@ export class Coordinator implements Store, ChangeFeed {
       views: {
         hold: (options) => {
           this.#openCount++;
-          return new DistributedView(this.#viewDeps, options, this.catalog());
+          const view = new DistributedView(this.#viewDeps, options, this.catalog());
+          view.tryPin();
+          return view;
         },
         release: (view) => {
           this.#openCount--;
@@ -615,16 +655,14 @@ export class Coordinator implements Store, ChangeFeed {
       keyFilters: new KeyFilters(),
       encoderOf: (index) => home.encoderOf(index),
       rulesOf: (collection, catalog) => home.rulesOf(collection, catalog),
-      shard: undefined,
       mustBeAlive: () => home.mustBeAlive(),
       visibleUpTo: () => undefined,
       runOnShards,
-      collectionVersionOnShards,
+      collectionVersion,
       scanCached,
-      commit: async (state) => {
-        const timestamp = await committer.commit(state);
-        this.#observe(timestamp);
-        return { index: 0, timestamp };
+      commit: (state) => {
+        const grants = state.priorityLock && this.#rowLocks.get(state.priorityLock)?.grants;
+        return committer.commit(state, grants && { grants, isPessimistic: false });
       },
     };
   }
@@ -636,16 +674,19 @@ export class Coordinator implements Store, ChangeFeed {
       ids: context.ids,
       catalog: () => this.catalog(),
       isLeading: () => context.pipeline.isLeading,
+      isInUse: (id) => this.#first.participant.isLocked(stagingKey(id)),
       commit: (step) => committer.commit(step),
       checkInsert: (collection, document) => checkInsert(context, collection, document),
       fillIndex: (index, onProgress) =>
         this.#indexBuilder.fill(index, (done) =>
           onProgress?.(done, Math.max(done, this.#countOf(index.collectionId))),
         ),
-      indexLoaded: async (index) => {
-        await Promise.all(this.#held.map((store) => store.context.searchIndexes.loaded(index)));
-      },
+      indexLoaded: (index) => this.#indexLoaded(index),
     });
+  }
+
+  async #indexLoaded(index: IndexInfo): Promise<void> {
+    await Promise.all(this.#held.map((store) => store.context.searchIndexes.loaded(index)));
   }
 
   /** Runs a schema change. This node must be the leader of shard 1. */

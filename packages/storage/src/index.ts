@@ -2,6 +2,7 @@ export type * from './contract/catalog.ts';
 export type * from './contract/command-log.ts';
 export type * from './contract/id-source.ts';
 export type * from './contract/index-kind.ts';
+export type * from './contract/locks.ts';
 export type * from './contract/adjacency.ts';
 export { edgeUuid } from './index/memory/adjacency.ts';
 export * from './contract/search-index.ts';
@@ -61,7 +62,7 @@ export {
   type VerifyReport,
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
-export { ownedPrefixBytes, regionBytesOf } from './format/keys.ts';
+export { keyBytes, keyText, ownedPrefixBytes, regionBytesOf } from './format/keys.ts';
 export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';
 
 export type * from './participant/shard.ts';

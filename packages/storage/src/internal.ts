@@ -1,13 +1,18 @@
 // The parts of a shard that `@themisdb/coordinator` reuses to run a transaction over many shards.
 // No other package imports this entry point.
-export { moved, schemaChanged } from './participant/preconditions.ts';
+export { followsCatalog, moved, schemaChanged } from './participant/preconditions.ts';
 export { decodeAnalyzers } from './catalog/analyzers.ts';
 export { decodeEntry } from './catalog/catalog-codec.ts';
 export { type CatalogEntry, CatalogView } from './catalog/catalog.ts';
 export { decodeGraphs } from './catalog/graphs.ts';
 export { IndexKinds } from './catalog/index-kinds.ts';
 export { SchemaChanges } from './catalog/schema-changes.ts';
-export { type SchemaStep, encodeStep, entriesOfStep } from './catalog/schema-step.ts';
+export {
+  type Clearing,
+  type SchemaStep,
+  encodeStep,
+  entriesOfStep,
+} from './catalog/schema-step.ts';
 export { type FoundChange, findChange, changesPage } from './changes/describe-changes.ts';
 export { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
 
@@ -91,3 +96,9 @@ export { StoreTransaction } from './transaction/transaction.ts';
 
 export { checkInsert } from './transaction/check-insert.ts';
 export { BuildPositions } from './log/build-positions.ts';
+export { beingChanged } from './catalog/migrations.ts';
+export { afterInternalStep } from './catalog/schema-version.ts';
+export { lockLeaseMs, tableKey } from './participant/lock-table.ts';
+export { lockModes, modeOfWrite, type LockModes } from './transaction/lock-modes.ts';
+export { bufferedRecordsOf, indexBufferedRecords, storeRecords } from './transaction/staging.ts';
+export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';

@@ -32,9 +32,11 @@ import { ShardMachine } from './machine.ts';
 import { CollectionVersions } from './mvcc/collection-versions.ts';
 import { KeyFilters } from './mvcc/key-filter.ts';
 import { PageCache } from './mvcc/page-cache.ts';
+import { pagedScan } from './mvcc/paged-scan.ts';
 import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
+import { LockTable } from './participant/lock-table.ts';
 import { Participant } from './participant/participant.ts';
 import { ownedIn } from './participant/preconditions.ts';
 import { PreparedTransactions } from './participant/prepared-transactions.ts';
@@ -135,6 +137,7 @@ export async function openMachine(
     ids: options.ids ?? context.ids,
     catalog: () => context.views.current.catalog,
     isLeading: () => pipeline.isLeading,
+    isInUse: () => false,
     commit: (step) => writer.commit(step),
     checkInsert: (collection, document) => checkInsert(context, collection, document),
     fillIndex: (index, onProgress) => buildIndex({ context, count }, index, onProgress),
@@ -184,14 +187,10 @@ function makeContext(
   const indexKinds = new IndexKinds(options.indexKinds);
   const encoders = new WeakMap<IndexInfo, EntryEncoder>();
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
-  const context: Omit<
-    StoreContext,
-    'pipeline' | 'sealer' | 'splits' | 'shard' | 'home' | 'indexReader'
-  > & {
+  const context: Omit<StoreContext, 'pipeline' | 'sealer' | 'splits' | 'home' | 'indexReader'> & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
     splits?: ShardSplits;
-    shard?: StoreContext;
     home?: StoreContext;
     indexReader?: IndexReader;
   } = {
@@ -220,14 +219,21 @@ function makeContext(
       catalog: () => whole.pipeline.catalog,
       metadataLocks: (writeSet) => metadataLocks(whole, writeSet),
     }),
+    locks: new LockTable(env, keys),
     recentStates: new RecentStates(views, env),
     initialRanges,
     catalogs,
     mustBeAlive: () => whole.pipeline.mustBeAlive(),
     visibleUpTo: (readTimestamp) => whole.pipeline.visibleUpTo(readTimestamp),
-    commit: (state) => {
+    collectionVersion: (view, id) => {
+      const at = { index: view.index, current: views.current.index };
+      return Promise.resolve(whole.collectionVersions.of(id, at)?.toString());
+    },
+    scanCached: (view, collection) =>
+      Promise.resolve(pagedScan({ view, snapshot: () => view.snapshot() }, whole, collection)),
+    commit: async (state) => {
       clock.observe(state.after);
-      return whole.pipeline.submit(new TransactionProposal(whole, state));
+      return (await whole.pipeline.submit(new TransactionProposal(whole, state))).timestamp;
     },
     indexKinds,
     searchIndexes: new SearchIndexes({
@@ -249,7 +255,7 @@ function makeContext(
     rulesOf: cachedRules(options.rules, views),
   };
   const whole = context as StoreContext;
-  context.shard = context.home = whole;
+  context.home = whole;
   context.indexReader = new ShardIndexReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);

@@ -26,6 +26,7 @@ import type {
   Transaction,
   TransactionOptions,
 } from './contract/transaction.ts';
+import { isWholeRing } from './format/owned-ranges.ts';
 import { expiredUpTo, formatTimestamp } from './format/timestamp.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
@@ -87,12 +88,15 @@ export class ShardStore implements Store {
     conflicted: Transaction,
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
-  ): Promise<PriorityLock> {
-    const { footprint, awaitedLock, context } = conflicted as StoreTransaction;
+  ): Promise<PriorityHolder> {
+    const { footprint, awaitedLock } = conflicted as StoreTransaction;
     // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
-    // and conflict again. A distributed transaction backs off instead; see `Coordinator.acquirePriority`.
-    const applying = context === this.context && context.visibleUpTo(context.clock.now());
-    if (applying) await waitUntil(signal)(applying);
+    // and conflict again. For other shards, `Coordinator.acquirePriority` backs off instead.
+    const { context } = this;
+    const applying =
+      isWholeRing(this.participant.owned) && context.visibleUpTo(context.clock.now());
+    // A change of leader ends the wait too.
+    if (applying) await waitUntil(signal)(applying.catch(() => undefined));
     if (awaitedLock !== undefined) {
       before?.end();
       await this.#unlocked(awaitedLock, signal?.());

@@ -5,15 +5,19 @@ import type {
   DecideRequest,
   Freshness,
   IndexedBatch,
+  LockRequest,
+  LockResult,
   Outcome,
   participantOf,
   ReadRequest,
   ReadResult,
+  SchemaVersions,
   Shard,
   ShardSnapshot,
   ShardWriteSet,
   SnapshotHead,
   Timestamp,
+  WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { pinLost } from './remote-state.ts';
@@ -69,6 +73,12 @@ export class LeaderShard implements Shard {
           : error;
       });
     return await this.#participant.read(request, confirm);
+  }
+
+  tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
+    const state = this.#leadership.replica.isAlone ? this.#participant.tryPin(schema) : undefined;
+    if (state !== undefined) this.requests++;
+    return state;
   }
 
   validate(reads: ShardWriteSet): Promise<void> {
@@ -141,6 +151,25 @@ export class LeaderShard implements Shard {
 
   backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
     return this.#participant.backfill(request);
+  }
+
+  /** A row lock needs no leadership check, because only the leader that granted it accepts the commit. */
+  lock(request: LockRequest): Promise<LockResult> {
+    this.calls++;
+    const lock = (): Promise<LockResult> => this.#participant.lock(request);
+    return request.isConfirmed ? this.#confirmed(lock) : lock();
+  }
+
+  unlock(holder: string): Promise<void> {
+    return this.#participant.unlock(holder);
+  }
+
+  reportWait(report: WaitReport): Promise<boolean> {
+    return this.#participant.reportWait(report);
+  }
+
+  takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+    return this.#participant.takeIds(of, count);
   }
 
   forget(ids: readonly string[]): Promise<void> {

@@ -100,7 +100,7 @@ export class RemoteState implements ShardSnapshot {
     return this.#call('edges', { ...this.#on, collection, request });
   }
 
-  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]> {
+  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void> {
     return this.#copy?.scan(range, options) ?? this.#scanRemotely(range, options);
   }
 

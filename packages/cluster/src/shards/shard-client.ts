@@ -4,13 +4,17 @@ import type {
   BackfillRequest,
   DecideRequest,
   IndexedBatch,
+  LockRequest,
+  LockResult,
   Outcome,
   ReadRequest,
   ReadResult,
+  SchemaVersions,
   Shard,
   ShardSnapshot,
   ShardWriteSet,
   Timestamp,
+  WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
@@ -91,6 +95,10 @@ export class ShardClient implements Shard {
     });
   }
 
+  tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
+    return this.isLocal ? this.#local.tryPin?.(schema) : undefined;
+  }
+
   open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
     return this.#call(
       'open',
@@ -150,6 +158,22 @@ export class ShardClient implements Shard {
 
   outcome(id: string): Promise<Outcome> {
     return this.#call('outcome', id, (shard) => shard.outcome(id), same);
+  }
+
+  lock(request: LockRequest): Promise<LockResult> {
+    return this.#call('lock', request, (shard) => shard.lock(request), same);
+  }
+
+  unlock(holder: string): Promise<void> {
+    return this.#call('unlock', holder, (shard) => shard.unlock(holder), same);
+  }
+
+  reportWait(report: WaitReport): Promise<boolean> {
+    return this.#call('reportWait', report, (shard) => shard.reportWait(report), same);
+  }
+
+  takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+    return this.#call('takeIds', { of, count }, (shard) => shard.takeIds(of, count), same);
   }
 
   forget(ids: readonly string[]): Promise<void> {

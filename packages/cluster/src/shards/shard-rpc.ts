@@ -6,6 +6,8 @@ import {
   decodeWriteSet,
   encodeOwned,
   encodeWriteSet,
+  keyBytes,
+  keyText,
   type BackfillRequest,
   type DecideRequest,
   type EdgeList,
@@ -14,6 +16,9 @@ import {
   type FragmentRequest,
   type Freshness,
   type IndexedBatch,
+  type KeyLock,
+  type LockRequest,
+  type LockResult,
   type Outcome,
   type ReadRequest,
   type RecordHit,
@@ -22,6 +27,7 @@ import {
   type ShardWriteSet,
   type SnapshotHead,
   type Timestamp,
+  type WaitReport,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
 
@@ -95,6 +101,10 @@ export interface ShardMethods {
   /** Releases snapshots and cursors, by id. */
   release: [readonly number[], void];
   backfill: [BackfillRequest, IndexedBatch | undefined];
+  lock: [LockRequest, LockResult];
+  unlock: [string, void];
+  reportWait: [WaitReport, boolean];
+  takeIds: [{ readonly of: 'collection' | 'index'; readonly count: number }, number];
 }
 
 export type Method = keyof ShardMethods;
@@ -178,6 +188,9 @@ const edgeList: c.Codec<EdgeList> = {
   },
 };
 
+const key = c.via(c.bytes, keyBytes, keyText);
+const keyLocks = c.list(c.struct<KeyLock>({ key, modes: c.count }));
+
 /** Append new methods at the end: the position is the number on the wire. */
 export const methods: {
   readonly [Name in Method]: readonly [c.Codec<ArgumentOf<Name>>, c.Codec<ResultOf<Name>>];
@@ -233,6 +246,30 @@ export const methods: {
       c.struct<IndexedBatch>({ rows: c.count, bytes: c.count, last: c.optional(c.bytes) }),
     ),
   ],
+  lock: [
+    c.struct<LockRequest>({
+      holder: c.text,
+      session: c.text,
+      grant: c.optional(c.count),
+      sequence: c.count,
+      locks: keyLocks,
+      releases: keyLocks,
+      policy: c.text as c.Codec<LockRequest['policy']>,
+      ranges: c.list(c.struct({ gte: key, lt: key })),
+      since: c.count,
+      schema,
+      isConfirmed: c.flag,
+    }),
+    c.struct<LockResult>({
+      status: c.text as c.Codec<LockResult['status']>,
+      grant: c.count,
+      blockers: texts,
+      skipped: c.list(key),
+    }),
+  ],
+  unlock: [c.text, c.nothing],
+  reportWait: [c.struct({ session: c.text, rank: c.text, blockers: texts }), c.flag],
+  takeIds: [c.struct({ of: c.text as c.Codec<'collection' | 'index'>, count: c.count }), c.count],
 };
 
 const methodNames = Object.keys(methods) as Method[];

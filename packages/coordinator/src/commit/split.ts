@@ -16,6 +16,7 @@ import {
   type PackedRows,
   type PointWrites,
   type RecordWrite,
+  type SchemaStep,
   type TextRange,
   type TransactionState,
 } from '@themisdb/storage/internal';
@@ -30,17 +31,41 @@ interface Draft extends ShardWriteSet {
   readonly points: PointWrites[];
   readonly definitions: Uint8Array[];
   rows?: PackedRows;
+  locking?: ShardWriteSet['locking'];
+  schemaStep?: Uint8Array;
+  ringRanges: ShardWriteSet['ringRanges'];
 }
 
-/**
- * Divides a transaction into the write set of each shard that it has read or written.
- * @param hasDefinition Whether a shard is known to have the definition of a collection.
- */
+/** The schema changes of a transaction. */
+export interface Publication {
+  readonly step: SchemaStep;
+  /** False if the step only creates collections, of which other shards learn with their first write. */
+  readonly isEverywhere: boolean;
+}
+
+/** The parts of a commit beyond the transaction's reads and writes. */
+export interface CommitExtras {
+  /** By shard, the grants of the locks on which the transaction relies. */
+  readonly grants: ReadonlyMap<number, number>;
+  readonly isPessimistic: boolean;
+  readonly publication?: Publication | undefined;
+}
+
+export interface SplitDeps {
+  readonly after: Timestamp;
+  readonly map: ShardMap;
+  /** Whether all nodes understand `ShardWriteSet.locking`. */
+  readonly hasLocks: boolean;
+  readonly extras: CommitExtras | undefined;
+  /** Whether a shard is known to have the definition of a collection. */
+  hasDefinition(shard: number, collectionId: number): boolean;
+}
+
+/** Divides a transaction into the write set of each shard that it has read, written or locked. */
 export function splitByShard(
   view: DistributedView,
   state: TransactionState,
-  after: Timestamp,
-  hasDefinition: (shard: number, collectionId: number) => boolean,
+  { after, map, hasLocks, extras, hasDefinition }: SplitDeps,
 ): ReadonlyMap<number, ShardWriteSet> {
   const drafts = new Map<number, Draft>();
   const at = (shard: number): Draft => {
@@ -50,35 +75,67 @@ export function splitByShard(
   };
   const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
 
-  const packed = packedRowsOf(view, state);
+  const { publication } = extras ?? {};
+  // The transaction may have dropped a collection or an index after writing to it.
+  const isGone = (key: Uint8Array): boolean => {
+    const id = view.useKey(key);
+    return publication !== undefined && (id === undefined || view.catalog.byId(id) === undefined);
+  };
+  const packed = extras === undefined ? packedRowsOf(view, state) : undefined;
   if (packed !== undefined) {
     view.use(packed.rows.collectionId);
     at(packed.shard).rows = packed.rows;
   } else {
     state.writeBuffer.records.forEach(({ key, committed, parts: { body } }) => {
-      if (committed === undefined && body === undefined) return;
+      if ((committed === undefined && body === undefined) || isGone(key)) return;
       const shard = ownerOfKey(key);
-      view.useKey(key);
       at(shard).records.push({ key: onShard(key, shard), body, committed: committed?.envelope });
     });
     state.writeBuffer.entries.forEach(({ key, value, existed }) => {
-      if (value === undefined && !existed) return;
+      if ((value === undefined && !existed) || isGone(key)) return;
       const shard = ownerOfKey(key);
-      view.useKey(key);
       at(shard).entries.push({ key: onShard(key, shard), value, existed });
     });
   }
   for (const { recordKey, ...rest } of state.points?.parts() ?? []) {
+    if (isGone(recordKey)) continue;
     const shard = ownerOfKey(recordKey);
-    view.useKey(recordKey);
     at(shard).points.push({ recordKey: onShard(recordKey, shard), ...rest });
   }
   for (const record of state.idempotencyRecords)
     at(view.shardOf(idempotencyToken(record[0]))).idempotencyRecords.push(record);
-  if (drafts.size === 0) return drafts;
+  if (drafts.size === 0 && publication === undefined) return drafts;
   for (const [shard, draft] of drafts)
     addDefinitions(view, draft, (id) => hasDefinition(shard, id));
 
+  if (publication !== undefined) {
+    const schemaStep = encodeStep(publication.step);
+    for (const shard of [1, ...drafts.keys()]) at(shard).schemaStep = schemaStep;
+    for (const shard of publication.isEverywhere ? map.shards : [])
+      Object.assign(at(shard), { schemaStep, ringRanges: map.rangesOf(shard) });
+  }
+  const writers = new Set(drafts.keys());
+  const writesRows = [...drafts.values()].some(
+    ({ records, points }) => records.length + points.length > 0,
+  );
+  addReads(view, state, at);
+  for (const shard of extras?.grants.keys() ?? []) at(shard);
+  for (const [shard, draft] of drafts)
+    if (extras !== undefined || (hasLocks && writesRows && !writers.has(shard)))
+      draft.locking = {
+        isPessimistic: extras?.isPessimistic ?? false,
+        grant: extras?.grants.get(shard),
+      };
+  return drafts;
+}
+
+/** Adds the reads that the shards have to validate. */
+function addReads(
+  view: DistributedView,
+  state: TransactionState,
+  at: (shard: number) => Draft,
+): void {
+  const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
   for (const text of state.guards) {
     const shard = ownerOfKey(keyBytes(text));
     at(shard).guards.push(textOnShard(text, shard));
@@ -89,7 +146,7 @@ export function splitByShard(
     // each other. They must be validated at commit, whatever the isolation level.
     if (state.reads !== undefined || view.reads.size > 1)
       for (const [shard, reads] of view.reads) at(shard).reads = listsOf(reads);
-    return drafts;
+    return;
   }
   const readsAt = (shard: number): NonNullable<Draft['reads']> =>
     (at(shard).reads ??= { keys: [], ranges: [] });
@@ -102,7 +159,6 @@ export function splitByShard(
       for (const { shard, ...part } of partsOf(fixed.map, range)) readsAt(shard).ranges.push(part);
     },
   );
-  return drafts;
 }
 
 /** Returns the transaction's bulk insert, if it has one and involves only the shard of those rows. */
@@ -128,10 +184,13 @@ function addDefinitions(
 ): void {
   for (const [id, version] of view.schema)
     if (version === 1 && !isKnown(id))
-      draft.definitions.push(encodeStep({ type: 'collection', entry: view.catalog.entry(id)! }));
+      draft.definitions.push(
+        encodeStep({ type: 'collection', entry: view.committedCatalog.entry(id)! }),
+      );
 }
 
-function partsOf(
+/** Returns the parts of a key range by shard. An index range has a part on every shard. */
+export function partsOf(
   map: ShardMap,
   { gte, lt }: TextRange,
 ): readonly (TextRange & { readonly shard: number })[] {

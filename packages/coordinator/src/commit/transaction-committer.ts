@@ -1,11 +1,22 @@
-import type { Timestamp } from '@themisdb/storage';
-import { virtualShard, type ShardStore, type TransactionState } from '@themisdb/storage/internal';
+import { mayUse, type Env } from '@themisdb/base';
+import type { Shard, Timestamp } from '@themisdb/storage';
+import {
+  virtualShard,
+  type KeyText,
+  type ShardStore,
+  type TransactionState,
+} from '@themisdb/storage/internal';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
-import { splitByShard } from './split.ts';
+import { lockedKeyOf, queueForLocks } from '../locks/row-locks.ts';
+import { splitByShard, type CommitExtras } from './split.ts';
 import type { TwoPhaseCommit } from './two-phase-commit.ts';
 
 export interface TransactionCommitterDeps {
+  readonly env: Env;
+  readonly shards: ReadonlyMap<number, Shard>;
+  /** Notes the version of a commit. */
+  observe(timestamp: Timestamp): void;
   /** This node's replica of shard 1. */
   readonly first: ShardStore;
   readonly snapshots: Pick<SnapshotProvider, 'map'>;
@@ -26,16 +37,37 @@ export class TransactionCommitter {
   }
 
   /** Commits the transaction and returns its version. Throws the same errors as `TwoPhaseCommit.commit`. */
-  async commit(state: TransactionState): Promise<Timestamp> {
+  async commit(state: TransactionState, extras?: CommitExtras): Promise<Timestamp> {
     const view = viewOf(state.snapshot());
     view.mustBeIntact();
     try {
-      return await (this.#isInPlace(view)
-        ? this.#inPlace(view, state)
-        : this.#byShard(view, state));
+      const version = await (extras?.publication === undefined && this.#isInPlace(view)
+        ? this.#inPlace(view, state, extras)
+        : this.#byShard(view, state, extras));
+      this.#deps.observe(version);
+      return version;
     } catch (error) {
+      state.lockedKey = lockedKeyOf(error);
+      const { attempt, signal } = state.options;
+      // A transaction that is retried automatically waits before its next attempt instead.
+      if (
+        state.lockedKey !== undefined &&
+        (extras ?? attempt) === undefined &&
+        signal !== undefined
+      )
+        return await this.#commitWhenUnlocked(state, state.lockedKey);
       await view.recover(error);
       throw error;
+    }
+  }
+
+  async #commitWhenUnlocked(state: TransactionState, lockedKey: KeyText): Promise<Timestamp> {
+    const wait = { signal: state.options.signal!() };
+    const holder = await queueForLocks(this.#deps, state, lockedKey, wait);
+    try {
+      return await this.commit(state, { grants: holder.grants, isPessimistic: false });
+    } finally {
+      holder.close();
     }
   }
 
@@ -51,7 +83,11 @@ export class TransactionCommitter {
     );
   }
 
-  #inPlace(view: DistributedView, state: TransactionState): Promise<Timestamp> {
+  #inPlace(
+    view: DistributedView,
+    state: TransactionState,
+    extras: CommitExtras | undefined,
+  ): Promise<Timestamp> {
     const { writeBuffer, reads, guards, counts, idempotencyRecords, points, after } = state;
     if (writeBuffer.bulk !== undefined) view.use(writeBuffer.bulk.collection.id);
     else {
@@ -59,24 +95,47 @@ export class TransactionCommitter {
       writeBuffer.entries.forEach(({ index }) => view.use(index.collectionId));
     }
     const seen = { index: view.since(virtualShard) };
-    const effects = { view: seen, writeBuffer, reads, guards, counts, idempotencyRecords, points };
+    const locking = extras && {
+      isPessimistic: extras.isPessimistic,
+      grant: extras.grants.get(virtualShard),
+    };
+    const effects = {
+      view: seen,
+      writeBuffer,
+      reads,
+      guards,
+      counts,
+      idempotencyRecords,
+      points,
+      locking,
+    };
     return this.#deps.first.participant.commitInPlace(effects, { schema: view.schema, after });
   }
 
-  async #byShard(view: DistributedView, state: TransactionState): Promise<Timestamp> {
-    const { first, twoPhaseCommit } = this.#deps;
+  async #byShard(
+    view: DistributedView,
+    state: TransactionState,
+    extras: CommitExtras | undefined,
+  ): Promise<Timestamp> {
+    const { env, first, snapshots, twoPhaseCommit } = this.#deps;
     // The commit must be ordered after the creation of every collection that it uses. Collections are created
     // on shard 1, so include that shard's last commit.
     const after = highest([view.timestamp, state.after, first.lastCommit]);
     const hasDefinition = (shard: number, id: number): boolean =>
       this.#defined.get(shard)?.has(id) === true;
-    const writeSets = splitByShard(view, state, after, hasDefinition);
+    const writeSets = splitByShard(view, state, {
+      after,
+      map: view.fixed?.map ?? snapshots.map,
+      hasLocks: mayUse(env, 'locks'),
+      extras,
+      hasDefinition,
+    });
     if (writeSets.size === 0) {
       // The transaction removed everything that it had inserted.
       await view.validate();
       return view.timestamp;
     }
-    const version = await twoPhaseCommit.commit(writeSets);
+    const version = await twoPhaseCommit.commit(writeSets, extras?.publication && 1);
     for (const [shard, { definitions }] of writeSets) {
       if (definitions.length === 0) continue;
       const known = this.#defined.get(shard) ?? new Set<number>();

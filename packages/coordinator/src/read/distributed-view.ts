@@ -32,6 +32,7 @@ import {
   space,
   spaceOf,
   tokenOfKey,
+  virtualShard,
   type CatalogView,
   type KeyRange,
   type KeyText,
@@ -64,6 +65,9 @@ export interface DistributedViewDeps {
 
 type Values = (Uint8Array | undefined)[];
 
+/** Stands for a map until its first entry is added, because most transactions add none. */
+const none = new Map<number, never>();
+
 /** A shard on which the transaction has opened a snapshot, or is opening one. */
 interface JoinedShard {
   readonly result: Promise<ReadResult>;
@@ -85,6 +89,8 @@ interface JoinedShard {
  *   promises to commit nothing more at or below T, and confirms its leadership. A commit performs the same
  *   checks, so it needs no separate validation.
  *
+ * If one shard owns all data and can be pinned without waiting, it is pinned when the transaction begins.
+ *
  * **Snapshot reads.** A scan of several shards, a read as of an earlier time, `pin()`, and the third attempt
  * of a read-only transaction take a snapshot at or above T from `SnapshotProvider`. Earlier reads are
  * validated at its timestamp, and later reads need no validation.
@@ -102,13 +108,16 @@ interface JoinedShard {
  */
 export class DistributedView implements TransactionView, KvSnapshot {
   readonly index = 0;
-  catalog: CatalogView;
+  /** The catalog without the transaction's own schema changes. */
+  committedCatalog: CatalogView;
+  /** Adds those changes. See `SchemaTransaction`. */
+  overlay: ((committed: CatalogView) => CatalogView) | undefined;
   /** The version of each definition that the transaction has used. */
   readonly schema: Map<number, number> = new Map<number, number>();
   readonly #deps: DistributedViewDeps;
   readonly #options: TransactionOptions;
-  readonly #joined = new Map<number, JoinedShard>();
-  readonly #reads = new Map<number, ReadSet>();
+  #joined: Map<number, JoinedShard> = none;
+  #reads: Map<number, ReadSet> = none;
   #keyCount = 0;
   #cache: Map<KeyText, Uint8Array | undefined> | undefined;
   #timestamp: Timestamp = 0n;
@@ -118,6 +127,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
    * snapshot of a shard that owns all data.
    */
   #fixed: ShardStates | undefined;
+  /** The state that `tryPin` has pinned. */
+  #sole: ShardSnapshot | undefined;
   #snapshot: ClusterSnapshot | undefined;
   #upgrading: Promise<ShardStates> | undefined;
   #isReleased = false;
@@ -130,7 +141,28 @@ export class DistributedView implements TransactionView, KvSnapshot {
   constructor(deps: DistributedViewDeps, options: TransactionOptions, catalog: CatalogView) {
     this.#deps = deps;
     this.#options = options;
-    this.catalog = catalog;
+    this.committedCatalog = catalog;
+  }
+
+  get catalog(): CatalogView {
+    return this.overlay?.(this.committedCatalog) ?? this.committedCatalog;
+  }
+
+  /** Pins shard 1 if it owns all data and no wait is needed. Returns whether it has. */
+  tryPin(): boolean {
+    const { shards, snapshots } = this.#deps;
+    if (this.#options.asOf !== undefined || snapshots.map.shards.length > 1) return false;
+    const state = shards.get(virtualShard)!.tryPin?.(this.schema);
+    if (state === undefined) return false;
+    if (!isWholeRing(state.owned)) {
+      state.release();
+      return false;
+    }
+    this.#sole = state;
+    this.committedCatalog = state.catalog!;
+    this.#raise(state.timestamp);
+    this.#fixed = ShardStates.of(virtualShard, state);
+    return true;
   }
 
   /** Directs all further reads to `snapshot`. The view becomes responsible for releasing it. */
@@ -175,8 +207,12 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
-    const state = this.#snapshot?.states.get(shard) ?? this.#joined.get(shard)?.state;
+    const state = this.#fixed?.states.get(shard) ?? this.#joined.get(shard)?.state;
     return state?.index ?? sinceWithoutReads;
+  }
+
+  hasRead(shard: number): boolean {
+    return this.since(shard) !== sinceWithoutReads;
   }
 
   /** Returns the shard that owns a ring token, as far as this view knows. */
@@ -193,7 +229,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Notes that the transaction depends on the definition of a collection. */
   use(collectionId: number | undefined): void {
     if (collectionId === undefined || this.schema.has(collectionId)) return;
-    const entry = this.catalog.entry(collectionId);
+    const entry = this.committedCatalog.entry(collectionId);
     if (entry?.isDropped === false) this.schema.set(collectionId, entry.info.schemaVersion);
   }
 
@@ -217,8 +253,12 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
-  async get(keys: readonly Uint8Array[]): Promise<Values> {
+  get(keys: readonly Uint8Array[]): Promise<Values> {
     for (const key of keys) this.useKey(key);
+    return this.#sole?.get(keys) ?? this.#route(keys);
+  }
+
+  async #route(keys: readonly Uint8Array[]): Promise<Values> {
     for (let reroutes = 0; ; reroutes++) {
       try {
         if (this.#fixed === undefined && this.#needsSnapshot(keys.length)) await this.#upgrade();
@@ -274,17 +314,19 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   refreshCatalog(hasWrites: boolean): void {
     const newest = this.#deps.catalog();
-    if (newest.version === this.catalog.version) return;
+    if (newest.version === this.committedCatalog.version) return;
     // Keep the current definition once the transaction has read a shard, because a newer definition would
     // only cause a conflict there. Also keep it once the transaction has buffered writes. Those writes lack
     // the index entries and checks of a newer definition, so the commit must name the definition under which
     // they were made.
     const isPinned = hasWrites || this.#fixed !== undefined || this.#joined.size > 0;
-    const ids = isPinned ? this.catalog.all().map(({ id }) => id) : [...this.schema.keys()];
+    const ids = isPinned
+      ? this.committedCatalog.all().map(({ id }) => id)
+      : [...this.schema.keys()];
     const versionIn = (catalog: CatalogView, id: number): unknown =>
       catalog.entry(id)?.info.schemaVersion;
-    if (ids.every((id) => versionIn(newest, id) === versionIn(this.catalog, id)))
-      this.catalog = newest;
+    if (ids.every((id) => versionIn(newest, id) === versionIn(this.committedCatalog, id)))
+      this.committedCatalog = newest;
   }
 
   /**
@@ -310,6 +352,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#snapshot?.release();
+    this.#sole?.release();
     for (const { state } of this.#joined.values()) state?.release();
   }
 
@@ -459,6 +502,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
         },
       );
     const joined: JoinedShard = { result, state: undefined, isConfirmed: freshness !== undefined };
+    if (this.#joined === none) this.#joined = new Map();
     this.#joined.set(shard, joined);
     this.#hasUnvalidatedReads = true;
     return result;
@@ -545,6 +589,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   #readsOf(shard: number): ReadSet {
     this.#hasUnvalidatedReads = true;
+    if (this.#reads === none) this.#reads = new Map();
     let reads = this.#reads.get(shard);
     if (reads === undefined) this.#reads.set(shard, (reads = new ReadSet()));
     return reads;

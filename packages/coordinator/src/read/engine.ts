@@ -1,12 +1,5 @@
 import { assert, compareBytes } from '@themisdb/base';
-import type {
-  KvEngine,
-  KvEntry,
-  KvRange,
-  KvSnapshot,
-  ReadOptions,
-  ScanOptions,
-} from '@themisdb/kv';
+import type { KvEngine, KvEntry, KvRange, ReadOptions, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
 import {
@@ -25,6 +18,7 @@ import {
   virtualShard,
   type KeyRange,
   type PagedBatch,
+  type TransactionView,
 } from '@themisdb/storage/internal';
 import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
@@ -62,16 +56,24 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
     if (wanted.length === 0) return;
     const states = await view.cover(wanted, range);
+    const { shards } = states.map;
     const batches =
-      byToken === undefined
-        ? merged(states, shardsToMerge(states, gte, wanted), range, options)
-        : concatenated(states, wanted, range, options);
-    for await (const batch of recovering(view, batches)) {
-      if (batch.length === 0) continue;
-      const entries = batch.length > left ? batch.slice(0, left) : batch;
-      left -= entries.length;
-      yield entries;
-      if (left <= 0) return;
+      shards.length === 1 && spaceOf(gte) !== space.version
+        ? scanShard(states, shards[0]!, range, options)
+        : byToken === undefined
+          ? merged(states, shardsToMerge(states, gte, wanted), range, options)
+          : concatenated(states, wanted, range, options);
+    try {
+      for await (const batch of batches) {
+        if (batch.length === 0) continue;
+        const entries = batch.length > left ? batch.slice(0, left) : batch;
+        left -= entries.length;
+        yield entries;
+        if (left <= 0) return;
+      }
+    } catch (error) {
+      await view.recover(error);
+      throw error;
     }
   }
 }
@@ -130,25 +132,27 @@ async function count(view: DistributedView, key: Uint8Array): Promise<Uint8Array
 }
 
 /** Returns the version of a collection, which combines its versions on all shards. */
-export async function collectionVersionOnShards(
-  snapshot: KvSnapshot,
+export async function collectionVersion(
+  view: TransactionView,
   collectionId: number,
 ): Promise<string | undefined> {
   const key = virtualKeys.meta(metaName.collectionVersion, collectionId);
-  const versions = await getEverywhere(viewOf(snapshot), key);
+  const versions = await getEverywhere(viewOf(view.snapshot()), key);
   if (versions.some(([, value]) => value === undefined)) return undefined;
   return versions.map(([shard, value]) => `${shard}:${decodeCount(value)}`).join(' ');
 }
 
 /** Scans through the page cache if one shard on this node holds the whole collection. */
 export async function scanCached(
-  snapshot: KvSnapshot,
+  given: TransactionView,
   collection: CollectionInfo,
+  isReadOnly: boolean,
 ): Promise<AsyncIterable<PagedBatch> | undefined> {
-  const view = viewOf(snapshot);
+  const view = viewOf(given.snapshot());
   const states = await coverCollection(view, collection.id);
   const shards = ownersOf(states.map, view.ringOf(collection.id));
-  if (shards.length > 1) return undefined;
+  // Cached records carry the prefix of their shard, but a write needs `virtualShard`.
+  if (shards.length > 1 || (!isReadOnly && shards[0] !== virtualShard)) return undefined;
   return states
     .at(shards[0]!)
     .scanPages?.(collection)
@@ -178,14 +182,11 @@ function shardsToMerge(
 function merged(
   states: ShardStates,
   shards: readonly number[],
-  { gte, lt }: KeyRange,
+  range: KeyRange,
   options: ShardScanOptions,
 ): AsyncIterable<KvEntry[]> {
   const sign = options.reverse === true ? -1 : 1;
-  const sources = shards.map((shard) => {
-    const range = { gte: onShard(gte, shard), lt: onShard(lt, shard) };
-    return withVirtualKeys(states.at(shard).scan(range, options));
-  });
+  const sources = shards.map((shard) => scanShard(states, shard, range, options));
   return sources.length === 1
     ? sources[0]!
     : mergeSorted(sources, (a, b) => sign * compareBytes(a.key, b.key));
@@ -205,7 +206,7 @@ async function* concatenated(
   const parts = partsOfRange(states.map, gte, lt).filter(({ shard }) => owners.has(shard));
   if (options.reverse === true) parts.reverse();
   const sources = parts.map(async function* ({ shard, ...range }) {
-    yield* withVirtualKeys(states.at(shard).scan(range, options));
+    yield* scanShard(states, shard, range, options);
   });
   // A full scan starts on all shards at once, so that each node gets one RPC. A scan with a limit
   // starts them one by one, because it may need only a few.
@@ -226,6 +227,19 @@ async function* concatenated(
   } finally {
     await Promise.allSettled(sources.slice(0, started.length).map((source) => source.return()));
   }
+}
+
+/** Scans a range on one shard, and returns the keys with the prefix `virtualShard`. */
+function scanShard(
+  states: ShardStates,
+  shard: number,
+  { gte, lt }: KeyRange,
+  options: ShardScanOptions,
+): AsyncGenerator<KvEntry[], void> {
+  const batches = states
+    .at(shard)
+    .scan({ gte: onShard(gte, shard), lt: onShard(lt, shard) }, options);
+  return shard === virtualShard ? batches : withVirtualKeys(batches);
 }
 
 async function* withVirtualKeys(

@@ -41,6 +41,7 @@ const soleOwnerMaps = new Map<number, ShardMap>();
 
 /** Returns the shards that own any token of `ringRanges`, in ring order. */
 export function ownersOf(map: ShardMap, ringRanges: readonly TokenRange[]): readonly number[] {
+  if (map.shards.length === 1 && ringRanges.length > 0) return map.shards;
   const owners = new Set<number>();
   for (const { start, end } of ringRanges)
     for (let token = start; token < end;) {

@@ -14,6 +14,7 @@ import {
   type BuildPositions,
   type CatalogView,
   type KeyRange,
+  type KeyText,
   type TransactionContext,
 } from '@themisdb/storage/internal';
 import { allOrFirstError } from '../read/distributed-view.ts';
@@ -49,11 +50,19 @@ export class IndexBuilder {
     this.#deps = deps;
   }
 
-  /** @param onProgress Receives the number of records that have been indexed so far. */
-  async fill(index: IndexInfo, onProgress: (done: number) => void): Promise<void> {
-    const { context, map, positions } = this.#deps;
+  /**
+   * @param onProgress Receives the number of records that have been indexed so far.
+   * @param skipped For a build within a transaction, which is never resumed: the keys of the records to leave out.
+   */
+  async fill(
+    index: IndexInfo,
+    onProgress: (done: number) => void,
+    skipped?: ReadonlySet<KeyText>,
+  ): Promise<void> {
+    const { context, map } = this.#deps;
+    const positions = skipped === undefined ? this.#deps.positions : undefined;
     const { clock } = context.env;
-    const saved = await positions.get(index);
+    const saved = await positions?.get(index);
     const all = rangeOf(context.keys.owned(space.record, index.collectionId));
     const waiting = (saved?.remaining ?? [all])
       .flatMap(({ gte, lt }) => partsOfRange(map(), gte, lt))
@@ -65,14 +74,14 @@ export class IndexBuilder {
     const fillPart = (part: (typeof waiting)[number]): Promise<void> =>
       backfillRange(context.env, part, async (range, rows) => {
         if (failure !== undefined) throw failure.error;
-        const batch = await this.#send(index, range, rows);
+        const batch = await this.#send(index, range, rows, skipped);
         if (batch === undefined) return undefined;
         if (batch.last === undefined) remaining.delete(part);
         else part.gte = concatBytes(batch.last, zero);
         onProgress((done += batch.rows));
         if (clock.monotonicMs() - savedMs >= saveEveryMs) {
           savedMs = clock.monotonicMs();
-          await positions.save(index, { done, remaining: [...remaining] });
+          await positions?.save(index, { done, remaining: [...remaining] });
         }
         return batch;
       });
@@ -100,12 +109,19 @@ export class IndexBuilder {
     return index && (await backfillBatch(context, index, request, request.rows));
   }
 
-  async #send(index: IndexInfo, range: KeyRange, rows: number): Promise<IndexedBatch | undefined> {
-    const { shards, map, catalog } = this.#deps;
+  async #send(
+    index: IndexInfo,
+    range: KeyRange,
+    rows: number,
+    skipped: ReadonlySet<KeyText> | undefined,
+  ): Promise<IndexedBatch | undefined> {
+    const { context, shards, map, catalog } = this.#deps;
     mustExist(catalog(), index);
     const shard = shards.get(map().shardOf(ringRangeOf(range.gte, range.lt)!.start))!;
     const request = { ...range, collection: index.collectionId, index: index.id, rows };
     try {
+      if (skipped !== undefined && skipped.size > 0)
+        return await backfillBatch(context, index, range, rows, skipped);
       return await (shard.isLocal ? this.runBatch(request) : shard.backfill(request));
     } catch (error) {
       if (hasCode(error, 'UNKNOWN_OUTCOME')) return undefined;

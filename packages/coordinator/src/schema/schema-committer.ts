@@ -1,19 +1,22 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { hasCode, mayUse, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { emptyWriteSet, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
   encodeStep,
   entriesOfStep,
+  followsCatalog,
+  schemaChanged,
   type CatalogView,
   type SchemaStep,
   type ShardStore,
 } from '@themisdb/storage/internal';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
+import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
 import { staleHintOf } from '../read/distributed-view.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 
 export interface SchemaCommitterDeps {
-  readonly env: Pick<Env, 'log' | 'timers'>;
+  readonly env: Env;
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replica of shard 1. */
   readonly first: ShardStore;
@@ -22,6 +25,8 @@ export interface SchemaCommitterDeps {
 
 const attemptsMax = 100;
 const retryMs = 20;
+/** The longest wait for the open transactions that have locked rows of a table. They fail if it changes. */
+const lockWaitMsMax = 3000;
 
 /**
  * Commits schema changes. It runs on the leader of shard 1, whose own replica is the primary shard, so a
@@ -44,26 +49,78 @@ export class SchemaCommitter {
 
   /** The caller runs one change at a time. @throws NOT_LEADER, or NO_LEADER if a shard is unavailable. */
   async commit(step: SchemaStep): Promise<void> {
-    const { env, shards, first, snapshots } = this.#deps;
+    const { env, shards, first } = this.#deps;
     const base = first.context.views.current.catalog;
     const reachable = new Map<number, Shard>([...shards, [1, first.participant]]);
-    const twoPhaseCommit = new TwoPhaseCommit({ env, shards: reachable });
+    const holder = new LockHolder({ env, shards: reachable }, { isRestartable: true });
+    try {
+      await this.#awaitWriters(holder, step, base);
+      await this.#commit(step, reachable, undefined, () => {
+        first.context.pipeline.mustLead();
+        // Transactions commit their schema changes from any node. Only those that concern this one matter.
+        const now = first.context.views.current.catalog;
+        if (now.named !== base.named || !followsCatalog(now, step))
+          throw themisError('NOT_LEADER', {
+            message:
+              'another leader has changed the catalog in the meantime; send the request again',
+            details: { leader: null },
+          });
+      });
+    } finally {
+      holder.close();
+    }
+  }
+
+  /** Commits a step of a `SchemaTransaction`, from any node. `grant` identifies its locks on shard 1. */
+  stage(step: SchemaStep, grant: number): Promise<void> {
+    const { shards, first } = this.#deps;
+    return this.#commit(step, shards, grant, () => {
+      if (!followsCatalog(first.context.views.current.catalog, step)) throw schemaChanged();
+    });
+  }
+
+  /** @param mustBeCurrent Throws if the step can no longer be committed. */
+  async #commit(
+    step: SchemaStep,
+    shards: ReadonlyMap<number, Shard>,
+    grant: number | undefined,
+    mustBeCurrent: () => void,
+  ): Promise<void> {
+    const { env, first, snapshots } = this.#deps;
+    const twoPhaseCommit = new TwoPhaseCommit({ env, shards });
     for (let attempt = 1; ; attempt++) {
-      const writeSets = this.#writeSets(step, base);
+      const writeSets = this.#writeSets(step, first.context.views.current.catalog);
+      if (grant !== undefined)
+        writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: true, grant } });
       await this.#mustBeAvailable([...writeSets.keys()].filter((shard) => shard !== 1));
-      first.context.pipeline.mustLead();
-      if (first.catalog().version !== base.version)
-        throw themisError('NOT_LEADER', {
-          message: 'another leader has changed the catalog in the meantime; send the request again',
-          details: { leader: null },
-        });
+      mustBeCurrent();
       try {
         await twoPhaseCommit.commit(writeSets, 1);
         return;
       } catch (error) {
-        if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMax) throw error;
+        if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error) || attempt === attemptsMax)
+          throw error;
         await (staleHintOf(error) === 'map' ? snapshots.refreshMap() : env.timers.sleep(retryMs));
       }
+    }
+  }
+
+  /** Lets open pessimistic transactions finish, because their clients do not expect to have to retry. */
+  async #awaitWriters(holder: LockHolder, step: SchemaStep, base: CatalogView): Promise<void> {
+    const { env, shards } = this.#deps;
+    const writable = entriesOfStep(step).filter(({ info }) => {
+      const known = base.byId(info.id);
+      return known !== undefined && known.state === undefined;
+    });
+    const isAnyDown = [...shards.values()].some(({ outage }) => outage !== undefined);
+    if (isAnyDown || !mayUse(env, 'locks')) return;
+    const endMs = env.clock.monotonicMs() + lockWaitMsMax;
+    try {
+      for (const { info } of writable)
+        await holder.lockTable(info.id, 'barrier', { timeoutMs: endMs - env.clock.monotonicMs() });
+    } catch (error) {
+      const isOver = isLockError(error, '55P03') || isLockError(error, '40P01');
+      if (!isOver && !areLocksLost(error)) throw error;
     }
   }
 
@@ -77,7 +134,7 @@ export class SchemaCommitter {
     await Promise.all(shards.map((shard) => shard.latest()));
   }
 
-  #writeSets(step: SchemaStep, base: CatalogView): ReadonlyMap<number, ShardWriteSet> {
+  #writeSets(step: SchemaStep, base: CatalogView): Map<number, ShardWriteSet> {
     const { snapshots, first } = this.#deps;
     const changed = entriesOfStep(step).flatMap(({ info }) => base.entry(info.id)?.info ?? []);
     const schema = new Map(changed.map(({ id, schemaVersion }) => [id, schemaVersion]));

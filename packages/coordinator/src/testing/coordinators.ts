@@ -24,6 +24,8 @@ export type Carry = (
 export function carried(shard: Shard, carry: Carry): Shard {
   return new Proxy(shard, {
     get(target, name: keyof Shard) {
+      // A shard behind a transport cannot be pinned synchronously.
+      if (name === 'tryPin') return undefined;
       const member = target[name];
       if (typeof member !== 'function') return member;
       const call = member.bind(target) as (...given: unknown[]) => Promise<unknown>;

@@ -7,7 +7,10 @@ import type { Authorizer, Permission } from './permission.ts';
 import { anonymous, type Principal } from './principal.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
-const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null> = {
+const required: Record<
+  Exclude<keyof Transaction, 'chargeTo' | 'locks' | 'schema'>,
+  Permission | null
+> = {
   get: 'entity:read',
   getMany: 'entity:read',
   scan: 'entity:read',
@@ -30,6 +33,8 @@ const required: Record<Exclude<keyof Transaction, 'chargeTo'>, Permission | null
   remove: 'entity:write',
   putPoints: 'entity:write',
   removePoints: 'entity:write',
+  lockRow: 'entity:write',
+  isSkipped: null,
   readTimestamp: null,
   provisionalVersion: null,
   catalog: null,

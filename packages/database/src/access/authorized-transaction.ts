@@ -10,6 +10,7 @@ import type {
   IndexInfo,
   IndexRange,
   InsertOptions,
+  LockMode,
   PointRange,
   Points,
   PointsOrTotals,
@@ -28,6 +29,7 @@ import type {
   StoredRecord,
   Timestamp,
   Transaction,
+  WaitPolicy,
   WriteOptions,
   WriteResult,
   WriteStatement,
@@ -301,6 +303,16 @@ export class AuthorizedTransaction implements Transaction {
 
   get isDistributed(): boolean {
     return this.inner.isDistributed;
+  }
+
+  /** As in PostgreSQL, locking a row requires the permission to write it. */
+  lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
+    this.#checkWrite(collection);
+    this.inner.lockRow(collection, uuid, mode, policy);
+  }
+
+  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
+    return this.inner.isSkipped(collection, uuid);
   }
 
   savepoint(): Savepoint {

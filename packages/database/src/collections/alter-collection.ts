@@ -39,7 +39,7 @@ export class Alteration {
 
   /** Returns the new definition. After an error, nothing has changed. */
   async run(): Promise<CollectionInfo> {
-    const { database, namespace } = this.#session;
+    const { database, namespace, schema, schemaTransaction } = this.#session;
     const { spec: declared, indexes, kept, changed, rewrites } = this.#plan;
     database.checkSpec(namespace, declared);
     // Data keys are bound to the name of their collection, so the rewritten copy needs a new keyring.
@@ -56,9 +56,9 @@ export class Alteration {
       if (rewrites)
         await this.#scan(this.#old, (transaction, rows) => this.#copy(transaction, rows, target));
       if (needsCheck) await this.#check(target);
-      if (rewrites) await database.beforeErasure?.();
+      if (rewrites && schemaTransaction === undefined) await database.beforeErasure?.();
     };
-    return database.store.migrateCollection(this.#old, {
+    return schema.migrateCollection(this.#old, {
       spec,
       indexes,
       keptColumns: kept,
@@ -100,8 +100,10 @@ export class Alteration {
     collection: CollectionInfo,
     visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Promise<void>,
   ): Promise<void> {
-    const { database, caller } = this.#session;
-    const transaction = await database.store.beginSnapshot({ readOnly: true });
+    const { database, caller, schemaTransaction } = this.#session;
+    await schemaTransaction?.schema!.refresh();
+    const transaction =
+      schemaTransaction ?? (await database.store.beginSnapshot({ readOnly: true }));
     const defaults = this.#plan.spec.columns?.map((column) => column.default ?? null) ?? [];
     const addedBytes = stringifyJson(defaults).length;
     try {
@@ -112,7 +114,7 @@ export class Alteration {
         caller.checkDeadline();
       }
     } finally {
-      transaction.rollback();
+      if (transaction !== schemaTransaction) transaction.rollback();
     }
   }
 

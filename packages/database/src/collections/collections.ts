@@ -30,8 +30,8 @@ export interface CreateOptions {
 }
 
 /**
- * The collections and indexes of a caller's namespace. Changes cannot be part of a transaction: each
- * takes effect when its promise resolves.
+ * The collections and indexes of a caller's namespace. A change takes effect when its promise resolves,
+ * unless it belongs to an SQL transaction; see `Session.schemaTransaction`.
  */
 export class Collections {
   readonly #session: Session;
@@ -80,9 +80,12 @@ export class Collections {
       hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
     const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;
     try {
-      return { collection: await database.store.createCollection(namespace, keyed), isNew: true };
+      return {
+        collection: await this.#session.schema.createCollection(namespace, keyed),
+        isNew: true,
+      };
     } catch (error) {
-      const found = this.#store.catalog().find(namespace, spec.name);
+      const found = this.#session.schema.catalog().find(namespace, spec.name);
       if (!ifNotExists || !hasCode(error, 'COLLECTION_EXISTS') || found === undefined) throw error;
       mustBeCompatible(found, spec);
       return { collection: found, isNew: false };
@@ -145,13 +148,13 @@ export class Collections {
 
   async drop(name: string): Promise<void> {
     const collection = await this.#beginErasure(name);
-    await this.#store.dropCollection(collection);
+    await this.#session.schema.dropCollection(collection);
   }
 
   /** Removes all entities but keeps the indexes. */
   async truncate(name: string): Promise<void> {
     const collection = await this.#beginErasure(name);
-    await this.#store.truncateCollection(collection);
+    await this.#session.schema.truncateCollection(collection);
   }
 
   /**
@@ -170,7 +173,7 @@ export class Collections {
     // unique index can detect duplicates only if all entities use the same key, so finish any key
     // rotation first.
     if (spec.unique && tokenKeysOf(collection).length > 1) await rewriteStale(database, collection);
-    const index = await database.store.createIndex(collection, stored);
+    const index = await this.#session.schema.createIndex(collection, stored);
     return { index, isNew: collection.indexes.every((other) => other.id !== index.id) };
   }
 
@@ -186,9 +189,9 @@ export class Collections {
 
   /** Drops an index by name or id. @throws INDEX_NOT_FOUND */
   async dropIndex(name: string, nameOrId: string | number): Promise<void> {
-    const { database } = this.#beginChange();
+    const { schema } = this.#beginChange();
     const collection = this.get(name);
-    await database.store.dropIndex(collection, mustIndex(collection, nameOrId));
+    await schema.dropIndex(collection, mustIndex(collection, nameOrId));
   }
 
   get #store(): Store {
@@ -197,9 +200,10 @@ export class Collections {
   }
 
   async #beginErasure(name: string): Promise<CollectionInfo> {
-    const { database } = this.#beginChange();
+    const { database, schemaTransaction } = this.#beginChange();
     const collection = this.get(name);
-    await database.beforeErasure?.();
+    // A transaction erases data only when it commits.
+    if (schemaTransaction === undefined) await database.beforeErasure?.();
     return collection;
   }
 

@@ -182,7 +182,8 @@ export class OpenTransactions {
       state: 'open',
       commitTimestamp: undefined,
       expiresMs: 0,
-      deadlineMs: now + lifeMs,
+      // At READ COMMITTED, no snapshot outlasts a statement.
+      deadlineMs: options.isolation === 'read committed' ? Infinity : now + lifeMs,
       timer: undefined,
       users: 0,
       queueTail: Promise.resolve(),

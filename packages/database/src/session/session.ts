@@ -7,6 +7,7 @@ import {
   validatedError,
   type Catalog,
   type RetryOptions,
+  type SchemaEditor,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
@@ -65,6 +66,8 @@ export interface WriteOptions {
 export class Session implements TransactionSource {
   readonly database: OpenDatabase;
   readonly caller: Caller;
+  /** Set while the caller's SQL transaction changes the schema. It is not wrapped by `authorize`. */
+  schemaTransaction: Transaction | undefined;
   readonly #joined: Transaction | undefined;
 
   constructor(database: OpenDatabase, caller: Caller, joined?: Transaction) {
@@ -122,7 +125,12 @@ export class Session implements TransactionSource {
   /** The catalog as the caller may see it. */
   get catalog(): Catalog {
     this.database.mustBeOpen();
-    return this.visibleCatalog(this.database.store.catalog());
+    return this.visibleCatalog(this.schema.catalog());
+  }
+
+  /** The whole catalog and its changes, which belong to `schemaTransaction` if there is one. */
+  get schema(): SchemaEditor {
+    return this.schemaTransaction?.schema ?? this.database.store;
   }
 
   /** Hides the collections of a catalog that the caller may not read. */

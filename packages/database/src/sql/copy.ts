@@ -37,6 +37,8 @@ export interface CopyChannel {
 export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
   readonly catalog: SessionCatalog;
   readonly block: TransactionBlock;
+  /** Whether the running statement shares an implicit transaction with others. */
+  readonly isInBatch: boolean;
   readonly copyChannel: CopyChannel | undefined;
   prepare(text: string, declared: readonly (SqlType | undefined)[]): Promise<SessionStatement>;
   prepareParsed(
@@ -110,7 +112,12 @@ export async function copy(
     `INSERT INTO ${table} (${list}) OVERRIDING SYSTEM VALUE SELECT ${values} FROM ${arrays}`,
     [],
   );
-  return copyFrom(target, { insert, columns, name: relation!.relname! }, format, signal);
+  return copyFrom(
+    target,
+    { insert, columns, name: relation!.relname!, collection: collection.name },
+    format,
+    signal,
+  );
 }
 
 /** Runs a statement as part of the COPY. */
@@ -164,11 +171,12 @@ interface Destination {
   readonly insert: SessionStatement;
   readonly columns: readonly TableColumn[];
   readonly name: string;
+  readonly collection: string;
 }
 
 async function copyFrom(
   target: CopyTarget,
-  { insert, columns, name }: Destination,
+  { insert, columns, name, collection }: Destination,
   format: CopyFormat,
   signal: Abortable,
 ): Promise<string> {
@@ -204,6 +212,12 @@ async function copyFrom(
       throw at(error, `lines ${rows[0]?.line ?? 1} to ${rows.at(-1)?.line ?? 1}`);
     }
   };
+  if (!target.block.hasBegun)
+    await target.block.begin(target.block.state === 'none' && !target.isInBatch);
+  // An empty batch checks the permissions before the client sends anything.
+  await write();
+  const load = await target.block.beginBulkLoad(collection, signal);
+  const flush = (): Promise<void> => write().then(() => load.afterBatch());
   const take = async (chunk: Uint8Array | undefined): Promise<void> => {
     throwIfAborted(signal);
     bytes += chunk?.length ?? 0;
@@ -214,17 +228,18 @@ async function copyFrom(
           throw sqlError('22P04', 'extra data after last expected column');
         else if (fields.length < columns.length)
           throw sqlError('22P04', `missing data for column "${columns[fields.length]!.name}"`);
-        else if (batch.push({ fields, line: reader.line }) === batchRowsMax) await write();
+        else if (batch.push({ fields, line: reader.line }) === batchRowsMax) await flush();
       }
     } catch (error) {
       throw at(error, `line ${reader.line}`);
     }
-    if (bytes >= batchBytesMax || chunk === undefined) await write();
+    if (bytes >= batchBytesMax || chunk === undefined) await flush();
   };
-  if (!target.block.hasBegun) await target.block.begin();
-  // An empty batch checks the permissions before the client sends anything.
-  await write();
-  for await (const chunk of target.copyChannel!.receive(columns.length)) await take(chunk);
-  await take(undefined);
+  try {
+    for await (const chunk of target.copyChannel!.receive(columns.length)) await take(chunk);
+    await take(undefined);
+  } finally {
+    load.end();
+  }
   return `COPY ${count}`;
 }

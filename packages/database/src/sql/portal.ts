@@ -37,6 +37,8 @@ export class Portal {
   /** Whether the portal outlives a commit, and whether it has done so. */
   hold: 'no' | 'wanted' | 'held' = 'no';
   commandTag = '';
+  /** Whether the rows come from the session's transaction, instead of a snapshot of their own. */
+  usesTransaction = false;
   #source: RowSource | undefined;
   #hasStarted = false;
   #batches: (readonly SqlRow[])[] = [];
@@ -72,7 +74,10 @@ export class Portal {
     if (!memory.tryAdd(extraBytes + valueBytes(this.params))) throw memoryExhausted(memory);
   }
 
+  /** A statement that is repeated starts its portal again, which discards the rows so far. */
   start(source: RowSource): void {
+    this.#source?.close();
+    if (this.#batches.length > 0) this.#batches = [];
     this.#hasStarted = true;
     this.#source = source;
   }

@@ -1,5 +1,5 @@
 /** Runs one SQL statement without a connection, with parameters and results as JSON. */
-import { isArray, isThemisError, ThemisError, type Value } from '@themisdb/base';
+import { isArray, isThemisError, ThemisError, type Abortable, type Value } from '@themisdb/base';
 import { temporaryOwnerOf } from '@themisdb/models';
 import { memoryExhausted, stringifyJson, type SqlResponse } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
@@ -11,14 +11,15 @@ import {
   types,
   unsupported,
   type ParsedStatement,
+  type pg,
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { holderOf } from '../access/principal.ts';
-import type { Session, Written } from '../session/session.ts';
+import { Session, type Written } from '../session/session.ts';
 import { rollbackTransaction } from '../transactions/transactions.ts';
-import { schemaChangeOf } from './ddl/run-ddl.ts';
+import { isImmediate, schemaChangeOf } from './ddl/run-ddl.ts';
 import { SqlSettings } from './settings.ts';
 import {
   prepareStatement,
@@ -26,6 +27,7 @@ import {
   type PreparedStatement,
   type SqlScope,
 } from './statement.ts';
+import { TransactionBlock } from './transaction-block.ts';
 
 export interface SqlRequest {
   readonly text: string;
@@ -40,7 +42,7 @@ export interface SqlRequest {
   readonly temporarySchema?: string | undefined;
 }
 
-/** Whether a statement changes the schema, which only the leader of shard 1 can do. */
+/** Whether a statement changes the schema. `runSql` must run it on the leader of shard 1. */
 export function isSchemaChange({ tree }: ParsedStatement): boolean {
   return schemaChangeOf(tree) !== undefined;
 }
@@ -52,8 +54,10 @@ const sessionCommands =
  * Runs a statement in the caller's open transaction, or else in a new one. The response of a write is stored
  * under the caller's idempotency key. A write that fails ends the open transaction, as it does in PostgreSQL.
  */
-export async function runSql(session: Session, request: SqlRequest): Promise<Written<SqlResponse>> {
-  const { caller, joined } = session;
+export async function runSql(given: Session, request: SqlRequest): Promise<Written<SqlResponse>> {
+  const { caller, joined } = given;
+  // Concurrent calls may share the given session, but not its schema transaction.
+  const session = new Session(given.database, caller, joined);
   const [statement, second] = request.statements;
   if (statement === undefined || second !== undefined)
     throw sqlError('42601', 'the text must contain exactly one statement', {
@@ -66,7 +70,10 @@ export async function runSql(session: Session, request: SqlRequest): Promise<Wri
     );
   const isJoined = joined !== undefined || caller.transactionId !== undefined;
   if (isJoined && isSchemaChange(statement))
-    throw unsupported('DDL in a transaction', 'Run it outside the transaction.');
+    throw unsupported(
+      'DDL in a transaction of this API',
+      'Run it outside the transaction, or connect a PostgreSQL client.',
+    );
   const notices: SqlResponse['notices'][number][] = [];
   const scope = scopeOf(session, request, notices);
   const inScope = <Result>(
@@ -81,7 +88,9 @@ export async function runSql(session: Session, request: SqlRequest): Promise<Wri
     notices,
   });
   if (prepared.kind !== 'write') {
-    const value = await inScope(run);
+    const value = await (prepared.kind === 'ddl'
+      ? changeSchema(scope, statement.tree, caller.cancellation ?? caller.signal, run)
+      : inScope(run));
     return { value, commit: undefined, isLeadershipConfirmed: false, isReplayed: false };
   }
   return session.write(async (transaction) => {
@@ -94,6 +103,27 @@ export async function runSql(session: Session, request: SqlRequest): Promise<Wri
     });
     return () => response;
   });
+}
+
+/** Runs one statement of DDL in a transaction of its own, unless it takes effect at once. */
+export async function changeSchema<Result>(
+  scope: SqlScope,
+  tree: pg.Node,
+  signal: Abortable,
+  run: (transaction: Transaction | undefined) => Promise<Result>,
+): Promise<Result> {
+  const { session } = scope;
+  if (isImmediate(tree, sqlCatalogOf(scope), true)) return await run(undefined);
+  const { beforeErasure } = session.database;
+  const block = new TransactionBlock({ session, settings: new SqlSettings('', []), beforeErasure });
+  try {
+    await block.begin(true);
+    const result = await block.run(run, { signal, isDdl: true });
+    await block.commit();
+    return result;
+  } finally {
+    block.rollback();
+  }
 }
 
 function scopeOf(

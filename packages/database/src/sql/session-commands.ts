@@ -25,11 +25,9 @@ import type { PreparedStatement, SqlScope } from './statement.ts';
 import type { TransactionBlock } from './transaction-block.ts';
 
 /** What the commands need of their session. */
-export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice'> {
+export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks'> {
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
-  /** Whether the running statement shares an implicit transaction with others. */
-  readonly isInBatch: boolean;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   commit(): Awaitable<void>;
   rollback(): void;
@@ -207,6 +205,7 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
       throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
     target.closePortal();
     target.closeStatement();
+    target.advisoryLocks?.releaseAll('session');
     target.parameters.resetAll();
   }
   if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
@@ -320,7 +319,7 @@ async function declareCursor(
     throw unsupported('a scrollable cursor', 'Fetch forwards, or declare the cursor again.');
   if (options & cursorOptions.binary)
     throw unsupported('a binary cursor', 'Ask for binary results in the Bind message of FETCH.');
-  if (statement.prepared.kind !== 'read')
+  if (statement.prepared.kind !== 'read' && statement.prepared.kind !== 'lock')
     throw sqlError('0A000', 'DECLARE CURSOR must not contain data-modifying statements');
   const isHeld = (options & cursorOptions.hold) !== 0;
   return command(

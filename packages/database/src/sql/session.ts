@@ -6,11 +6,13 @@
  *
  * - If only its last statement writes, that statement runs in autocommit mode, and is retried after a conflict.
  * - Otherwise the first write begins an implicit transaction, which `finish` commits.
- * - DDL is not transactional. It commits what precedes it, and is refused in a transaction block.
+ * - DDL, and a statement that takes locks, always run in a transaction.
  */
 import {
   Cancellation,
+  hasCode,
   isThemisError,
+  mayUse,
   throwIfAborted,
   toHex,
   type Awaitable,
@@ -25,12 +27,12 @@ import {
   sqlstateOf,
   toSqlError,
   types,
-  unsupported,
   type ParsedStatement,
+  type pg,
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
-import type { Consistency } from '@themisdb/storage';
+import type { Consistency, Transaction } from '@themisdb/storage';
 import { LRUCache } from 'lru-cache';
 import type { Caller } from '../access/caller.ts';
 import { tryConsistencyLevel } from '../access/consistency-level.ts';
@@ -38,7 +40,9 @@ import { holderOf, type Owner, type Principal } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
 import type { SessionCatalog } from './catalog/session-catalog.ts';
+import { SessionAdvisoryLocks } from './catalog/advisory-locks.ts';
 import type { CopyChannel } from './copy.ts';
+import { isImmediate } from './ddl/run-ddl.ts';
 import { withLiteralParameters } from './literal-parameters.ts';
 import {
   fixedRows,
@@ -55,7 +59,12 @@ import {
   type CommandTarget,
 } from './session-commands.ts';
 import { durationMs, messageLevels, SqlSettings } from './settings.ts';
-import { prepareStatement, sqlCatalogOf, type SqlScope } from './statement.ts';
+import {
+  prepareStatement,
+  sqlCatalogOf,
+  type PreparedStatement,
+  type SqlScope,
+} from './statement.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
 import { TransactionBlock } from './transaction-block.ts';
 
@@ -75,8 +84,12 @@ export interface SqlSessionOptions extends Owner {
   /** The settings with which the session starts. */
   readonly settings: Iterable<readonly [string, string]>;
   readonly parse: (text: string) => Awaitable<readonly ParsedStatement[]>;
-  /** Runs DDL where it can run, which may be on another node. */
+  /** Runs a statement on the leader of shard 1. See `isImmediate`. */
   readonly changeSchema: (request: SchemaChangeRequest) => Promise<SqlResponse>;
+  /** Awaited before a statement that drops or truncates something. */
+  readonly auditErasure: (text: string) => Promise<void>;
+  /** Must close the connection, because the session has lost an advisory lock. */
+  readonly onFatal: (error: Error) => void;
   readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
 }
 
@@ -142,6 +155,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   readonly context: SqlContext;
+  readonly advisoryLocks: SessionAdvisoryLocks;
   copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
@@ -159,6 +173,8 @@ export class SqlSession implements SqlScope, CommandTarget {
   #hasWritten = false;
   #isLast = false;
   #executed = 0;
+  /** Whether the transaction has run a statement other than a session command. */
+  #hasQueried = false;
   #startMs: number | undefined;
 
   /** @throws The errors of SET for an invalid setting. */
@@ -174,7 +190,35 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.session = new Session(database, this.#caller);
     this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
     this.catalog = sqlCatalogOf(this);
-    this.block = new TransactionBlock(this.session, parameters);
+    this.block = new TransactionBlock({
+      session: this.session,
+      settings: parameters,
+      beforeErasure:
+        database.beforeErasure &&
+        (() =>
+          options.changeSchema({
+            text: 'CHECKPOINT',
+            timeZone: 'UTC',
+            searchPath: '',
+            temporarySchema: this.temporarySchema,
+            signal: database.closing,
+          })),
+    });
+    this.advisoryLocks = new SessionAdvisoryLocks(() => {
+      if (!mayUse(database.env, 'locks'))
+        throw sqlError(
+          '55000',
+          'there are no locks before the upgrade of the cluster is finalized',
+        );
+      return database.store.openAdvisoryLocks!(this.block.lockSession, () =>
+        options.onFatal(
+          sqlError(
+            '57P01',
+            'terminating connection because its advisory locks were lost in a change of leader',
+          ),
+        ),
+      );
+    });
     this.context = {
       get timeZone() {
         return parameters.get('timezone')!;
@@ -224,7 +268,7 @@ export class SqlSession implements SqlScope, CommandTarget {
       parameters.set('transaction_isolation', isolation, true);
       parameters.set('transaction_read_only', readOnly, true);
     }
-    if (!this.block.hasBegun) return;
+    if (!this.#hasQueried) return;
     if (parameters.get('transaction_isolation') !== isolation)
       throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
     if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
@@ -302,7 +346,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   #cachedStatement(key: string): SessionStatement | undefined {
     this.#followSearchPath();
     const statement = this.#cached.get(key);
-    const isCurrent = statement?.catalogVersion === this.session.database.store.catalog().version;
+    const isCurrent = statement?.catalogVersion === this.session.schema.catalog().version;
     return isCurrent && this.block.state !== 'failed' ? statement : undefined;
   }
 
@@ -328,15 +372,16 @@ export class SqlSession implements SqlScope, CommandTarget {
   ): Promise<SessionStatement> {
     this.mustBeUsable(parsed);
     this.#arrive();
-    let catalogVersion = this.session.database.store.catalog().version;
+    let catalogVersion = this.session.schema.catalog().version;
     const command =
       parsed === undefined ? emptyStatement : await prepareCommand(this, source, parsed, declared);
-    const prepared =
-      command ??
-      (await this.block.use((transaction) => {
-        catalogVersion = transaction?.catalog.version ?? catalogVersion;
-        return prepareStatement(this, parsed!, declared, transaction);
-      }));
+    const prepare = (transaction: Transaction | undefined): Promise<PreparedStatement> => {
+      catalogVersion = transaction?.catalog.version ?? catalogVersion;
+      return prepareStatement(this, parsed!, declared, transaction);
+    };
+    // At READ COMMITTED, the statement is going to see this node's newest catalog.
+    const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
+    const prepared = command ?? (await (isNewest ? prepare(undefined) : this.block.use(prepare)));
     return { source, parsed, prepared, isSessionCommand: command !== undefined, catalogVersion };
   }
 
@@ -433,49 +478,85 @@ export class SqlSession implements SqlScope, CommandTarget {
           signal: portal.cancellation,
         }),
       );
-    if (kind === 'write' || kind === 'ddl') await this.#beforeWrite(statement);
-    if (kind === 'ddl') return portal.start(await this.#changeSchema(portal));
-    if (!block.hasBegun && this.#needsTransaction(kind)) {
-      this.#arrive();
-      await block.begin();
+    const { tree } = statement.parsed!;
+    const isAlone = block.state === 'none' && !this.isInBatch && !block.hasBegun;
+    if ('LockStmt' in tree && isAlone)
+      throw sqlError('25P01', 'LOCK TABLE can only be used in transaction blocks');
+    if (kind !== 'read' && kind !== 'utility') {
+      this.#mustBeWritable(tree);
+      this.#hasWritten = true;
     }
-    const { params, cancellation: signal } = portal;
-    portal.start(
-      await block.use((transaction) => statement.prepared.execute(params, { transaction, signal })),
-    );
-    // A write takes its full effect, however few of its rows the client fetches.
-    if (kind !== 'read') await block.use(() => portal.materialize(() => this.#lease()));
-  }
-
-  #needsTransaction(kind: string): boolean {
-    if (this.block.state !== 'none') return true;
-    if (kind !== 'read') return !this.#isLast;
-    return !this.#isLast && this.parameters.get('transaction_isolation') === 'serializable';
-  }
-
-  async #beforeWrite({ prepared, parsed }: SessionStatement): Promise<void> {
-    const { block, parameters } = this;
-    if (parameters.get('transaction_read_only') === 'on') {
-      const [verb = 'a write'] =
-        /^(Insert|Update|Delete)/
-          .exec(Object.keys(parsed!.tree)[0]!)
-          ?.map((word) => word.toUpperCase()) ?? [];
-      throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
-    }
-    if (
-      prepared.kind === 'ddl' &&
-      block.state !== 'none' &&
-      parameters.get('autocommit_before_ddl') === 'off'
-    ) {
-      throw unsupported(
-        'DDL in a transaction block',
-        'Run it in autocommit mode. With SET autocommit_before_ddl = on, it commits the transaction so far and takes effect at once.',
+    if (kind === 'ddl' && isImmediate(tree, this.catalog, isAlone))
+      return portal.start(await this.#changeSchema(portal));
+    if (kind === 'ddl' && ('DropStmt' in tree || 'TruncateStmt' in tree))
+      await this.#options.auditErasure(statement.parsed!.text);
+    this.#hasQueried ||= !('LockStmt' in tree);
+    const isOutside =
+      kind === 'utility' ||
+      (kind === 'read' && block.isTransparent) ||
+      (!block.hasBegun && !this.#needsTransaction(statement.prepared));
+    if (!isOutside) return await this.#startInTransaction(portal, isAlone);
+    try {
+      portal.start(
+        await statement.prepared.execute(portal.params, {
+          transaction: undefined,
+          signal: portal.cancellation,
+        }),
       );
+    } catch (error) {
+      // Optimistic retries can run out on a hot row, but READ COMMITTED promises no serialization failures.
+      if (kind !== 'write' || !hasCode(error, 'WRITE_CONFLICT') || !block.isReadCommitted)
+        throw error;
+      return await this.#startInTransaction(portal, true);
     }
-    this.#hasWritten = true;
-    // Open cursors must not see the write.
-    await this.#materialize(() => true);
-    if (prepared.kind === 'ddl') await block.commit();
+    // A write takes its full effect, however few of its rows the client fetches.
+    if (kind !== 'read') await portal.materialize(() => this.#lease());
+  }
+
+  async #startInTransaction(portal: Portal, isAlone: boolean): Promise<void> {
+    const { block } = this;
+    const { params, cancellation: signal, statement } = portal;
+    const { kind } = statement.prepared;
+    if (!block.hasBegun) {
+      this.#arrive();
+      await block.begin(isAlone);
+    }
+    const start = async (transaction: Transaction | undefined): Promise<void> =>
+      portal.start(await statement.prepared.execute(params, { transaction, signal }));
+    if (kind === 'read' && !block.isReadCommitted) {
+      portal.usesTransaction = true;
+      return await block.use(start);
+    }
+    // Open cursors must see neither the writes nor the snapshot of this statement.
+    await this.#materialize(({ usesTransaction }) => usesTransaction);
+    portal.usesTransaction = true;
+    const attempt = async (transaction: Transaction): Promise<void> => {
+      await start(transaction);
+      if (kind !== 'read') return await portal.materialize(() => this.#lease());
+      for (let batches = 0; batches < 2 && portal.isLive; batches++) await portal.fill();
+      // The statement cannot be repeated once rows have been sent, so its remaining reads must not conflict.
+      if (portal.isLive) await transaction.pin();
+    };
+    await block.run(attempt, { signal, isDdl: kind === 'ddl' });
+  }
+
+  #needsTransaction({ kind, locksRows }: PreparedStatement): boolean {
+    if (this.block.state !== 'none' || kind === 'ddl' || kind === 'lock' || locksRows === true)
+      return true;
+    if (kind === 'read')
+      return !this.#isLast && this.parameters.get('transaction_isolation') === 'serializable';
+    // Only the waits of a transaction observe lock_timeout, and take part in the session's deadlocks.
+    return (
+      !this.#isLast || this.parameters.get('lock_timeout') !== '0' || !this.advisoryLocks.isEmpty
+    );
+  }
+
+  #mustBeWritable(tree: pg.Node): void {
+    if (this.parameters.get('transaction_read_only') !== 'on') return;
+    const [verb = 'a write'] =
+      /^(Insert|Update|Delete)/.exec(Object.keys(tree)[0]!)?.map((word) => word.toUpperCase()) ??
+      [];
+    throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
   }
 
   async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
@@ -483,7 +564,8 @@ export class SqlSession implements SqlScope, CommandTarget {
       if (!portal.isLive || portal === this.#running || !matches(portal)) continue;
       const { cancellation } = this.#caller;
       cancellation.addEventListener('abort', () => portal.cancellation.abort(cancellation.reason));
-      await this.block.use(() => portal.materialize(() => this.#lease()));
+      const materialize = (): Promise<void> => portal.materialize(() => this.#lease());
+      await (portal.usesTransaction ? this.block.use(materialize) : materialize());
     }
   }
 
@@ -513,7 +595,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   }
 
   #fill(portal: Portal): Promise<void> {
-    return this.block.hasBegun && !portal.statement.isSessionCommand
+    return portal.usesTransaction && this.block.hasBegun
       ? this.block.use(() => portal.fill())
       : portal.fill();
   }
@@ -568,6 +650,8 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.#closePortals(({ hold }) => hold !== 'held');
     this.parameters.endTransaction(isCommitted);
     this.#startMs = undefined;
+    this.#hasQueried = false;
+    this.advisoryLocks.releaseAll('transaction');
     this.#hasWritten = false;
   }
 
@@ -681,6 +765,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   close(): void {
     this.closePortal();
     this.rollback();
+    this.advisoryLocks.close();
     this.#memory.close();
   }
 }

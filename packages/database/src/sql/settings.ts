@@ -1,5 +1,7 @@
 /** The settings of an SQL session, which SET and SHOW address. */
+import type { Abortable } from '@themisdb/base';
 import { offsetText, sqlError, tryParseBoolean, tryTimeZone, unsupported } from '@themisdb/sql';
+import type { LockWait } from '@themisdb/storage';
 import { tryConsistencyLevel } from '../access/consistency-level.ts';
 
 /** Returns the usual spelling of a value, or undefined if it is invalid. */
@@ -49,11 +51,12 @@ const duration: Parse = (text) => {
   return ms === 0 ? '0' : `${ms / size}${unit}`;
 };
 
-/** READ COMMITTED is not implemented, so the next stronger level takes its place. */
-const isolation: Parse = (text) =>
-  /^(read (un)?committed|repeatable read)$/i.test(text)
-    ? 'repeatable read'
-    : oneOf(['serializable'])(text);
+/** The limits of waiting for a lock, from the value of `lock_timeout`. */
+export function lockWaitOf(timeout: string, signal: Abortable | undefined): LockWait {
+  return { signal, timeoutMs: timeout === '0' ? undefined : durationMs(timeout) };
+}
+
+const isolation = oneOf(['read uncommitted', 'read committed', 'repeatable read', 'serializable']);
 
 /** A number is an offset in hours east of Greenwich. */
 const timeZone: Parse = (text) => {
@@ -101,6 +104,7 @@ const reportedFixed = {
 
 /** Settings that tune mechanisms which ThemisDB does not have. */
 const withoutEffect = {
+  deadlock_timeout: '1s',
   work_mem: '4MB',
   maintenance_work_mem: '64MB',
   temp_buffers: '8MB',
@@ -152,7 +156,6 @@ const table: Readonly<Record<string, Definition>> = {
     parse: (text) => text.replace(/[^ -~]/g, '?').slice(0, 63),
     isReported: true,
   },
-  autocommit_before_ddl: { initial: 'off', parse: onOff },
   bytea_output: { initial: 'hex', parse: only('bytea_output', /^hex$/i, 'hex') },
   client_encoding: { initial: 'UTF8', parse: encoding, isReported: true },
   client_min_messages: { initial: 'notice', parse: oneOf(messageLevels) },
@@ -161,7 +164,7 @@ const table: Readonly<Record<string, Definition>> = {
     parse: only('DateStyle', /^(iso(, *(mdy|us))?|mdy)$/i, 'ISO, MDY'),
     isReported: true,
   },
-  default_transaction_isolation: { initial: 'repeatable read', parse: isolation },
+  default_transaction_isolation: { initial: 'read committed', parse: isolation },
   default_transaction_read_only: { initial: 'off', parse: onOff, isReported: true },
   extra_float_digits: { initial: '1', parse: only('extra_float_digits', /^[123]$/) },
   idle_in_transaction_session_timeout: { initial: '0', parse: duration },

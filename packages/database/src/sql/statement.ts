@@ -43,6 +43,7 @@ import {
 } from './catalog/session-catalog.ts';
 import { Ddl, isOn, optionsOf, type RunStatement } from './ddl/ddl-context.ts';
 import { objectWord, schemaChangeOf } from './ddl/run-ddl.ts';
+import { lockTables, takesTableLock } from './lock-table.ts';
 
 export type { SqlScope };
 
@@ -68,8 +69,10 @@ export interface PreparedStatement {
   readonly parameterTypes: readonly SqlType[];
   /** Undefined if the statement returns no rows. */
   readonly columns: readonly ResultColumn[] | undefined;
-  /** A statement of the kind `ddl` fails with NOT_LEADER unless this node leads shard 1. */
-  readonly kind: 'read' | 'write' | 'ddl' | 'utility';
+  /** A statement of the kind `lock` takes locks, but writes nothing. For `ddl`, see `TransactionBlock.run`. */
+  readonly kind: 'read' | 'lock' | 'write' | 'ddl' | 'utility';
+  /** Whether the statement has a clause such as FOR UPDATE. */
+  readonly locksRows?: boolean;
   execute(params: readonly Value[], options: ExecuteOptions): Promise<StatementResult>;
 }
 
@@ -118,7 +121,7 @@ export async function prepareStatement(
 }
 
 function withoutRows(
-  kind: 'ddl' | 'utility',
+  kind: 'ddl' | 'lock' | 'utility',
   run: (options: ExecuteOptions) => Promise<string>,
 ): PreparedStatement {
   return {
@@ -134,19 +137,23 @@ function resultOf(rows: readonly SqlRow[], commandTag: string): StatementResult 
   return { commandTag, next: () => Promise.resolve(batches.pop()), close() {} };
 }
 
-function ddlOf(scope: SqlScope, statement: ParsedStatement, { signal }: ExecuteOptions): Ddl {
+function ddlOf(
+  scope: SqlScope,
+  statement: ParsedStatement,
+  { signal, transaction }: ExecuteOptions,
+): Ddl {
   const run: RunStatement = async (inner) => {
-    const query = await prepareStatement(scope, inner, [], undefined);
-    const result = await query.execute([], { transaction: undefined, signal });
+    const query = await prepareStatement(scope, inner, [], transaction);
+    const result = await query.execute([], { transaction, signal });
     const rows: SqlRow[] = [];
     for (let batch = await result.next(); batch !== undefined; batch = await result.next())
       rows.push(...batch);
     return { rows, count: Number(result.commandTag.split(' ').at(-1)) };
   };
-  return new Ddl(statement, { scope, parser: parser!, signal }, run);
+  return new Ddl(statement, { scope, parser: parser!, signal, transaction }, run);
 }
 
-interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns'> {
+interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns' | 'locksRows'> {
   readonly modifies: boolean;
   /** The tables with encrypted columns that the statement reads. */
   readonly encrypted: readonly CollectionInfo[];
@@ -221,6 +228,7 @@ async function describe(
     columns,
     encrypted,
     modifies: plan.modifies,
+    locksRows: bound.locksRows,
     unused: undefined,
   };
   cache.set(keyFor(catalog), description);
@@ -240,7 +248,8 @@ async function syncCatalog({ scope, transaction }: RunningStatement): Promise<vo
 
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
 class Query implements PreparedStatement {
-  readonly kind: 'read' | 'write';
+  readonly kind: 'read' | 'lock' | 'write';
+  readonly locksRows: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: SqlScope;
   readonly #statement: ParsedStatement;
@@ -249,7 +258,8 @@ class Query implements PreparedStatement {
   readonly #readsCatalog: boolean;
 
   constructor(scope: SqlScope, statement: ParsedStatement, description: Description) {
-    this.kind = description.modifies ? 'write' : 'read';
+    this.kind = description.modifies ? 'write' : description.locksRows ? 'lock' : 'read';
+    this.locksRows = description.locksRows;
     this.columns = description.columns;
     this.#scope = scope;
     this.#statement = statement;
@@ -422,11 +432,6 @@ const refusals: readonly (readonly [RegExp, string, string])[] = [
   [/Listen|Unlisten|Notify/, 'LISTEN or NOTIFY', 'Follow the change feed.'],
   [/^MergeStmt/, 'MERGE', 'Use INSERT … ON CONFLICT.'],
   [/^CopyStmt/, 'COPY outside a PostgreSQL connection', 'Use themisdb import or themisdb export.'],
-  [
-    /^LockStmt/,
-    'LOCK',
-    'Transactions take no locks. Use SERIALIZABLE, and retry after SQLSTATE 40001.',
-  ],
   [/Extension/, 'this extension', `Only these are built in: ${builtInExtensions.join(', ')}.`],
 ];
 
@@ -440,7 +445,14 @@ function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
       database.queries.forgetStatistics();
       return Promise.resolve(tree.VacuumStmt.is_vacuumcmd === true ? 'VACUUM' : 'ANALYZE');
     });
-  if ('CheckPointStmt' in tree) return done('CHECKPOINT');
+  if ('LockStmt' in tree)
+    return withoutRows(
+      takesTableLock(tree.LockStmt) ? 'lock' : 'utility',
+      async ({ transaction }) => {
+        await lockTables(sqlCatalogOf(scope), tree.LockStmt, transaction);
+        return 'LOCK TABLE';
+      },
+    );
   if (builtInExtensions.includes(sqlTree.nodeAs(tree, 'CreateExtensionStmt')?.extname ?? ''))
     return done('CREATE EXTENSION');
   if (sqlTree.nodeAs(tree, 'DropStmt')?.removeType === 'OBJECT_EXTENSION')

@@ -1,11 +1,12 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, mayUse, toHex, type Abortable } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
-import type { Savepoint, Transaction } from '@themisdb/storage';
+import type { LockWait, Savepoint, Transaction } from '@themisdb/storage';
 import { mustBeAllowed } from '../access/permission.ts';
 import type { OpenTransaction } from '../session/open-transactions.ts';
 import type { Session } from '../session/session.ts';
 import { beginTransaction } from '../transactions/transactions.ts';
-import { durationMs, type SettingValues, type SqlSettings } from './settings.ts';
+import { sequencesOf } from './catalog/sequences.ts';
+import { durationMs, lockWaitOf, type SettingValues, type SqlSettings } from './settings.ts';
 
 interface NamedSavepoint {
   readonly name: string;
@@ -16,6 +17,13 @@ interface NamedSavepoint {
 
 const savepointsMax = 10_000;
 
+export interface TransactionBlockDeps {
+  readonly session: Session;
+  readonly settings: SqlSettings;
+  /** Awaited before a commit that deletes a table. See `DatabaseOptions.beforeErasure`. */
+  readonly beforeErasure: (() => Promise<unknown>) | undefined;
+}
+
 /**
  * The transaction of an SQL session. It is `explicit` between BEGIN and its end. Otherwise, statements that
  * arrive together share an implicit one. The database's transaction begins only when a statement needs it, and
@@ -23,14 +31,20 @@ const savepointsMax = 10_000;
  */
 export class TransactionBlock {
   state: 'none' | 'explicit' | 'failed' = 'none';
+  /** Identifies the session in the detection of deadlocks. */
+  readonly lockSession: string;
+  readonly #deps: TransactionBlockDeps;
   readonly #session: Session;
   readonly #settings: SqlSettings;
   #open: OpenTransaction | undefined;
+  #isReadCommitted = false;
   #savepoints: NamedSavepoint[] = [];
 
-  constructor(session: Session, settings: SqlSettings) {
-    this.#session = session;
-    this.#settings = settings;
+  constructor(deps: TransactionBlockDeps) {
+    this.#deps = deps;
+    this.#session = deps.session;
+    this.#settings = deps.settings;
+    this.lockSession = toHex(deps.session.database.env.random.bytes(12));
   }
 
   /** Whether the database's transaction has begun. */
@@ -38,45 +52,133 @@ export class TransactionBlock {
     return this.#open !== undefined;
   }
 
-  async begin(): Promise<void> {
+  /** Whether each statement gets a new snapshot. Until a rolling upgrade is finalized, REPEATABLE READ is used instead. */
+  get isReadCommitted(): boolean {
+    if (this.#open !== undefined) return this.#isReadCommitted;
+    const level = this.#settings.get('transaction_isolation')!;
+    return level.startsWith('read') && mayUse(this.#session.database.env, 'locks');
+  }
+
+  /** Whether a read would have the same result outside the transaction, where it is cheaper. */
+  get isTransparent(): boolean {
+    const isUnchanged =
+      (this.#open?.transaction.writes ?? 0) === 0 && this.#session.schemaTransaction === undefined;
+    return isUnchanged && this.isReadCommitted;
+  }
+
+  /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
+  async begin(isForOneStatement = false): Promise<void> {
     const { caller, database } = this.#session;
-    mustBeAllowed(caller, 'transaction:use', database.isAllowed);
+    if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
     const isSerializable = this.#settings.get('transaction_isolation') === 'serializable';
+    const readOnly = this.#settings.get('transaction_read_only') === 'on';
     if (isSerializable) await database.store.syncCatalog();
+    this.#isReadCommitted = this.isReadCommitted && !readOnly;
     this.#open = await beginTransaction(this.#session, {
-      isolation: isSerializable ? 'serializable' : 'snapshot',
-      readOnly: this.#settings.get('transaction_read_only') === 'on',
+      isolation: isSerializable
+        ? 'serializable'
+        : this.#isReadCommitted
+          ? 'read committed'
+          : 'snapshot',
+      readOnly,
+      lockSession: readOnly || !mayUse(database.env, 'locks') ? undefined : this.lockSession,
       idleMs: durationMs(this.#settings.get('idle_in_transaction_session_timeout')!) || undefined,
     });
   }
 
-  /** Runs `work` in the transaction if it has begun. */
+  /** Runs `work`, which only reads, in the transaction if it has begun. */
   use<Result>(work: (transaction: Transaction | undefined) => Promise<Result>): Promise<Result> {
     if (this.#open === undefined) return work(undefined);
-    const { caller, database, authorize } = this.#session;
-    if (this.#open.state === 'expired') return Promise.reject(expired());
-    return database.transactions.use(caller, this.#open.id, (transaction) => {
+    return this.#use((transaction) => work(this.#session.authorize(transaction)));
+  }
+
+  /** Runs a statement in the transaction, which must have begun. It may be repeated; see `runStatement`. */
+  async run<Result>(
+    work: (transaction: Transaction) => Promise<Result>,
+    { signal, isDdl = false }: { readonly signal: Abortable | undefined; readonly isDdl?: boolean },
+  ): Promise<Result> {
+    const session = this.#session;
+    if (isDdl) await session.database.store.syncCatalog();
+    return await this.#use(async (transaction) => {
+      const attempt = (): Promise<Result> => work(session.authorize(transaction));
+      if (transaction.locks === undefined) return await attempt();
+      if (isDdl) session.schemaTransaction = transaction;
+      return await transaction.locks.runStatement(attempt, this.#lockWait(signal));
+    });
+  }
+
+  /**
+   * Lets the following statements insert more rows than a transaction can hold, and returns the function to call
+   * after each. Its `end` must be called in any case.
+   */
+  async beginBulkLoad(
+    name: string,
+    signal: Abortable,
+  ): Promise<{ afterBatch(): Promise<void>; end(): void }> {
+    const session = this.#session;
+    const { database, caller, namespace } = session;
+    const request = { permission: 'collection:manage', namespace, collection: name } as const;
+    const load = await this.#use(({ catalog, schema }) => {
+      const table = catalog.find(namespace, name);
+      const mayRewrite =
+        table?.model !== 'timeseries' && database.isAllowed(caller.principal, request);
+      return Promise.resolve(table && mayRewrite ? schema?.beginBulkLoad(table) : undefined);
+    });
+    return {
+      afterBatch: () =>
+        this.#use(async (transaction) => {
+          await load?.afterBatch(this.#lockWait(signal));
+          if (transaction.schema?.hasChanges === true) session.schemaTransaction = transaction;
+        }),
+      end: () => load?.end(),
+    };
+  }
+
+  #use<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
+    const { caller, database } = this.#session;
+    if (this.#open!.state === 'expired') return Promise.reject(expired());
+    return database.transactions.use(caller, this.#open!.id, (transaction) => {
       const all = this.#savepoints;
       for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
         all[i]!.writes = transaction.savepoint();
-      return work(authorize(transaction));
+      return work(transaction);
     });
+  }
+
+  #lockWait(signal: Abortable | undefined): LockWait {
+    return lockWaitOf(this.#settings.get('lock_timeout')!, signal);
   }
 
   /** Commits the database's transaction. The next statement that needs one begins another. */
   async commit(): Promise<void> {
-    const open = this.#open;
-    this.#open = undefined;
-    this.#savepoints = [];
+    const session = this.#session;
+    const { schemaTransaction } = session;
+    let afterCommit: (() => void) | undefined;
+    if (schemaTransaction !== undefined) {
+      try {
+        afterCommit = await this.run(() => sequencesOf(session).publish(), { signal: undefined });
+        if (schemaTransaction.schema!.erasesData) await this.#deps.beforeErasure?.();
+      } catch (error) {
+        this.rollback();
+        throw error;
+      }
+    }
+    const open = this.#end();
     if (open === undefined || (open.state === 'expired' && open.transaction.writes === 0)) return;
     if (open.state === 'expired') throw expired();
-    await this.#session.database.transactions.commit(this.#session.caller, open.id);
+    await session.database.transactions.commit(session.caller, open.id);
+    afterCommit?.();
+  }
+
+  #end(): OpenTransaction | undefined {
+    const open = this.#open;
+    this.#open = this.#session.schemaTransaction = undefined;
+    this.#savepoints = [];
+    return open;
   }
 
   rollback(): void {
-    const open = this.#open;
-    this.#open = undefined;
-    this.#savepoints = [];
+    const open = this.#end();
     if (open?.state !== 'open') return;
     this.#session.database.transactions
       .rollback(this.#session.caller, open.id)

@@ -6,6 +6,7 @@ import { embeddedCaller } from '../access/caller.ts';
 import { unrestricted, type Principal } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
+import { changeSchema } from '../sql/run-sql.ts';
 import { prepareStatement, sqlCatalogOf, type SqlScope } from '../sql/statement.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
@@ -63,11 +64,17 @@ export class TestSql {
   ): Promise<SqlOutcome> {
     const { context } = this.scope;
     try {
-      const prepared = await prepareStatement(this.scope, parser.parse(text)[0]!, [], transaction);
+      const statement = parser.parse(text)[0]!;
+      const prepared = await prepareStatement(this.scope, statement, [], transaction);
       const values = params.map((each, i): Value =>
         each === null ? null : prepared.parameterTypes[i]!.input(each, context),
       );
-      const result = await prepared.execute(values, { transaction, signal: new Cancellation() });
+      const signal = new Cancellation();
+      const result = await (prepared.kind === 'ddl'
+        ? changeSchema(this.scope, statement.tree, signal, (own) =>
+            prepared.execute(values, { transaction: own, signal }),
+          )
+        : prepared.execute(values, { transaction, signal }));
       const columns = prepared.columns ?? [];
       const rows: (string | null)[][] = [];
       for (let batch = await result.next(); batch !== undefined; batch = await result.next())

@@ -9,7 +9,7 @@ import {
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
-import type { RulesFactory } from '@themisdb/storage';
+import type { RulesFactory, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
@@ -30,6 +30,7 @@ export interface TestDatabaseOptions {
   readonly files?: TestFiles;
   /** Replaces the rules of all collections, as a restore does. */
   readonly rules?: RulesFactory;
+  readonly limits?: Partial<StoreLimits>;
 }
 
 export interface TestFiles {
@@ -57,7 +58,7 @@ export async function openTestDatabase(
   } = options;
   const wal = await openWal(env, { directory: files.directory });
   const storage = await openLocalShards(
-    { env, wal, engine: files.engine, rules, indexKinds },
+    { env, wal, engine: files.engine, rules, indexKinds, limits: options.limits },
     shards,
   );
   const { store } = storage;

@@ -4,7 +4,10 @@ import { formatTimestamp, type TransactionOptions } from '@themisdb/storage';
 import { replayed, type Session, type Written } from '../session/session.ts';
 import type { OpenTransaction } from '../session/open-transactions.ts';
 
-export interface BeginOptions extends Pick<TransactionOptions, 'isolation' | 'readOnly'> {
+export interface BeginOptions extends Pick<
+  TransactionOptions,
+  'isolation' | 'readOnly' | 'lockSession'
+> {
   /**
    * Idle time after which the transaction is rolled back; capped by the setting
    * limits.transactionIdleMs.

@@ -252,13 +252,15 @@ async function findMatching(
  * no other fields.
  */
 function indexOn(collection: CollectionInfo, match: Match): IndexInfo | undefined {
-  return collection.indexes.find(
+  const usable = collection.indexes.filter(
     (index) =>
       index.state === 'ready' &&
       isPersistent(index) &&
       [...match.keys()].every((column) => index.fields.slice(0, match.size).includes(column)) &&
       (!index.sparse || index.fields.length === match.size),
   );
+  // A lookup in a unique index reads one key, which can be locked.
+  return usable.find(({ unique, fields }) => unique && fields.length === match.size) ?? usable[0];
 }
 
 function violation(key: ForeignKey, why: string): Error {

@@ -200,7 +200,7 @@ function fromSelect(
   const bodies = [[...select.nodes, context.return(exports.result(0))]];
   return relationOf(
     [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
-    { name, columns },
+    { name, columns, isDerived: true },
     alias,
   );
 }

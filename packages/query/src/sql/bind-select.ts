@@ -5,6 +5,7 @@ import { variablesOf } from '../plan/variables.ts';
 import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
 import { expandStar } from './bind-expression.ts';
 import { bindFrom } from './bind-from.ts';
+import { bindLocking, refuseLocking } from './bind-locking.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { Analytic, windowBinder } from './bind-window.ts';
 import { mustBe, resolved } from './coerce.ts';
@@ -50,15 +51,11 @@ export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindCon
   context.countQuery();
   if (select.intoClause !== undefined)
     throw sqlError('42601', 'SELECT ... INTO is not allowed here');
-  if (select.lockingClause !== undefined)
-    throw unsupported(
-      'FOR UPDATE or FOR SHARE',
-      'Transactions take no locks. Use SERIALIZABLE, or update the row, and retry after SQLSTATE 40001.',
-    );
   const scope: Scope = new NameScope(outer);
   bindWith(select.withClause, scope, context);
   if (select.valuesLists === undefined && select.larg === undefined)
     return bindPlain(select, scope, context);
+  refuseLocking(select, select.valuesLists ? 'VALUES' : 'UNION/INTERSECT/EXCEPT');
   const inner = select.valuesLists
     ? bindValues(select.valuesLists, scope, context)
     : bindSetOperation(select, scope, context);
@@ -88,9 +85,13 @@ function bindPlain(select: pg.SelectStmt, scope: Scope, context: BindContext): B
     window: windowBinder(select.windowClause),
   };
   if (!isAggregating(select, scope)) {
+    if (hasWindowCall(select.targetList)) refuseLocking(select, 'window functions');
+    const locking = bindLocking(select, input);
     const result = finish(select, targets, site, true);
+    result.nodes.push(...locking);
     return { ...result, isRowByRow: result.isRowByRow && context.volatileCalls === volatileCalls };
   }
+  refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');
   const grouping = new Grouping({ ...input, clause: 'GROUP BY' });
   for (const item of groupItems(select.groupClause)) {
     const target =

@@ -38,6 +38,8 @@ export interface BoundStatement extends BoundPlan {
   readonly columns: readonly ResultColumn[] | undefined;
   /** The tables and views that the statement names. */
   readonly named: readonly CollectionInfo[];
+  /** Whether the statement has a clause such as FOR UPDATE. */
+  readonly locksRows: boolean;
 }
 
 /**
@@ -104,6 +106,7 @@ export function bindStatement(
       ...origin,
     })),
     named: [...named],
+    locksRows: context.locksRows,
   };
 }
 

@@ -184,7 +184,12 @@ export function tableOver(
   }));
   const key = collection.sql?.primaryKey?.columns ?? ['_key'];
   const primaryKey = key.map((each) => described.findIndex((column) => column.name === each));
-  return { name, columns, primaryKey: primaryKey.includes(-1) ? undefined : primaryKey };
+  return {
+    name,
+    columns,
+    collection,
+    primaryKey: primaryKey.includes(-1) ? undefined : primaryKey,
+  };
 }
 
 function metricsOf({ indexes }: CollectionInfo, field: string): string[] {

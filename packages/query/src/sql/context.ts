@@ -127,6 +127,8 @@ export class BindContext {
   readonly named: Set<CollectionInfo> = new Set();
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
+  /** Whether the statement has a clause such as FOR UPDATE. */
+  locksRows = false;
   /** The number of views that are being expanded. */
   viewDepth = 0;
   /** Set for an expression that is stored in the catalog, and evaluated outside any query. */

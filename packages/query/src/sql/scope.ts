@@ -1,5 +1,6 @@
 import { suggest } from '@themisdb/base';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
 import type { Typed } from './typed.ts';
 
 export interface Column {
@@ -14,6 +15,10 @@ export interface Column {
 export interface Table {
   readonly name: string;
   readonly columns: readonly Column[];
+  /** Set for a table or collection whose rows are entities, and not for a view. */
+  readonly collection?: CollectionInfo | undefined;
+  /** Whether the item is a subquery, a view or a WITH query. */
+  readonly isDerived?: boolean | undefined;
   /** The positions of the columns that determine all others. */
   readonly primaryKey?: readonly number[] | undefined;
   /** For a function that returns scalars: whether the table's name stands for its only column. */

@@ -150,9 +150,17 @@ export class PostgresListener {
       parse: (text) => services.sqlParser.parse(text),
       changeSchema: (request) =>
         changeSchema(services, this.#handle, { ...login, address }, request),
+      auditErasure: (text) =>
+        services.audit.record('COLLECTION_DROPPED', {
+          who: nameOf(login.principal),
+          address,
+          request: 'SQL',
+          change: { namespace: login.namespace, statement: text.slice(0, 1_000) },
+        }),
+      onFatal: (error) => connection.terminate(error),
       onNotice: (severity, sqlstate, message) => wire.out.report(severity, { sqlstate, message }),
     });
-    const connection = new Connection({
+    const connection: Connection = new Connection({
       services,
       wire,
       session,

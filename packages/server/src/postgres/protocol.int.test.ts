@@ -140,7 +140,7 @@ test('the isolation level is reported as it runs, and is fixed by the first quer
       'rollback; commit',
     ),
   ).toEqual([
-    'C BEGIN, D repeatable read, C SHOW, Z T',
+    'C BEGIN, D read committed, C SHOW, Z T',
     'C SET, D 1, C SELECT 1, C COMMIT, D serializable, C SHOW, Z T',
     'D 1, C SELECT 1, E 25001, Z E',
     'C ROLLBACK, N 25P01, C COMMIT, Z I',
@@ -250,10 +250,10 @@ test('a client that vanishes or stops reading frees its transaction', async () =
   });
   const other = await connectSql(small.running.port);
   const attempt = (): Promise<string> =>
-    outcomeOf(other.query('rollback; begin; select 1; rollback'));
+    outcomeOf(other.query('rollback; begin isolation level serializable; select 1; rollback'));
   for (const vanishes of [true, false]) {
     const client = await RawClient.loggedIn(small.running.port);
-    await client.exchange(query('begin; select 1'));
+    await client.exchange(query('begin isolation level serializable; select 1'));
     expect(await attempt()).toBe('53000');
     if (vanishes) client.socket.resetAndDestroy();
     else client.socket.write(query(`select repeat('x', 20000000)`));

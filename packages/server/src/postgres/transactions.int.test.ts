@@ -49,22 +49,23 @@ test('the statements of one query, and those before one Sync, are atomic', async
   expect(await run('select id from § where id = 2')).toBe('C SELECT 0, Z I');
 });
 
-test('a lone statement is retried after a conflict, and a transaction block gets 40001', async () => {
+test('a lone statement is retried after a conflict, and REPEATABLE READ gets 40001', async () => {
   const { name, run } = await withTable();
   await run('insert into § values (1)');
   const others = await Promise.all([0, 1, 2, 3].map(() => connectSql(server.running.port)));
   await Promise.all(
     others.map((other) => other.query(`update ${name} set n = n + $1 where id = 1`, [1])),
   );
-  expect(await run('begin; update § set n = n + 1 returning n')).toBe(
-    'C BEGIN, D 5, C UPDATE 1, Z T',
+  expect(await run('begin isolation level repeatable read; select n from §')).toBe(
+    'C BEGIN, D 4, C SELECT 1, Z T',
   );
   await others[0]!.query(`update ${name} set n = 100`);
-  expect(await run('commit')).toBe('E 40001, Z I');
+  expect(await run('update § set n = n + 1')).toBe('E 40001, Z E');
+  await run('rollback');
   expect(await outcomeOf(others[1]!.query(`begin read only; delete from ${name}`))).toBe('25006');
 });
 
-test('a savepoint recovers from an error, but cannot undo writes', async () => {
+test('a savepoint recovers from an error, and undoes writes', async () => {
   const { run } = await withTable();
   await run('begin; insert into § values (1); savepoint s; insert into § values (1)');
   expect(await run('rollback to s; insert into § values (2); commit; select count(*) from §')).toBe(
@@ -76,9 +77,8 @@ test('a savepoint recovers from an error, but cannot undo writes', async () => {
     'delete from §',
   ]) {
     await run(`begin; savepoint s; ${write}`);
-    // Either the write has left nothing behind, or the rollback is refused.
-    expect(await run('rollback to s; select sum(id) from §')).toMatch(
-      /^(E 0A000, Z E|C ROLLBACK, D 3, C SELECT 1, Z T)$/,
+    expect(await run('rollback to s; select sum(id) from §')).toBe(
+      'C ROLLBACK, D 3, C SELECT 1, Z T',
     );
     await run('rollback');
   }
@@ -91,17 +91,18 @@ test('a cursor does not see later writes of its transaction', async () => {
   expect(await run('move all c; rollback')).toBe('C MOVE 2999, C ROLLBACK, Z I');
 });
 
-test('DDL is refused in a transaction block, unless it may commit the block', async () => {
-  const { run } = await withTable();
-  expect(await run('begin; drop table §')).toBe('C BEGIN, E 0A000, Z E');
-  await run('rollback; set autocommit_before_ddl = on');
-  expect(
-    await run(
-      'begin; insert into § values (1); create table if not exists § (); rollback; reset all; select id from §',
-    ),
-  ).toBe(
-    'C BEGIN, C INSERT 0 1, N 42P07, C CREATE TABLE, C ROLLBACK, C RESET, D 1, C SELECT 1, Z I',
+test('nothing remains of a migration whose client disconnects, and its locks are released', async () => {
+  const { name, run } = await withTable();
+  await run('insert into § values (1)');
+  const other = await connectSql(server.running.port);
+  await other.query(
+    `begin; alter table ${name} add more int default 7; create table ${name}_new ()`,
   );
+  await other.end();
+  expect(await run('insert into § values (2); select more from §')).toBe(
+    'C INSERT 0 1, E 42703, Z I',
+  );
+  expect(await run('select from §_new')).toBe('E 42P01, Z I');
 });
 
 test('a schema change is an error only for statements that were prepared by name', async () => {

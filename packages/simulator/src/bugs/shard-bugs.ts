@@ -9,6 +9,8 @@ const leaderShard = 'cluster/src/shards/leader-shard.ts';
 const inDoubt = 'storage/src/participant/in-doubt.ts';
 const twoPhaseCommit = 'coordinator/src/commit/two-phase-commit.ts';
 const view = 'coordinator/src/read/distributed-view.ts';
+const lockTable = 'storage/src/participant/lock-table.ts';
+const acquireLocks = 'storage/src/participant/acquire-locks.ts';
 const transfer = 'storage/src/participant/transfer.ts';
 
 /**
@@ -32,6 +34,7 @@ const oldLeaders = { ...distributed, pause: 60, seconds: 20 };
 const newLeaders = { ...distributed, transfer: 40, kill: 10 };
 const skews = { ...distributed, bank: 0, clients: 12 };
 const moves = { ...distributed, moveRange: 60 };
+const locks = { ...distributed, bank: 0, lockingPercent: 60 };
 
 const shardBug = (
   fixed: Partial<Record<SettingName, number>>,
@@ -41,6 +44,26 @@ const shardBug = (
 
 /** Bugs in distributed transactions, one for each rule of the protocol. */
 export const shardBugs: readonly PlantedBug[] = [
+  shardBug(locks, 'a new lock does not report a change', [
+    acquireLocks,
+    'if (!isStale && !isChanged) return',
+    'if (!isStale) return',
+  ]),
+  shardBug(locks, 'a new lock does not wait for prepared transactions', [
+    acquireLocks,
+    'if (prepared.isEmpty || locks.length + ranges.length === 0) return [];',
+    'if (locks.length >= 0) return [];',
+  ]),
+  shardBug(locks, 'optimistic writes ignore locks', [
+    lockTable,
+    '    if (this.isEmpty) return;',
+    '    if (own === undefined) return;',
+  ]),
+  shardBug({ ...locks, transfer: 40 }, 'a commit does not present its grant', [
+    lockTable,
+    'this.mustHold(locking.grant);',
+    'this.#grants.get(locking.grant);',
+  ]),
   shardBug(oldLeaders, 'a deposed leader reports its stale state as the latest', [
     leaderShard,
     'return this.#confirmed(() => this.#participant.latest());',

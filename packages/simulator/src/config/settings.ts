@@ -72,6 +72,9 @@ const described = {
   abandoned: 'abandoned strong reads per second and node',
   feed: 'readers of the change feed',
   schema: 'index changes per minute',
+  lockingPercent:
+    'share of the serializable list transactions that use READ COMMITTED with row locks instead',
+  migrations: 'sessions that change the schema within transactions, by weight',
 } as const;
 
 export type SettingName = keyof typeof described;
@@ -96,6 +99,8 @@ export const canBeOff: readonly SettingName[] = [
   'keyed',
   'feed',
   'schema',
+  'lockingPercent',
+  'migrations',
   'registers',
 ];
 
@@ -172,6 +177,8 @@ export function drawSettings(
     places: 0,
     series: 0,
     servers: prng.chance(0.25) ? 1 : 0,
+    lockingPercent: sometimes(0.5, 20, 100),
+    migrations: sometimes(0.15, 1, 1),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };
@@ -180,7 +187,8 @@ export function drawSettings(
 /** Whether any workload has a weight. */
 export function hasWork(settings: Settings): boolean {
   const { registers, lists, bank, keyed, packs, texts, vectors, edges, places, series } = settings;
-  return registers + lists + bank + keyed + packs + texts + vectors + edges + places + series > 0;
+  const others = packs + texts + vectors + edges + places + series + settings.migrations;
+  return registers + lists + bank + keyed + others > 0;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { objectFrom, type Prng, type Value, type ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, Transaction } from '@themisdb/storage';
 import { uuidOfKey } from '@themisdb/sharding';
@@ -66,6 +66,28 @@ export async function writing<T>(
   }
 }
 
+/**
+ * Like `writing`, but at READ COMMITTED with row locks. `body` must do its work inside `statement`. The wait for a
+ * lock is long enough for a deadlock to be detected.
+ */
+export async function locking<T>(
+  { store }: Data,
+  { prng }: { readonly prng: Prng },
+  body: (
+    t: Transaction,
+    statement: <Result>(work: () => Promise<Result>) => Promise<Result>,
+  ) => Promise<T>,
+): Promise<Committed<T>> {
+  const t = store.begin({ isolation: 'read committed', lockSession: String(prng.float()) });
+  const wait = { timeoutMs: prng.pick([100, 2500]) };
+  try {
+    const value = await body(t, (work) => t.locks!.runStatement(work, wait));
+    return { value, timestamp: await t.commit(), isLeadershipConfirmed: t.writes > 0 };
+  } finally {
+    t.rollback();
+  }
+}
+
 export interface Committed<T> {
   readonly value: T;
   readonly timestamp: bigint;
@@ -77,7 +99,10 @@ export interface Committed<T> {
 
 /** Runs `body` in a read-only transaction, and validates its reads. */
 export async function reading<T>(
-  { store, consistency }: Data,
+  {
+    store,
+    consistency,
+  }: Pick<Data, 'consistency'> & { readonly store: Pick<Data['store'], 'begin'> },
   body: (t: Transaction) => Promise<T>,
 ): Promise<T> {
   const t = store.begin({ ...consistency, readOnly: true });

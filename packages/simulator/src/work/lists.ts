@@ -9,7 +9,16 @@ import {
 } from '../check/index.ts';
 import type { NodeEnv } from '../world/node-env.ts';
 import type { World } from '../world/world.ts';
-import { collectionOf, put, readOf, reading, writing, type Committed } from './documents.ts';
+import {
+  collectionOf,
+  idOf,
+  locking,
+  put,
+  readOf,
+  reading,
+  writing,
+  type Committed,
+} from './documents.ts';
 import type { Session } from './session.ts';
 import type { Workload } from './workload.ts';
 
@@ -20,6 +29,8 @@ interface Plan {
   readonly steps: readonly { readonly type: 'append' | 'read'; readonly key: string }[];
   readonly values: readonly number[];
   readonly isStrong: boolean;
+  /** Whether the transaction runs at READ COMMITTED and locks all that it reads, which is serializable too. */
+  readonly isLocking: boolean;
 }
 
 const nameOf = (isolation: Isolation): string => `lists-${isolation}`;
@@ -62,11 +73,17 @@ export class Lists implements Workload {
             }),
           )
         : await session.write(async (replica, env) => {
+            if (plan.isLocking)
+              return locking(replica, session, (t, statement) =>
+                carryOut(t, plan, session, env, statement),
+              );
             const body = (t: StoreTransaction): Promise<Step[]> => carryOut(t, plan, session, env);
             return writing(replica, plan.isolation, body, (commit) => session.inTime(commit, env));
           });
       if (result.type === 'ok' && !isReadOnly && plan.isolation === 'serializable')
         this.#serialized.push(result.value as Committed<Step[]>);
+      if (result.type === 'ok' && plan.isLocking && !isReadOnly)
+        this.#world.marks.hit('a transaction with row locks committed');
       const outcome = result.type === 'ok' ? 'committed' : result.type;
       this.#done[plan.isolation].push({
         process: session.id,
@@ -94,7 +111,10 @@ export class Lists implements Workload {
       },
     );
     const values = steps.map(() => this.#next++);
-    return { isolation, steps, values, isStrong: isolation === 'serializable' };
+    const { lockingPercent } = this.#world.settings;
+    const isStrong = isolation === 'serializable';
+    const isLocking = isStrong && lockingPercent > 0 && prng.chance(lockingPercent / 100);
+    return { isolation, steps, values, isStrong, isLocking };
   }
 
   /** Checks that each serializable transaction saw every append with a lower version than its own. */
@@ -135,22 +155,27 @@ async function carryOut(
   plan: Plan,
   session: Session,
   env: NodeEnv,
+  statement = (work: () => Promise<Step>): Promise<Step> => work(),
 ): Promise<Step[]> {
-  const collection = collectionOf(t, nameOf(plan.isolation));
   const steps: Step[] = [];
   // Some transactions last so long that the leader changes meanwhile.
   const lengthMs = session.prng.chance(0.1) ? 2000 : 5;
   for (const [i, { type, key }] of plan.steps.entries()) {
     // Pauses between steps make transactions overlap.
     if (i > 0 && session.prng.chance(0.3)) await env.timers.sleep(lengthMs * session.prng.float());
-    const record = await readOf(t, collection, key);
-    const values = (record?.document()['values'] ?? []) as readonly ListValue[];
-    if (type === 'read') steps.push({ type, key, values });
-    else {
+    const work = async (): Promise<Step> => {
+      const collection = collectionOf(t, nameOf(plan.isolation));
+      const record = await readOf(t, collection, key);
+      const values = (record?.document()['values'] ?? []) as readonly ListValue[];
+      if (type === 'read') {
+        if (t.locks !== undefined) t.lockRow(collection, idOf(collection, key), 'share', 'wait');
+        return { type, key, values };
+      }
       const value = plan.values[i]!;
       await put(t, collection, key, { values: [...values, value] as Value }, record);
-      steps.push({ type, key, value });
-    }
+      return { type, key, value };
+    };
+    steps.push(await statement(work));
   }
   return steps;
 }

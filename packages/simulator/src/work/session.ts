@@ -28,6 +28,8 @@ const certain = [
   'COLLECTION_NOT_FOUND',
   'INDEX_NOT_FOUND',
   'REQUEST_TIMEOUT',
+  // A deadlock, or the timeout of a lock.
+  'SQL_INVALID_STATE',
 ] as const;
 const readTimeoutMs = 3000;
 const graceMs = 500;

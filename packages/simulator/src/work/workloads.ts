@@ -8,6 +8,7 @@ import { edges, places, texts, vectors } from './index-probes.ts';
 import { Indexed } from './indexed.ts';
 import { Keyed } from './keyed.ts';
 import { Lists } from './lists.ts';
+import { Migrations } from './migrations.ts';
 import { MultiDocumentWrites } from './packs.ts';
 import { Registers } from './registers.ts';
 import { changeSchema } from './schema.ts';
@@ -26,6 +27,7 @@ const parts: Partial<Record<SettingName, (world: World) => Workload>> = {
   edges: (world) => new Indexed(world, edges),
   places: (world) => new Indexed(world, places),
   series: (world) => new Series(world),
+  migrations: (world) => new Migrations(world),
 };
 
 /** The workloads enabled by the settings, and the sessions that run them. */

@@ -40,6 +40,7 @@ export interface MigrationsDeps {
   readonly indexKinds: IndexKinds;
   readonly ids: IdSource;
   catalog(): CatalogView;
+  isInUse(collectionId: number): boolean;
   commit(step: SchemaStep): Promise<unknown>;
   /** Runs `run` while no other schema change does. */
   exclusive<Result>(run: () => Promise<Result>): Promise<Result>;
@@ -107,7 +108,9 @@ export class Migrations {
 
   #findAbandoned(): CollectionInfo | undefined {
     const isRunning = (id: number): boolean => [...this.#running].some((held) => held.has(id));
-    return this.#deps.catalog().migrating.find(({ id }) => !isRunning(id));
+    return this.#deps
+      .catalog()
+      .migrating.find(({ id }) => !isRunning(id) && !this.#deps.isInUse(id));
   }
 
   /** Takes the locks, and returns the definition that is to be published. */

@@ -49,6 +49,8 @@ export interface SchemaChangesDeps {
   catalog(): CatalogView;
   /** Whether this node may change the catalog. */
   isLeading(): boolean;
+  /** Whether a transaction still needs a locked or hidden collection, so that it must not be recovered. */
+  isInUse(collectionId: number): boolean;
   /** Commits a step, atomically on all shards. */
   commit(step: SchemaStep): Promise<unknown>;
   /** Throws if an empty collection would refuse the document. */

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
 import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { ChangeOperation } from '../format/change-codec.ts';
+import type { ChangeOperation, ChangeRecord } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeColocated, decodeEntry, encodeColocated, encodeEntry } from './catalog-codec.ts';
 import type { CatalogEntry, CatalogView, NamedEntries } from './catalog.ts';
@@ -37,6 +37,13 @@ export type SchemaStep =
       readonly colocated: ReadonlySet<string>;
       readonly related?: undefined;
     }
+  /** The net schema changes of a transaction. `published` lists the hidden collections that become visible. */
+  | {
+      readonly type: 'transaction';
+      readonly related: readonly CatalogEntry[];
+      readonly clearings: readonly Clearing[];
+      readonly published: readonly number[];
+    }
   /**
    * Drops a namespace. `related` lists its collections, and the `NamedEntries` fields hold what remains
    * after the drop.
@@ -44,12 +51,20 @@ export type SchemaStep =
   | ({ readonly type: 'namespace'; readonly related: readonly CatalogEntry[] } & NamedEntries);
 
 /** The data of one collection that a schema change deletes. */
-export type Clearing = Pick<
-  Extract<SchemaStep, { type: 'collection' }>,
-  'entry' | 'clear' | 'change'
->;
+export interface Clearing {
+  readonly entry: CatalogEntry;
+  readonly clear?: 'collection' | readonly number[] | undefined;
+  readonly change?: ChangeOperation | undefined;
+}
 
-const kind = { collection: 1, graphs: 2, analyzers: 3, namespace: 4, colocated: 5 } as const;
+const kind = {
+  collection: 1,
+  graphs: 2,
+  analyzers: 3,
+  namespace: 4,
+  colocated: 5,
+  transaction: 6,
+} as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite'];
 /**
  * Denotes the whole collection in an encoded list of index ids. No index has this id, because ids start
@@ -69,15 +84,33 @@ export function encodeStep(step: SchemaStep): Uint8Array {
   if ('graphs' in step) out.sized(encodeGraphs(step.graphs));
   if ('analyzers' in step) out.sized(encodeAnalyzers(step.analyzers));
   if ('colocated' in step) out.sized(encodeColocated(step.colocated));
-  if (step.type !== 'collection') return out.slice();
-  const { entry, clear, change } = step;
-  out.u32(entry.info.id);
-  out.sized(encodeEntry(entry));
+  if (step.type === 'transaction') {
+    out.varint(step.published.length);
+    for (const id of step.published) out.u32(id);
+    out.varint(step.clearings.length);
+    for (const clearing of step.clearings) {
+      out.varint(related.findIndex(({ info }) => info.id === clearing.entry.info.id));
+      writeClearing(out, clearing);
+    }
+  } else if (step.type === 'collection') {
+    out.u32(step.entry.info.id);
+    out.sized(encodeEntry(step.entry));
+    writeClearing(out, step);
+  }
+  return out.slice();
+}
+
+function writeClearing(out: ByteWriter, { clear, change }: Clearing): void {
   const cleared = clear === 'collection' ? [wholeCollection] : (clear ?? []);
   out.varint(cleared.length);
   for (const id of cleared) out.u32(id);
   out.u8(change === undefined ? 0 : changes.indexOf(change) + 1);
-  return out.slice();
+}
+
+function readClearing(from: ByteReader, entry: CatalogEntry): Clearing {
+  const cleared = Array.from({ length: from.varint() }, () => from.u32());
+  const clear = cleared[0] === wholeCollection ? 'collection' : cleared;
+  return { entry, clear, change: changes[from.u8() - 1] };
 }
 
 export function decodeStep(bytes: Uint8Array): SchemaStep {
@@ -102,13 +135,16 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
       related,
     };
   }
-  const entry = decodeEntry(from.u32(), from.sized());
-  const cleared = Array.from({ length: from.varint() }, () => from.u32());
+  if (type === kind.transaction) {
+    const published = Array.from({ length: from.varint() }, () => from.u32());
+    const clearings = Array.from({ length: from.varint() }, () =>
+      readClearing(from, related[from.varint()]!),
+    );
+    return { type: 'transaction', related, published, clearings };
+  }
   return {
     type: 'collection',
-    entry,
-    clear: cleared[0] === wholeCollection ? 'collection' : cleared,
-    change: changes[from.u8() - 1],
+    ...readClearing(from, decodeEntry(from.u32(), from.sized())),
     related,
   };
 }
@@ -123,13 +159,21 @@ export function entriesOfStep(step: SchemaStep): readonly CatalogEntry[] {
 export function clearingsOf(step: SchemaStep): readonly Clearing[] {
   if (step.type === 'namespace')
     return step.related.map((entry) => ({ entry, clear: 'collection', change: 'drop' }));
+  if (step.type === 'transaction') return step.clearings;
   return step.type === 'collection' ? [step] : [];
+}
+
+/** Returns the entries of a step in the change log. */
+export function changesOfStep(step: SchemaStep): ChangeRecord[] {
+  return clearingsOf(step).flatMap(({ entry, change: operation }) =>
+    operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
+  );
 }
 
 /** Returns the catalog after a step. */
 export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogView {
   const next = catalog.with(entriesOfStep(step));
-  if (step.type === 'collection') return next;
+  if (step.type === 'collection' || step.type === 'transaction') return next;
   return next.withNamed({
     ...('graphs' in step && { graphs: step.graphs }),
     ...('analyzers' in step && { analyzers: step.analyzers }),
@@ -141,6 +185,14 @@ export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogVie
 export function stepAt(step: SchemaStep, version: Timestamp): SchemaStep {
   if (step.type === 'namespace')
     return { ...step, related: step.related.map((entry) => ({ ...entry, historyStart: version })) };
+  if (step.type === 'transaction') {
+    const related = step.related.map((entry) =>
+      step.published.includes(entry.info.id)
+        ? { ...entry, historyStart: version, publishedAt: version }
+        : { ...entry, ...(entry.isDropped && { historyStart: version }) },
+    );
+    return { ...step, related };
+  }
   if (step.type !== 'collection' || step.clear !== 'collection') return step;
   const related = step.related?.map((entry, n) =>
     step.change === 'rewrite' && n === 0

@@ -15,6 +15,7 @@ import type {
   IndexStatistics,
   Migration,
 } from './catalog.ts';
+import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
 import type {
   IdempotencyRecord,
@@ -47,6 +48,11 @@ export interface Store {
    * @throws NO_LEADER if shard 1 is unavailable.
    */
   syncCatalog(): Promise<void> | undefined;
+  /**
+   * Opens the advisory locks of a session. Only the coordinator has them.
+   * @param onLost Called if the locks are gone, for example after a change of leader.
+   */
+  openAdvisoryLocks?(session: string, onLost: (error: Error) => void): AdvisoryLocks;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**

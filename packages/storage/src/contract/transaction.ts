@@ -3,6 +3,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
+import type { LockMode, TransactionLocks, TransactionSchema, WaitPolicy } from './locks.ts';
 import type { SearchHit, SearchRequest } from './search-index.ts';
 import type {
   PointRange,
@@ -13,12 +14,18 @@ import type {
   SeriesWritten,
 } from './series.ts';
 
-export type Isolation = 'serializable' | 'snapshot';
+/** `read committed` requires `TransactionOptions.lockSession`. */
+export type Isolation = 'serializable' | 'snapshot' | 'read committed';
 
 export interface TransactionOptions {
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
+  /**
+   * Makes the transaction pessimistic; see `Transaction.locks`. The value identifies the session for the detection
+   * of deadlocks. Only the coordinator supports this option.
+   */
+  readonly lockSession?: string | undefined;
   /**
    * Allows a follower to serve a read-only transaction that touches one shard. The value is the tolerated
    * staleness in milliseconds: 0 for `strong`, Infinity for `eventual`. Default: only leaders are read.
@@ -225,6 +232,10 @@ export interface Transaction {
   readonly state: 'open' | 'committed' | 'rolled-back';
   /** Writes buffered so far. */
   readonly writes: number;
+  /** Present in a pessimistic transaction. Wrappers of a transaction omit this property and the next. */
+  readonly locks?: TransactionLocks | undefined;
+  /** The schema changes of a pessimistic transaction, which commit together with its writes. */
+  readonly schema?: TransactionSchema | undefined;
 
   get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined>;
   /** Returns the records in the same order as `uuids`. */
@@ -400,6 +411,13 @@ export interface Transaction {
    * can leave part of its effect, so the transaction must then be rolled back, at least to a savepoint.
    */
   beginStatement(collection: CollectionInfo): WriteStatement;
+  /**
+   * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the
+   * end of the statement, and any other one validates it at the commit.
+   */
+  lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
+  /** Whether an earlier attempt of the running statement found the row locked, with the policy `skip locked`. */
+  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean;
   /** Marks the writes so far. Savepoints nest: use one only after all later ones have been released. */
   savepoint(): Savepoint;
 
@@ -500,10 +518,7 @@ export type Consistency = Pick<
 
 /** A state of the write buffer to which a transaction can return. Its reads are validated in any case. */
 export interface Savepoint {
-  /**
-   * Undoes the writes since the savepoint, which stays valid.
-   * @throws NOT_IMPLEMENTED if the transaction has written points of a time series.
-   */
+  /** Undoes the writes since the savepoint, which stays valid. */
   rollback(): void;
   release(): void;
 }

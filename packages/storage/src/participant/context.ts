@@ -2,6 +2,7 @@ import type { CatalogHistory } from '../catalog/catalog-history.ts';
 import type { StoredIds } from '../catalog/stored-ids.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { ShardContext } from '../transaction/context.ts';
+import type { LockTable } from './lock-table.ts';
 import type { PreparedTransactions } from './prepared-transactions.ts';
 import type { RecentStates } from './recent-states.ts';
 import type { ShardSplits } from './splits.ts';
@@ -9,6 +10,7 @@ import type { ShardSplits } from './splits.ts';
 /** The parts of one open shard that its side of two-phase commit needs. */
 export interface ParticipantContext extends ShardContext {
   readonly prepared: PreparedTransactions;
+  readonly locks: LockTable;
   readonly catalogs: CatalogHistory;
   readonly ids: StoredIds;
   readonly recentStates: RecentStates;

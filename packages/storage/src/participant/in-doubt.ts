@@ -35,10 +35,9 @@ export function affects(
     return target.keys.some((key) => hasToken(moving, tokenOfKey(key) ?? moving[0]!.start));
   }
   const locks = prepared.locksOf(entry);
-  if (schemaStep !== undefined)
-    return [...schema.keys()].some((id) =>
-      locks.written.has(keyText(keys.meta(metaName.collection, id))),
-    );
+  const isRedefined = (id: number): boolean =>
+    locks.written.has(keyText(keys.meta(metaName.collection, id)));
+  if (schemaStep !== undefined && [...schema.keys()].some(isRedefined)) return true;
   if ('keys' in target) return target.keys.some((key) => writesKey(locks, key));
   if ('range' in target) return writesRange(locks, target.range);
   if ('collection' in target) return locks.collections.has(target.collection);
@@ -103,7 +102,7 @@ export class PinnedState {
     state: StateAt,
     readTimestamp: Timestamp,
     mayBeAcknowledged: (entry: Prepared) => boolean,
-    confirm: () => Promise<void> = () => Promise.resolve(),
+    confirm: () => Promise<void> = confirmed,
   ) {
     this.confirm = confirm;
     this.#context = context;
@@ -171,6 +170,8 @@ export class PinnedState {
     mustMatchSchema(this.state.view.catalog, schema);
   }
 }
+
+const confirmed = (): Promise<void> => Promise.resolve();
 
 function staleState(): Error {
   return themisError('WRITE_CONFLICT', {

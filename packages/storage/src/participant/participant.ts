@@ -9,13 +9,16 @@ import type {
 } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
+import type { KeyText } from '../format/keys.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
 import { keysOfRows } from '../transaction/bulk/packed-rows.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import type { Effects } from '../transaction/validation.ts';
+import { acquireLocks } from './acquire-locks.ts';
 import type { ParticipantContext } from './context.ts';
+import { DeadlockDetector } from './deadlock-detector.ts';
 import { affects, PinnedState } from './in-doubt.ts';
 import { PendingTransactions } from './pending-transactions.ts';
 import {
@@ -38,6 +41,8 @@ import { currentState } from './recent-states.ts';
 import { outcomeOf } from './rules.ts';
 import type {
   DecideRequest,
+  LockRequest,
+  LockResult,
   Outcome,
   ReadRequest,
   ReadResult,
@@ -45,6 +50,7 @@ import type {
   Shard,
   ShardSnapshot,
   SnapshotHead,
+  WaitReport,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
 import { headOfTransfer, rangeSplitOffBy } from './transfer.ts';
@@ -69,6 +75,7 @@ export class Participant implements Shard {
   readonly #changes: ChangeLog;
   readonly #readLimit: ReadTimestampLimit;
   readonly #pending: PendingTransactions;
+  readonly #deadlocks: DeadlockDetector;
   /**
    * The collections of a schema change that is waiting for locks. New prepares that use them are
    * refused.
@@ -82,6 +89,7 @@ export class Participant implements Shard {
     this.#changes = changes;
     this.#readLimit = new ReadTimestampLimit(context);
     this.#pending = new PendingTransactions(context.env);
+    this.#deadlocks = new DeadlockDetector(context.env.clock);
   }
 
   get id(): number {
@@ -106,6 +114,7 @@ export class Participant implements Shard {
   /** Ends the calls that wait for changes. */
   close(): void {
     this.#changes.close();
+    this.#context.locks.clear();
   }
 
   get readLimitRaises(): number {
@@ -130,6 +139,7 @@ export class Participant implements Shard {
   stepDown(): void {
     this.#pending.clear();
     this.#readLimit.clear();
+    this.#context.locks.clear();
     this.#context.recentStates.clear();
   }
 
@@ -171,6 +181,12 @@ export class Participant implements Shard {
       state.release();
       throw error;
     }
+  }
+
+  tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
+    const context = this.#context;
+    if (!context.pipeline.isLeading || !context.prepared.isEmpty) return undefined;
+    return new StateReader(context, pinUndisputed(context), schema, this.#fragments);
   }
 
   async validate(reads: ShardWriteSet): Promise<void> {
@@ -233,8 +249,7 @@ export class Participant implements Shard {
       retained.current.historyStart === historyStart;
     if (!isLogPrefix || !isSame) return undefined;
     // The leader has found nothing in doubt, so the copy waits for no transaction either.
-    const pinned = new PinnedState(context, currentState(views), 0n, () => false);
-    return new StateReader(context, pinned, noSchema, this.#fragments);
+    return new StateReader(context, pinUndisputed(context), noSchema, this.#fragments);
   }
 
   async changed(after: Timestamp): Promise<Timestamp> {
@@ -370,6 +385,31 @@ export class Participant implements Shard {
     throw themisError('NO_LEADER', { message: `the leader of shard ${this.id} is still starting` });
   }
 
+  async lock(request: LockRequest): Promise<LockResult> {
+    this.#mustLead();
+    return await acquireLocks(this.#context, request);
+  }
+
+  async unlock(holder: string): Promise<void> {
+    this.#mustLead();
+    return await Promise.resolve(this.#context.locks.end(holder));
+  }
+
+  async reportWait(report: WaitReport): Promise<boolean> {
+    this.#mustLead();
+    return await Promise.resolve(this.#deadlocks.report(report));
+  }
+
+  async takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+    this.#mustLead();
+    return await this.#context.ids.take(of, count);
+  }
+
+  /** Whether some holder has a lock on the key at this replica. */
+  isLocked(key: KeyText): boolean {
+    return this.#context.locks.isLocked(key);
+  }
+
   async #submit(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {
     const { clock, pipeline, prepared } = this.#context;
     if (writeSet.transfer !== undefined) this.#checkTransfer?.(headOfTransfer(writeSet.transfer));
@@ -418,6 +458,13 @@ export class Participant implements Shard {
 }
 
 const noSchema: SchemaVersions = new Map();
+
+const never = (): boolean => false;
+
+/** Pins the current state, for a reader that no transaction in doubt can affect. */
+function pinUndisputed(context: ParticipantContext): PinnedState {
+  return new PinnedState(context, currentState(context.views), 0n, never);
+}
 
 function isSplit({ writeSet }: Prepared): boolean {
   return rangeSplitOffBy(writeSet) !== undefined;

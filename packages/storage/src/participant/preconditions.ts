@@ -1,6 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
-import type { CatalogView } from '../catalog/catalog.ts';
+import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
+import { entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
 import { idempotencyToken } from '../changes/idempotency-records.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import { keyBytes } from '../format/keys.ts';
@@ -60,9 +61,35 @@ export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): vo
 export function mustMatchSchema(catalog: CatalogView, schema: SchemaVersions): void {
   for (const [id, version] of schema) {
     const entry = catalog.entry(id);
-    if ((entry?.info.schemaVersion ?? 1) !== version || entry?.isDropped === true)
-      throw schemaChanged(entry?.info.name);
+    if (!hasVersion(entry, version)) throw schemaChanged(entry?.info.name);
   }
+}
+
+export function matchesSchema(catalog: CatalogView, schema: SchemaVersions): boolean {
+  return [...schema].every(([id, version]) => hasVersion(catalog.entry(id), version));
+}
+
+function hasVersion(entry: CatalogEntry | undefined, version: number): boolean {
+  return (entry?.info.schemaVersion ?? 1) === version && entry?.isDropped !== true;
+}
+
+/**
+ * Whether no other schema change has overtaken a step, which is possible because transactions commit theirs
+ * from any node. Only shard 1 has all definitions.
+ */
+export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1): boolean {
+  const entries = entriesOfStep(step);
+  return entries.every(({ info, isDropped }) => {
+    const { id, namespace, name, schemaVersion, colocatedIn, state } = info;
+    const known = catalog.entry(id)?.info;
+    const rival = isDropped || state === 'hidden' ? undefined : catalog.find(namespace, name);
+    const isTaken = rival !== undefined && !entries.some((each) => each.info.id === rival.id);
+    const isOvertaken =
+      known === undefined
+        ? catalog.isColocated(namespace) !== (colocatedIn !== undefined)
+        : known.schemaVersion >= schemaVersion;
+    return !isTaken && (shard !== 1 || !isOvertaken);
+  });
 }
 
 export function schemaChanged(collection?: string): Error {

@@ -1,17 +1,30 @@
 import { assert, ByteReader, ByteWriter } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
-import { catalogAfter, decodeStep, type SchemaStep } from '../catalog/schema-step.ts';
+import {
+  catalogAfter,
+  changesOfStep,
+  decodeStep,
+  type SchemaStep,
+} from '../catalog/schema-step.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
-import { withoutRange } from '../format/owned-ranges.ts';
+import { keyBytes } from '../format/keys.ts';
+import { hasToken, withoutRange } from '../format/owned-ranges.ts';
+import { tokenOfKey } from '../format/ring-keys.ts';
 import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
-import { mustMatchSchema, mustOwnWriteSet, ownedIn } from './preconditions.ts';
+import {
+  followsCatalog,
+  mustMatchSchema,
+  mustOwnWriteSet,
+  ownedIn,
+  schemaChanged,
+} from './preconditions.ts';
 import { Prepared, type Decision } from './prepared-transactions.ts';
 import { appliedCommand } from './recent-states.ts';
 import { definitionsKey, SchemaWriter } from './schema-writer.ts';
@@ -57,14 +70,29 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = missing.reduce(catalogAfter, pipeline.catalog);
   mustMatchSchema(catalog, writeSet.schema);
-  const { rows } = writeSet;
-  const plain = effectsOf(catalog, writeSet);
+  const { rows, schemaStep } = writeSet;
+  if (schemaStep !== undefined && !followsCatalog(catalog, decodeStep(schemaStep), keys.shard))
+    throw schemaChanged();
+  const plain = effectsOf(withStep(catalog, writeSet), writeSet);
   const effects = rows === undefined ? plain : withRows(context, catalog, plain, rows);
   const locks =
     metadataLocks(context, writeSet) ??
     (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
+  // Locks do not move with their rows.
+  const given = rangeGivenBy(writeSet);
+  if (given !== undefined)
+    context.locks.revoke((key) => hasToken([given], tokenOfKey(keyBytes(key)) ?? -1n));
   return { effects, missing };
+}
+
+/** Returns the catalog to which the writes of a write set refer. */
+function withStep(
+  catalog: CatalogView,
+  { schemaStep, records, entries }: ShardWriteSet,
+): CatalogView {
+  const isNeeded = schemaStep !== undefined && records.length + entries.length > 0;
+  return isNeeded ? catalogAfter(catalog, decodeStep(schemaStep)) : catalog;
 }
 
 /**
@@ -100,8 +128,6 @@ function applyWriteSet(
 ): Built {
   const { version } = at;
   const schema = new SchemaWriter(context);
-  if (writeSet.schemaStep !== undefined)
-    return { ...schema.build(command, decodeStep(writeSet.schemaStep), at), version };
   const { catalog, written } = schema.addDefinitions(command, missing);
   if (writeSet.transfer !== undefined) {
     const decoded = decodeTransfer(writeSet.transfer);
@@ -112,6 +138,22 @@ function applyWriteSet(
     return { ...built, written: [...written, ...built.written], version };
   }
   const writer = new EffectsWriter(context, effects);
+  if (writeSet.schemaStep !== undefined) {
+    const step = decodeStep(writeSet.schemaStep);
+    const changed = schema.build(command, step, at, catalog);
+    const built = writer.write(command, at, changesOfStep(step));
+    return {
+      ...changed,
+      written: [...written, ...changed.written, ...built.written],
+      counts: effects.counts,
+      version,
+      undo: () => [built, changed].forEach(({ undo }) => undo?.()),
+      applied: (position) => {
+        changed.applied?.(position);
+        writer.applied();
+      },
+    };
+  }
   const built = writer.write(command, at);
   return {
     written: written.length === 0 ? built.written : [...written, ...built.written],
@@ -213,7 +255,7 @@ export function endProposal(
     if (version === undefined) return { written: [] };
     assert(version >= entry.prepareTimestamp, 'a version is not below a prepare timestamp');
     const validated = {
-      effects: effectsOf(pipeline.catalog, entry.writeSet),
+      effects: effectsOf(withStep(pipeline.catalog, entry.writeSet), entry.writeSet),
       missing: [],
       leaving: entry.leaving,
     };

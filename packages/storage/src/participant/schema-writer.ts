@@ -1,12 +1,13 @@
 import { mayUse } from '@themisdb/base';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
-import type { CatalogEntry } from '../catalog/catalog.ts';
+import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import { encodeGraphs } from '../catalog/graphs.ts';
 import { isBuilding } from '../catalog/index-info.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
 import {
   catalogAfter,
+  changesOfStep,
   clearingsOf,
   entriesOfStep,
   stepAt,
@@ -49,21 +50,24 @@ export class SchemaWriter {
     const build = (timestamp: Timestamp): BuiltCommand => {
       const command = new CommandWriter(timestamp, 1024);
       const built = this.build(command, step, { timestamp, version: timestamp });
+      const changes = changesOfStep(step);
+      if (changes.length > 0) command.changes(encodeChanges(timestamp, changes));
       return { command: command.finish(), ...built };
     };
     return this.#context.pipeline.submit({ build, sizeHint: 1024 });
   }
 
-  /** Adds a schema change to a command. */
+  /** Adds a schema change to a command, except for its entries in the change log. */
   build(
     command: CommandWriter,
     given: SchemaStep,
     at: CommitTimestamps,
+    base: CatalogView = this.#context.pipeline.catalog,
   ): Omit<BuiltCommand, 'command'> {
     const step = stepAt(given, at.version);
     const written = this.#putDefinitions(command, step);
-    const catalog = catalogAfter(this.#context.pipeline.catalog, step);
-    return { written, catalog, ...this.#clearData(command, clearingsOf(step), at) };
+    const catalog = catalogAfter(base, step);
+    return { written, catalog, ...this.#clearData(command, clearingsOf(step)) };
   }
 
   /**
@@ -122,7 +126,6 @@ export class SchemaWriter {
   #clearData(
     command: CommandWriter,
     clearings: readonly Clearing[],
-    at: CommitTimestamps,
   ): Pick<BuiltCommand, 'ranges' | 'applied' | 'undo'> {
     const { keys, statistics } = this.#context;
     const ranges: TextRange[] = [];
@@ -139,13 +142,6 @@ export class SchemaWriter {
     const undos = clearings
       .filter(({ clear }) => clear === 'collection')
       .map(({ entry }) => this.#clearRecords(command, entry.info.id, ranges));
-    const changes = clearings.flatMap(({ entry, change: operation }) =>
-      operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
-    );
-    if (changes.length > 0) {
-      const extras = at.version === at.timestamp ? undefined : { version: at.version };
-      command.changes(encodeChanges(at.timestamp, changes, extras));
-    }
     return {
       ranges,
       applied: () => cleared.forEach((index) => statistics.drop(index.id)),

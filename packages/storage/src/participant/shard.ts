@@ -1,11 +1,15 @@
 import type { Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { SearchRequest } from '../contract/search-index.ts';
 import type { BackfillRequest, IndexedBatch, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import type { WaitPolicy } from '../contract/locks.ts';
+import type { KeyText, TextRange } from '../format/keys.ts';
+import type { LockModes } from '../transaction/lock-modes.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { ShardWriteSet } from './write-set.ts';
 
@@ -34,6 +38,11 @@ export interface Shard {
    * keys, it waits for them first. The caller must release the snapshot.
    */
   read(request: ReadRequest): Promise<ReadResult>;
+  /**
+   * Opens a snapshot that needs no leadership check, if that is possible without waiting: this node has the only
+   * replica, and no transaction is prepared. Otherwise returns undefined. The caller must release the snapshot.
+   */
+  tryPin?(schema: SchemaVersions): ShardSnapshot | undefined;
   /**
    * Checks that a read set is unchanged and unlocked, promises that no later commit gets a version at or
    * below `reads.after`, and confirms leadership. Writes no log entry of its own.
@@ -85,6 +94,61 @@ export interface Shard {
    * Idempotent; returns undefined if the batch has to be repeated.
    */
   backfill(request: BackfillRequest): Promise<IndexedBatch | undefined>;
+
+  /**
+   * Acquires and releases locks. Idempotent. It waits for half a second at most, and the caller then repeats it.
+   * @throws WRITE_CONFLICT if the holder's earlier locks are gone, or a key belongs to another shard.
+   */
+  lock(request: LockRequest): Promise<LockResult>;
+  /** Releases all locks of a holder. */
+  unlock(holder: string): Promise<void>;
+  /** On shard 1: records a wait for a lock, and returns whether the waiter is the victim of a deadlock. */
+  reportWait(report: WaitReport): Promise<boolean>;
+  /** On shard 1: returns the first of `count` unused ids. Only this leader knows that they are taken. */
+  takeIds(of: 'collection' | 'index', count: number): Promise<number>;
+}
+
+export interface KeyLock {
+  readonly key: KeyText;
+  readonly modes: LockModes;
+}
+
+export interface LockRequest {
+  readonly holder: string;
+  /** Holders of one session do not block each other. */
+  readonly session: string;
+  /** The grant of an earlier response, if the holder relies on its earlier locks. */
+  readonly grant: number | undefined;
+  /** Orders the requests of a holder. A request with 0 only extends the lease. */
+  readonly sequence: number;
+  /** These are acquired in order, after `releases` have been released. */
+  readonly locks: readonly KeyLock[];
+  readonly releases: readonly KeyLock[];
+  readonly policy: WaitPolicy;
+  /** The locked keys, and these ranges, are checked for changes after the log index `since`. */
+  readonly ranges: readonly TextRange[];
+  readonly since: number;
+  readonly schema: SchemaVersions;
+  /** Whether the leader confirms its leadership, which matters for a lock that no commit checks. */
+  readonly isConfirmed: boolean;
+}
+
+export interface LockResult {
+  /** Unless it is `waiting`, the locks are held. `stale` means that a definition differs from `schema`. */
+  readonly status: 'waiting' | 'unchanged' | 'changed' | 'stale';
+  readonly grant: number;
+  /** The sessions for which the holder waits. */
+  readonly blockers: readonly string[];
+  /** With `skip locked`: the keys that were not granted, and other rows of their table that are locked. */
+  readonly skipped: readonly KeyText[];
+}
+
+export interface WaitReport {
+  readonly session: string;
+  /** The member of a cycle with the highest rank is its victim. */
+  readonly rank: string;
+  /** Empty when the wait has ended. */
+  readonly blockers: readonly string[];
 }
 
 export interface ReadRequest {
@@ -165,9 +229,11 @@ export interface ShardSnapshot extends SnapshotHead {
    * caller may add to the map later.
    */
   withSchema(schema: SchemaVersions): ShardSnapshot;
+  /** The catalog of the state. Available only if the state is on this node. */
+  readonly catalog?: CatalogView | undefined;
   /** Returns the values in the order of `keys`. */
   get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
-  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncIterableIterator<KvEntry[]>;
+  scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
   /** Scans a whole collection through the page cache. Available only if the state is on this node. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
   /** Like `Transaction.search`, for the index with this id. */

@@ -64,6 +64,10 @@ export class StateReader implements ShardSnapshot {
     return this.#pinned.isLogPrefix;
   }
 
+  get catalog(): CatalogView {
+    return this.#pinned.state.view.catalog;
+  }
+
   withSchema(schema: SchemaVersions): ShardSnapshot {
     return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
@@ -73,8 +77,14 @@ export class StateReader implements ShardSnapshot {
     if (settling !== undefined) await settling;
     if (keys.length === 0) return [];
     if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
-    const values = await this.#stored(keys);
-    const { patches, counts } = this.#pinned.state;
+    const { engine, keyFilters } = this.#context;
+    const { view, patches, counts } = this.#pinned.state;
+    const values =
+      keys.length > 1
+        ? await this.#stored(keys)
+        : keyFilters.isSurelyAbsent(keys[0]!)
+          ? [undefined]
+          : [await engine.get(keys[0]!, { snapshot: view.snapshot() })];
     if (patches === undefined) return values;
     return values.map((value, i) => {
       const key = keys[i]!;
@@ -88,8 +98,9 @@ export class StateReader implements ShardSnapshot {
   async *scan(
     range: KvRange,
     options: Omit<ScanOptions, 'snapshot'>,
-  ): AsyncIterableIterator<KvEntry[]> {
-    await this.#pinned.settle({ range }, this.#schema);
+  ): AsyncGenerator<KvEntry[], void> {
+    const settling = this.#pinned.settle({ range }, this.#schema);
+    if (settling !== undefined) await settling;
     const { view, patches } = this.#pinned.state;
     const { engine, splits } = this.#context;
     const snapshot = view.snapshot();
@@ -97,7 +108,7 @@ export class StateReader implements ShardSnapshot {
     const own = patches?.slice(keyText(gte), lt && keyText(lt)) ?? [];
     const isOwned = splits.disowned.filterFor(view, range.gte);
     if (own.length === 0 && isOwned === undefined)
-      return yield* engine.scan(range, { ...options, snapshot });
+      return void (yield* engine.scan(range, { ...options, snapshot }));
     const { limit, ...rest } = options;
     let left = limit ?? Infinity;
     const sources = {
@@ -192,8 +203,8 @@ export class StateReader implements ShardSnapshot {
     const wanted = keys.filter((_, i) => !isAbsent[i]);
     if (wanted.length === 0) return keys.map(() => undefined);
     const options = { snapshot: this.#pinned.state.view.snapshot() };
-    if (keys.length === 1) return [await engine.get(keys[0]!, options)];
     const values = await engine.multiGet(wanted, options);
+    if (wanted.length === keys.length) return values;
     let next = 0;
     return isAbsent.map((absent) => (absent ? undefined : values[next++]));
   }

@@ -35,7 +35,7 @@ import {
 } from '../transaction/bulk/packed-rows.ts';
 import type { ShardContext } from '../transaction/context.ts';
 import { ReadSet } from '../transaction/read-set.ts';
-import type { Effects } from '../transaction/validation.ts';
+import type { Effects, Locking } from '../transaction/validation.ts';
 import { PendingEntry, PendingRecord, WriteBuffer } from '../transaction/write-buffer.ts';
 import type { SchemaVersions } from './shard.ts';
 
@@ -63,7 +63,9 @@ export interface ShardWriteSet {
   readonly ringRanges: readonly TokenRange[];
   /** The version of the commit must be above this timestamp. */
   readonly after: Timestamp;
-  /** An encoded `SchemaStep`. If it is present, the write set contains no other writes. */
+  /** See `Effects.locking`. */
+  readonly locking?: Locking | undefined;
+  /** An encoded `SchemaStep`. It is applied before the other writes. */
   readonly schemaStep?: Uint8Array | undefined;
   /** An encoded `Transfer` of a ring range. If it is present, the write set contains no other writes. */
   readonly transfer?: Uint8Array | undefined;
@@ -114,10 +116,19 @@ export function writesAnything(writeSet: ShardWriteSet): boolean {
   return count > 0 || (schemaStep ?? transfer ?? writeSet.rows) !== undefined;
 }
 
+const flag = { reads: 1, locking: 2 } as const;
+
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   const out = new ByteWriter(pooledBytes(2048));
   out.varint(writeSet.since);
-  out.u8(writeSet.reads === undefined ? 0 : 1);
+  const { locking } = writeSet;
+  out.u8(
+    (writeSet.reads === undefined ? 0 : flag.reads) | (locking === undefined ? 0 : flag.locking),
+  );
+  if (locking !== undefined) {
+    out.u8(locking.isPessimistic ? 1 : 0);
+    out.varint(locking.grant ?? 0);
+  }
   list(out, writeSet.reads?.keys ?? [], (key) => out.sized(keyBytes(key)));
   list(out, writeSet.reads?.ranges ?? [], ({ gte, lt }) => {
     out.sized(keyBytes(gte));
@@ -163,11 +174,17 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
   const from = new ByteReader(bytes);
   const text = (): KeyText => keyText(from.sized());
   const since = from.varint();
-  const hasReads = from.u8() === 1;
+  const flags = from.u8();
+  const hasReads = (flags & flag.reads) !== 0;
+  const locking =
+    (flags & flag.locking) === 0
+      ? undefined
+      : { isPessimistic: from.u8() === 1, grant: from.varint() || undefined };
   const keys = listOf(from, text);
   const ranges = listOf(from, () => ({ gte: text(), lt: text() }));
   return {
     since,
+    ...(locking && { locking }),
     reads: hasReads ? { keys, ranges } : undefined,
     guards: listOf(from, text),
     records: listOf(from, () => ({
@@ -241,6 +258,7 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     writeBuffer,
     reads: writeSet.reads && readSetOf(writeSet.reads),
     guards: new Set(writeSet.guards),
+    locking: writeSet.locking,
     counts,
     idempotencyRecords: new Map(writeSet.idempotencyRecords),
     points: writeSet.points.length === 0 ? undefined : PendingPoints.of(writeSet.points),

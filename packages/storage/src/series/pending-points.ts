@@ -44,6 +44,14 @@ export class PendingPoints {
     return points;
   }
 
+  /** Returns a copy that later writes do not affect. */
+  copy(): PendingPoints {
+    const points = new PendingPoints();
+    for (const [text, series] of this.#series)
+      points.#series.set(text, { ...series, parts: [...series.parts] });
+    return points;
+  }
+
   add(recordKey: Uint8Array, points: Points): void {
     this.#of(recordKey).parts.push(points);
   }

@@ -127,7 +127,7 @@ export class ShardGroup {
     };
     return new Proxy({ id: this.id } as Shard, {
       get: (target, name: keyof Shard) =>
-        name === 'id' || name === 'outage' || name === 'isLocal'
+        name === 'id' || name === 'outage' || name === 'isLocal' || name === 'tryPin'
           ? target[name]
           : (...given: readonly unknown[]) => call(name, given),
     });

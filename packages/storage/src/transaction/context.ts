@@ -20,7 +20,7 @@ import type { CollectionVersions } from '../mvcc/collection-versions.ts';
 import type { KeyFilters } from '../mvcc/key-filter.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
-import type { CommitPosition, ShardState } from '../mvcc/shard-state.ts';
+import type { ShardState } from '../mvcc/shard-state.ts';
 import type { Sealer } from '../series/sealer.ts';
 import type { BodyArena } from './document.ts';
 import type { KeyMaker } from './key-maker.ts';
@@ -54,33 +54,30 @@ export interface TransactionContext {
   encoderOf(index: IndexInfo): EntryEncoder;
   /** Returns the rules that `catalog` implies, by default the current one. */
   rulesOf(collection: CollectionInfo, catalog?: Catalog): CollectionRules | undefined;
-  /** The shard of a single-shard transaction; undefined for a distributed one. */
-  readonly shard: ShardContext | undefined;
   /**
    * The local replica whose shard number prefixes this transaction's keys. For a distributed transaction,
    * that is shard 1.
    */
   readonly home: ShardContext;
-  /** The coordinator provides the next three functions. See `Transaction`. */
+  /** See `Transaction.runOnShards`. Only the coordinator provides it. */
   readonly runOnShards?: (
     snapshot: KvSnapshot,
     collectionIds: readonly number[],
     fragment: Value,
   ) => Promise<readonly NodeRows[]>;
-  readonly collectionVersionOnShards?: (
-    snapshot: KvSnapshot,
-    collectionId: number,
-  ) => Promise<string | undefined>;
+  collectionVersion(view: TransactionView, collectionId: number): Promise<string | undefined>;
   /** Scans a whole collection through the page cache, if one local state holds all of it. */
-  readonly scanCached?: (
-    snapshot: KvSnapshot,
+  scanCached(
+    view: TransactionView,
     collection: CollectionInfo,
-  ) => Promise<AsyncIterable<PagedBatch> | undefined>;
+    isReadOnly: boolean,
+  ): Promise<AsyncIterable<PagedBatch> | undefined>;
   /** @throws STORE_FAILED */
   mustBeAlive(): void;
   /** See `CommitPipeline.visibleUpTo`. */
   visibleUpTo(readTimestamp: Timestamp): Promise<void> | undefined;
-  commit(state: TransactionState): Promise<CommitPosition>;
+  /** Returns the version of the writes. */
+  commit(state: TransactionState): Promise<Timestamp>;
 }
 
 /** The parts of one open shard that validate and write a transaction. */
@@ -92,10 +89,11 @@ export interface ShardContext extends Omit<TransactionContext, keyof ShardState>
   conflicts: number;
   readonly indexKinds: IndexKinds;
   readonly searchIndexes: SearchIndexes;
+  /** The locks of pessimistic transactions. See `LockTable.mustAllow`. */
+  readonly locks: { mustAllow(effects: Effects): void };
   /** The locks held by transactions that are prepared on this shard. */
   readonly prepared: {
     readonly isEmpty: boolean;
     locksOut(effects: Effects): boolean;
   };
-  readonly shard: ShardContext;
 }

@@ -32,13 +32,17 @@ export class EffectsWriter {
     this.#effects = effects;
   }
 
-  /** The returned `undo` reverts the changes to memory if the command does not reach the log. */
+  /**
+   * The returned `undo` reverts the changes to memory if the command does not reach the log.
+   * @param earlier The changes of a schema step in the same command.
+   */
   write(
     command: CommandWriter,
     at: CommitTimestamps,
+    earlier: readonly ChangeRecord[] = [],
   ): { readonly written: readonly Written[]; readonly undo: () => void } {
     const written: Written[] = [];
-    this.#records(command, at, written);
+    this.#records(command, at, written, [...earlier]);
     this.#entries(command, written);
     this.#effects.points?.write(command, at.version, written);
     return { written, undo: this.writeCountsAndIdempotencyRecords(command, at, written) };
@@ -68,9 +72,13 @@ export class EffectsWriter {
     this.#effects.points?.applied(this.#context.sealer);
   }
 
-  #records(command: CommandWriter, at: CommitTimestamps, written: Written[]): void {
+  #records(
+    command: CommandWriter,
+    at: CommitTimestamps,
+    written: Written[],
+    changes: ChangeRecord[],
+  ): void {
     const { version } = at;
-    const changes: ChangeRecord[] = [];
     const { keyFilters, pages } = this.#context;
     this.#effects.writeBuffer.records.forEach((pending) => {
       const { key, committed } = pending;

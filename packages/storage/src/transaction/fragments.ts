@@ -15,6 +15,8 @@ export async function runOnShards(
   state.mustBeOpen();
   const { context, reads, writeBuffer } = state;
   if (context.runOnShards === undefined || state.asOf !== undefined) return undefined;
+  // The shards do not know the definitions of a private catalog.
+  if (state.view.catalog.version < 0) return undefined;
   const ids = [collection, ...joined].map(({ id }) => id);
   const ranges = ids.map((id): TextRange => {
     const { gte, lt } = rangeOf(context.keys.owned(space.record, id));

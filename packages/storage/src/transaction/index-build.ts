@@ -18,7 +18,7 @@ import type { IndexedBatch } from '../contract/shard.ts';
 import { decodeValue } from '../format/codec/decode.ts';
 import { PathReader, valueAt } from '../format/codec/path-reader.ts';
 import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
-import { keyText, rangeOf, space } from '../format/keys.ts';
+import { keyText, rangeOf, space, type KeyText } from '../format/keys.ts';
 import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
 import type { KeyRange } from '../index/range.ts';
 import type { TransactionContext } from './context.ts';
@@ -102,19 +102,24 @@ export async function backfillRange(
   }
 }
 
-/** Indexes the first `rows` records of a range in one transaction. Returns undefined after a conflict. */
+/**
+ * Indexes the first `rows` records of a range in one transaction. Returns undefined after a conflict.
+ * @param skipped The keys of records to leave out.
+ */
 export async function backfillBatch(
   context: TransactionContext,
   index: IndexInfo,
   range: KeyRange,
   rows: number,
+  skipped?: ReadonlySet<KeyText>,
 ): Promise<IndexedBatch | undefined> {
   const state = new TransactionState(context, {});
   let status: 'committed' | 'rolled-back' = 'rolled-back';
   try {
     const current = mustExist(state.view.catalog, index);
     const records = await readBatch(state, range, rows);
-    await bufferEntries(state, current, records).catch(async (error: unknown) => {
+    const wanted = skipped ? records.filter(({ key }) => !skipped.has(keyText(key))) : records;
+    await bufferEntries(state, current, wanted).catch(async (error: unknown) => {
       // A record and a claim on different shards prove a violation only if both are still current.
       await state.view.validate?.();
       throw error;
@@ -161,7 +166,8 @@ async function readBatch(
   return records;
 }
 
-async function bufferEntries(
+/** Buffers the entries of an index for records in their stored form. @throws UNIQUE_VIOLATION */
+export async function bufferEntries(
   state: TransactionState,
   index: IndexInfo,
   records: readonly KvEntry[],

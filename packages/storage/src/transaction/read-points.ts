@@ -3,6 +3,7 @@ import { themisError, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { PointRange, Points, PointsOrTotals, PointTotals } from '../contract/series.ts';
 import { keyText, rangeOf } from '../format/keys.ts';
+import { tokenOfKey } from '../format/ring-keys.ts';
 import type { TransactionState } from './state.ts';
 import { decodeBlock, summaryOf } from '../series/block.ts';
 import {
@@ -139,7 +140,7 @@ async function readFresh(
   const lt =
     to === Infinity ? rangeOf(seriesPrefix(recordKey)).lt : freshKey(recordKey, dayOf(to) + 1);
   if (!isPeek) state.reads?.addRange({ gte: keyText(gte), lt: keyText(lt) });
-  const { engine, shard } = state.context;
+  const { engine, home, keys } = state.context;
   const found: Points[] = [];
   let points = 0;
   for await (const batch of engine.scan({ gte, lt }, { snapshot: state.snapshot() })) {
@@ -149,7 +150,8 @@ async function readFresh(
       found.push(block);
     }
   }
-  shard?.sealer.noteRead(recordKey, { points, blocks: found.length });
+  const shard = state.view.shardOf?.(tokenOfKey(recordKey)!) ?? keys.shard;
+  if (shard === keys.shard) home.sealer.noteRead(recordKey, { points, blocks: found.length });
   return mergeAll(found);
 }
 

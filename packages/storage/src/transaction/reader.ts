@@ -11,8 +11,7 @@ import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
 import { rowsAtFirst } from '../mvcc/page-cache.ts';
-import { pagedScan } from '../mvcc/paged-scan.ts';
-import type { ShardContext } from './context.ts';
+import type { PagedBatch } from '../mvcc/paged-scan.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 import { ringRangesOfEntries } from '../catalog/shard-key.ts';
@@ -117,26 +116,15 @@ async function* scanRecordRange(
   const own = state.writeBuffer.records.slice(keyText(range.gte), keyText(range.lt));
   const isWhole =
     request.limit === undefined && request.reverse !== true && request.ringRanges === undefined;
-  const { shard } = state.context;
-  if (own.length === 0 && isWhole && shard !== undefined) {
-    yield* scanPages(state, shard, collection, range);
-    return;
-  }
-  const cached =
-    isWhole && state.readOnly
-      ? await state.context.scanCached?.(state.snapshot(), collection)
+  const { context } = state;
+  const pages =
+    isWhole && own.length === 0
+      ? await context.scanCached(state.view, collection, state.readOnly)
       : undefined;
-  if (cached !== undefined) {
-    state.mustBeOpen();
-    for await (const { rows } of cached) {
-      yield rows;
-      state.mustBeOpen();
-    }
-    return;
-  }
+  if (pages !== undefined) return yield* scanPages(state, pages, range);
   yield* trackedScan(state, range, request, {
     own,
-    rowsAtOnce: shard?.pages.rowsAtOnce(collection.id) ?? rowsAtFirst,
+    rowsAtOnce: context.home.pages.rowsAtOnce(collection.id) ?? rowsAtFirst,
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.after,
   });
@@ -144,14 +132,13 @@ async function* scanRecordRange(
 
 async function* scanPages(
   state: TransactionState,
-  shard: ShardContext,
-  collection: CollectionInfo,
+  pages: AsyncIterable<PagedBatch>,
   range: KeyRange,
 ): AsyncIterableIterator<StoredRecord[]> {
   state.mustBeOpen();
   const seen = state.reads?.addOpenRange(keyText(range.gte), keyText(range.lt));
   try {
-    for await (const { rows, reached } of pagedScan(state, shard, collection)) {
+    for await (const { rows, reached } of pages) {
       seen?.reachBefore(keyText(reached));
       yield rows;
       state.mustBeOpen();
@@ -316,9 +303,5 @@ export async function readCollectionVersion(
 ): Promise<string | undefined> {
   // A collection with a retention period has no version, because its points expire without a commit.
   if (!state.readOnly || state.asOf !== undefined || retention !== undefined) return undefined;
-  const { shard, collectionVersionOnShards } = state.context;
-  if (shard === undefined) return collectionVersionOnShards?.(state.snapshot(), id);
-  return shard.collectionVersions
-    .of(id, { index: state.view.index, current: shard.views.current.index })
-    ?.toString();
+  return await state.context.collectionVersion(state.view, id);
 }

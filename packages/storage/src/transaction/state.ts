@@ -26,7 +26,8 @@ export class TransactionState {
   readonly readOnly: boolean;
   readonly asOf: Timestamp | undefined;
   /** The version of the commit must be above this timestamp. */
-  readonly after: Timestamp;
+  after: Timestamp;
+  readonly options: TransactionOptions;
   readonly writeBuffer: WriteBuffer = new WriteBuffer();
   /** The read set, or undefined if the transaction's reads are not validated. */
   reads: ReadSet | undefined;
@@ -36,6 +37,8 @@ export class TransactionState {
   deferred: (() => Promise<void>)[] | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
   awaitedLock: number | undefined;
+  /** The key whose lock made the commit fail, with the prefix of its shard. */
+  lockedKey: KeyText | undefined;
   /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
   /** Keys that must not have changed at commit, whatever the isolation. */
@@ -68,6 +71,7 @@ export class TransactionState {
 
   constructor(context: TransactionContext, options: TransactionOptions) {
     this.context = context;
+    this.options = options;
     this.asOf = options.asOf;
     this.after = options.after ?? 0n;
     this.readOnly = options.readOnly === true || options.asOf !== undefined;
@@ -158,6 +162,19 @@ export class TransactionState {
     if (this.writeBuffer.bytes + bytes > transactionBytesMax)
       throw tooLarge(`${transactionBytesMax} bytes`);
     this.#charge(bytes + items * itemBytes);
+  }
+
+  /** The share of the tightest size limit that the transaction has used. */
+  get usedShare(): number {
+    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    const { writes, writeBuffer, memory } = this;
+    const ofMemory =
+      memory && (writeBuffer.bytes + writeBuffer.items * itemBytes) / memory.quota.leaseMax;
+    return Math.max(
+      writes / transactionWritesMax,
+      writeBuffer.bytes / transactionBytesMax,
+      ofMemory ?? 0,
+    );
   }
 
   /** Grows the memory lease to the estimated size of the transaction plus `moreBytes`. */

@@ -1,10 +1,17 @@
 import { type Value, type ValueObject, type Lease } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type {
+  LockMode,
+  TransactionLocks,
+  TransactionSchema,
+  WaitPolicy,
+} from '../contract/locks.ts';
+import { keyText } from '../format/keys.ts';
 import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
 import type {
   PointRange,
@@ -48,6 +55,8 @@ import * as reader from './reader.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements Transaction {
+  declare readonly locks?: TransactionLocks;
+  declare readonly schema?: TransactionSchema;
   readonly #state: TransactionState;
   #writerMade: TransactionWriter | undefined;
 
@@ -240,19 +249,25 @@ export class StoreTransaction implements Transaction {
   savepoint(): Savepoint {
     const state = this.#state;
     state.mustBeOpen();
-    const { writes } = state;
+    const points = state.points?.copy();
     const { rollback, release } = state.savepoint();
     return {
       release,
       rollback() {
         state.mustBeOpen();
-        if (state.points === undefined || state.writes === writes) return rollback();
-        throw themisError('NOT_IMPLEMENTED', {
-          message:
-            'a transaction that writes to a time series cannot undo writes with a savepoint; roll it back as a whole',
-        });
+        rollback();
+        state.points = points?.copy();
       },
     };
+  }
+
+  lockRow(collection: CollectionInfo, uuid: Uuid, _mode: LockMode, _policy: WaitPolicy): void {
+    const state = this.#state;
+    if (!state.readOnly) state.guards.add(keyText(state.recordKey(collection, uuid)));
+  }
+
+  isSkipped(_collection: CollectionInfo, _uuid: Uuid): boolean {
+    return false;
   }
 
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten> {
@@ -305,11 +320,7 @@ export class StoreTransaction implements Transaction {
       throw beingChanged(state.view.catalog.byId(state.awaitedLock)!);
     }
     state.reads ??= state.constraintReads;
-    if (
-      state.writeBuffer.isEmpty &&
-      state.points === undefined &&
-      state.idempotencyRecords.size === 0
-    ) {
+    if (this.isEmpty) {
       const validating = state.view.validate?.();
       if (validating !== undefined) return this.#commitReads(validating);
       state.end('committed');
@@ -320,13 +331,14 @@ export class StoreTransaction implements Transaction {
       if (state.points !== undefined) await state.points.encode(state.context.env.timers);
       if (state.idempotencyRecords.size > 0) await checkIdempotencyKeys(state);
       const { retryPriority, keys } = state.context;
-      if (retryPriority.isTaken && state.priorityLock === undefined) {
+      // A transaction with priority may be waiting for the row locks of this one.
+      if (retryPriority.isTaken && (state.priorityLock ?? this.locks) === undefined) {
         await retryPriority.waitForPriorityLocks(
           (footprint) => writesInto(state, keys, footprint),
           state.waitFor,
         );
       }
-      const { timestamp } = await state.context.commit(state);
+      const timestamp = await this.send();
       state.cell.version = timestamp;
       state.end('committed');
       return timestamp;
@@ -345,8 +357,8 @@ export class StoreTransaction implements Transaction {
     if (this.#state.status === 'open') this.#state.memory ??= memory;
   }
 
-  get context(): TransactionContext {
-    return this.#state.context;
+  get transactionState(): TransactionState {
+    return this.#state;
   }
 
   /** The id of the locked collection for which a retry has to wait, if any. */
@@ -356,6 +368,17 @@ export class StoreTransaction implements Transaction {
 
   rollback(): void {
     if (this.#state.status === 'open') this.#state.end('rolled-back');
+  }
+
+  /** Whether the commit has nothing to write. */
+  protected get isEmpty(): boolean {
+    const { writeBuffer, points, idempotencyRecords } = this.#state;
+    return writeBuffer.isEmpty && points === undefined && idempotencyRecords.size === 0;
+  }
+
+  /** Sends the writes to the shards, and returns their version. */
+  protected send(): Promise<Timestamp> {
+    return this.#state.context.commit(this.#state);
   }
 
   async #commitReads(validating: Promise<void>): Promise<Timestamp> {

@@ -24,6 +24,15 @@ export interface Effects {
   readonly points?: PendingPoints | undefined;
   /** The keys that a schema change or range move writes. */
   readonly locks?: Locks | undefined;
+  /** Set if the transaction holds row locks, and for the read-only participants of one that writes. */
+  readonly locking?: Locking | undefined;
+}
+
+export interface Locking {
+  /** Whether the transaction has locked all its writes. See `LockTable`. */
+  readonly isPessimistic: boolean;
+  /** Identifies the locks that the transaction holds on this shard, which must still exist. */
+  readonly grant: number | undefined;
 }
 
 /**
@@ -61,6 +70,7 @@ export class Validation {
   run(): void {
     const { view, writeBuffer, reads, guards, idempotencyRecords } = this.#effects;
     const { recent, prepared, keys } = this.#context;
+    this.#context.locks.mustAllow(this.#effects);
     if (!prepared.isEmpty && prepared.locksOut(this.#effects))
       this.#conflict('something it read or wrote is being changed by another transaction');
     const from = view.index;

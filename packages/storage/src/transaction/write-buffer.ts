@@ -184,6 +184,21 @@ export class WriteBuffer {
     return { records: this.records.mark(), entries: this.entries.mark(), bytes: this.bytes };
   }
 
+  /** The current end of the writes. It stays valid for `forEachSince` while a mark is held. */
+  get position(): WriteBufferMark {
+    return { records: this.records.position, entries: this.entries.position, bytes: this.bytes };
+  }
+
+  /** Visits the newest state of everything that was written after a position, possibly several times. */
+  forEachSince(
+    position: WriteBufferMark,
+    onRecord: (record: PendingRecord) => void,
+    onEntry: (entry: PendingEntry) => void,
+  ): void {
+    this.records.forEachSince(position.records, onRecord);
+    this.entries.forEachSince(position.entries, onEntry);
+  }
+
   rollbackTo(mark: WriteBufferMark): void {
     this.records.rollbackTo(mark.records);
     this.entries.rollbackTo(mark.entries);
@@ -282,6 +297,16 @@ export class PendingMap<T extends { readonly text: KeyText }> {
     this.#settle();
     this.#marks++;
     return this.#undo.length;
+  }
+
+  get position(): number {
+    assert(this.#marks > 0, 'writes are logged only while a mark is held');
+    return this.#undo.length;
+  }
+
+  forEachSince(position: number, visit: (item: T) => void): void {
+    for (let i = position; i < this.#undo.length; i++)
+      visit(this.#byText.get(this.#undo[i]!.text)!);
   }
 
   rollbackTo(mark: number): void {

@@ -2,6 +2,7 @@
 
 import type { Numeric, Value } from '@themisdb/base';
 import { version } from '@themisdb/protocol';
+import { uuidOfKey } from '@themisdb/sharding';
 import {
   defineFunction,
   enumOf,
@@ -10,11 +11,12 @@ import {
   restrictedKeywords,
   sqlError,
   types,
+  unsupported,
   type RoutineDefinition,
   type RoutineFlags,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/storage';
+import type { CollectionInfo, LockMode, WaitPolicy } from '@themisdb/storage';
 import { mustBeAllowed, type Permission } from '../../access/permission.ts';
 import {
   constraintDefinition,
@@ -23,6 +25,8 @@ import {
   viewDefinition,
 } from './definitions.ts';
 import { descriptionsOf } from './descriptions.ts';
+import { lockWaitOf } from '../settings.ts';
+import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { informationSchemaRows } from './information-schema.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { pgCatalogRows } from './pg-catalog.ts';
@@ -108,8 +112,6 @@ define(
 );
 define('current_user session_user', '() → name', (_, { userName }) => userName);
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid);
-// Connection pools call this function. No session holds an advisory lock, because none can be taken.
-define('pg_advisory_unlock_all', '() → void', () => '');
 define('pg_is_in_recovery', '() → bool', () => false);
 define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
   schema === undefined ? 0 : oidOfSchema(schema),
@@ -149,6 +151,83 @@ defineAwaited<[number | string]>(
     }
     return '';
   },
+);
+
+// Locks. The binder calls the first two for FOR UPDATE and SKIP LOCKED.
+
+define<[number, string, LockMode, WaitPolicy]>(
+  'lock_row',
+  '(int8, text, text, text) → bool',
+  ([id, key, mode, policy], { statement }) => {
+    const table = statement!.transaction?.catalog.byId(id);
+    if (table !== undefined && /^(key share|share|(no key )?update)$/.test(mode))
+      statement!.transaction!.lockRow(table, uuidOfKey(table, key), mode, policy);
+    return true;
+  },
+  { volatility: 'volatile' },
+);
+define<[number, string]>(
+  'is_row_available',
+  '(int8, text) → bool',
+  ([id, key], { statement }) => {
+    const table = statement!.transaction?.catalog.byId(id);
+    return table === undefined || !statement!.transaction!.isSkipped(table, uuidOfKey(table, key));
+  },
+  { volatility: 'volatile' },
+);
+
+function advisoryLocksOf(catalog: SessionCatalog): SessionAdvisoryLocks {
+  const { advisoryLocks } = scopeOf(catalog);
+  if (advisoryLocks !== undefined) return advisoryLocks;
+  throw unsupported('an advisory lock without a connection', 'Connect a PostgreSQL client.');
+}
+
+for (const keys of ['int8', 'int4, int4'])
+  for (const [suffix, mode] of [
+    ['', 'update'],
+    ['_shared', 'share'],
+  ] as const) {
+    const lockOf = (
+      key: readonly Numeric[],
+      { session }: SessionCatalog,
+      level = '',
+    ): AdvisoryLock => {
+      return { name: `${session.namespace} ${key.join()}`, mode, isOfTransaction: level !== '' };
+    };
+    for (const level of ['', '_xact']) {
+      const name = `advisory${level}_lock${suffix}`;
+      defineAwaited<Numeric[]>(`pg_${name}`, `(${keys}) → void`, async (key, catalog) => {
+        const wait = lockWaitOf(
+          scopeOf(catalog).setting('lock_timeout')!,
+          catalog.statement!.signal,
+        );
+        await advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), wait);
+        return '';
+      });
+      defineAwaited<Numeric[]>(`pg_try_${name}`, `(${keys}) → bool`, (key, catalog) =>
+        advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), undefined),
+      );
+    }
+    define<Numeric[]>(
+      `pg_advisory_unlock${suffix}`,
+      `(${keys}) → bool`,
+      (key, catalog) => {
+        if (advisoryLocksOf(catalog).release(lockOf(key, catalog))) return true;
+        const type = mode === 'share' ? 'ShareLock' : 'ExclusiveLock';
+        scopeOf(catalog).notice('WARNING', '01000', `you don't own a lock of type ${type}`);
+        return false;
+      },
+      { volatility: 'volatile' },
+    );
+  }
+define(
+  'pg_advisory_unlock_all',
+  '() → void',
+  (_, catalog) => {
+    scopeOf(catalog).advisoryLocks?.releaseAll('session');
+    return '';
+  },
+  { volatility: 'volatile' },
 );
 
 // Definitions.
@@ -374,7 +453,10 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionI
   const relation = relations.relation(oid);
   if (relation === undefined) throw sqlError('42P01', `relation with OID ${oid} does not exist`);
   if (relation.kind !== 'S') throw sqlError('42809', `"${relation.name}" is not a sequence`);
-  if (statement!.transaction?.readOnly === true)
+  if (
+    statement!.transaction?.readOnly === true ||
+    statement!.scope.setting('transaction_read_only') === 'on'
+  )
     throw sqlError('25006', 'cannot change a sequence in a read-only transaction');
   if (session.caller.principal.type !== 'unrestricted') {
     const { collection } = relations.ownerOf(relation)?.table ?? relation;
@@ -385,7 +467,7 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionI
 
 defineAwaited<[number]>('nextval', '(regclass) → int8', async ([oid], catalog) => {
   const sequence = mustWritableSequence(oid, catalog);
-  const value = await sequencesOf(catalog.session.database).next(sequence);
+  const value = await sequencesOf(catalog.session).next(sequence);
   drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
   return value;
 });
@@ -400,7 +482,7 @@ defineAwaited<[number, Numeric, boolean?]>(
         '22003',
         `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
       );
-    await sequencesOf(catalog.session.database).set(
+    await sequencesOf(catalog.session).set(
       sequence,
       BigInt(value) + (isCalled ? BigInt(increment) : 0n),
     );

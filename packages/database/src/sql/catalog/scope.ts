@@ -1,5 +1,6 @@
 import type { SqlContext } from '@themisdb/sql';
 import type { Session } from '../../session/session.ts';
+import type { SessionAdvisoryLocks } from './advisory-locks.ts';
 
 /** The part of an SQL session that its statements can see. One object serves all statements of a connection. */
 export interface SqlScope {
@@ -10,6 +11,8 @@ export interface SqlScope {
   readonly backendPid: number;
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;
+  /** Only a connection has them. */
+  readonly advisoryLocks?: SessionAdvisoryLocks | undefined;
   notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;

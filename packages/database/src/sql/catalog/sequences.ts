@@ -7,6 +7,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
 import type { OpenDatabase } from '../../session/open-database.ts';
+import type { Session } from '../../session/session.ts';
 
 const stateKey = 'state';
 const blockMax = 1024n;
@@ -33,9 +34,57 @@ interface Lease {
 
 const instances = new WeakMap<OpenDatabase, Sequences>();
 
-export function sequencesOf(database: OpenDatabase): Sequences {
+/** By transaction, the states of the sequences that it has created, altered or restarted. */
+const privateStates = new WeakMap<Transaction, Map<number, State>>();
+
+export interface SessionSequences {
+  /** @throws 2200H at the end of a sequence that does not cycle. */
+  next(sequence: CollectionInfo): Promise<Numeric>;
+  /** Makes `next` the next value. */
+  set(sequence: CollectionInfo, next: bigint): Promise<void>;
+  /** Like `set`, but takes effect for other sessions only when the schema change commits. */
+  restart(sequence: CollectionInfo, next: bigint): Promise<void>;
+  /** Writes the private states, just before the commit. Returns the function to call after it. */
+  publish(): Promise<() => void>;
+}
+
+/** Other sessions cannot see a sequence that a transaction has changed, so its state is kept until the commit. */
+export function sequencesOf({
+  database,
+  schemaTransaction: transaction,
+}: Session): SessionSequences {
   if (!instances.has(database)) instances.set(database, new Sequences(database));
-  return instances.get(database)!;
+  const shared = instances.get(database)!;
+  if (transaction !== undefined && !privateStates.has(transaction))
+    privateStates.set(transaction, new Map());
+  const states = transaction && privateStates.get(transaction)!;
+  const isPrivate = ({ id }: CollectionInfo): boolean =>
+    states !== undefined && (states.has(id) || transaction!.schema!.hasChanged(id));
+  const restart = (sequence: CollectionInfo, next: bigint): Promise<void> =>
+    Promise.resolve(void states!.set(sequence.id, { next, epoch: 0 }));
+  return {
+    async next(sequence) {
+      if (!isPrivate(sequence)) return await shared.next(sequence);
+      const { first, after } = draw(
+        sequence,
+        states!.get(sequence.id) ?? (await read(transaction!, sequence)),
+        1n,
+      );
+      states!.set(sequence.id, after);
+      return asInteger(first);
+    },
+    set: (sequence, next) =>
+      isPrivate(sequence) ? restart(sequence, next) : shared.set(sequence, next),
+    restart,
+    async publish() {
+      const written = [...(states ?? [])].flatMap(([id, { next }]) => {
+        const sequence = transaction!.catalog.byId(id);
+        return sequence === undefined ? [] : [{ sequence, next }];
+      });
+      for (const { sequence, next } of written) await overwrite(transaction!, sequence, next);
+      return () => written.forEach(({ sequence }) => shared.endLease(sequence.id));
+    },
+  };
 }
 
 export function asInteger(value: bigint): Numeric {
@@ -87,13 +136,15 @@ class Sequences {
     const entry = this.#entryOf(sequence);
     return entry.turns.run(async () => {
       entry.lease = undefined;
-      await runTransaction(this.#database.store, {}, async (transaction) => {
-        await write(transaction, sequence, {
-          next,
-          epoch: (await read(transaction, sequence)).epoch + 1,
-        });
-      });
+      await runTransaction(this.#database.store, {}, (transaction) =>
+        overwrite(transaction, sequence, next),
+      );
     });
+  }
+
+  endLease(id: number): void {
+    const sequence = this.#database.store.catalog().byId(id);
+    if (sequence !== undefined) this.#entryOf(sequence).lease = undefined;
   }
 
   #entryOf({ sql }: CollectionInfo): { readonly turns: Serial; lease?: Lease | undefined } {
@@ -103,27 +154,48 @@ class Sequences {
   }
 
   async #lease(sequence: CollectionInfo, wanted: bigint): Promise<Lease> {
-    const definition = sequence.sql!.sequence!;
-    const [increment, low, high] = [definition.increment, definition.min, definition.max].map(
-      BigInt,
-    ) as [bigint, bigint, bigint];
-    const [first, last] = increment > 0n ? [low, high] : [high, low];
     const { result } = await runTransaction(this.#database.store, {}, async (transaction) => {
-      const state = await read(transaction, sequence);
-      const isOver = state.next < low || state.next > high;
-      if (isOver && !definition.cycles)
-        throw sqlError(
-          '2200H',
-          `nextval: reached ${increment > 0n ? 'maximum' : 'minimum'} value of sequence "${sqlNameOf(sequence)}" (${last})`,
-        );
-      const next = isOver ? first : state.next;
-      const size = min(wanted, (last - next) / increment + 1n);
-      await write(transaction, sequence, { next: next + size * increment, epoch: state.epoch });
-      return { next, size, epoch: state.epoch };
+      const { first, size, after } = draw(sequence, await read(transaction, sequence), wanted);
+      await write(transaction, sequence, after);
+      return { next: first, size, epoch: after.epoch };
     });
     const nowMs = this.#database.env.clock.monotonicMs();
     return { ...result, left: result.size, takenMs: nowMs, checkedMs: nowMs };
   }
+}
+
+/** Takes up to `wanted` values. @throws 2200H */
+function draw(
+  sequence: CollectionInfo,
+  { next, epoch }: State,
+  wanted: bigint,
+): { readonly first: bigint; readonly size: bigint; readonly after: State } {
+  const definition = sequence.sql!.sequence!;
+  const [increment, low, high] = [definition.increment, definition.min, definition.max].map(
+    BigInt,
+  ) as [bigint, bigint, bigint];
+  const [start, last] = increment > 0n ? [low, high] : [high, low];
+  const isOver = next < low || next > high;
+  if (isOver && !definition.cycles)
+    throw sqlError(
+      '2200H',
+      `nextval: reached ${increment > 0n ? 'maximum' : 'minimum'} value of sequence "${sqlNameOf(sequence)}" (${last})`,
+    );
+  const first = isOver ? start : next;
+  const size = min(wanted, (last - first) / increment + 1n);
+  return { first, size, after: { next: first + size * increment, epoch } };
+}
+
+/** Sets the next value, and invalidates the leases of all processes. */
+async function overwrite(
+  transaction: Transaction,
+  sequence: CollectionInfo,
+  next: bigint,
+): Promise<void> {
+  await write(transaction, sequence, {
+    next,
+    epoch: (await read(transaction, sequence)).epoch + 1,
+  });
 }
 
 function min(a: bigint, b: bigint): bigint {

@@ -77,7 +77,7 @@ export class SessionCatalog implements SqlCatalog {
   get whole(): Catalog {
     const transaction = this.statement?.transaction;
     return transaction === undefined
-      ? this.session.database.store.catalog()
+      ? this.session.schema.catalog()
       : withoutAuthorization(transaction).catalog;
   }
 

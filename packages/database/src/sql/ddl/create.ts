@@ -1,11 +1,11 @@
-import { collectionNameOf, isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
 import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
 import { referencesIn } from '../catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
-import { withSequences } from './table-change.ts';
+import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
 
 const { namesOf, nodeAs } = sqlTree;
@@ -15,7 +15,7 @@ const commitActions: Readonly<Partial<Record<pg.OnCommitAction, SqlDefinition['o
   ONCOMMIT_DELETE_ROWS: 'delete rows',
 };
 
-function createFrom(
+async function createFrom(
   draft: TableDraft,
   options: readonly pg.Node[] | undefined,
   action: pg.OnCommitAction = 'ONCOMMIT_NOOP',
@@ -32,14 +32,13 @@ function createFrom(
         'Choose a column of type text, varchar, uuid or an integer type.',
       );
   }
-  return withSequences(draft, () => {
-    const { sql, ...rest } = draft.finish();
-    return draft.ddl.create(draft, {
-      model: 'relational',
-      shardKey,
-      ...rest,
-      sql: { ...sql, onCommit: commitActions[action] },
-    });
+  await createSequencesOf(draft);
+  const { sql, ...rest } = draft.finish();
+  await draft.ddl.create(draft, {
+    model: 'relational',
+    shardKey,
+    ...rest,
+    sql: { ...sql, onCommit: commitActions[action] },
   });
 }
 
@@ -116,18 +115,13 @@ export async function createTableAs(
   }
   await createFrom(draft, options, onCommit);
   if (skipData === true) return 'CREATE TABLE AS';
-  try {
-    const { count } = await ddl.run({
-      ...ddl.statement,
-      tree: {
-        InsertStmt: { relation: { schemaname: name.schema, relname: name.name }, selectStmt },
-      },
-    });
-    return `SELECT ${count}`;
-  } catch (error) {
-    await ddl.collections.drop(collectionNameOf(name.name, name.schema)).catch(() => undefined);
-    throw error;
-  }
+  const { count } = await ddl.run({
+    ...ddl.statement,
+    tree: {
+      InsertStmt: { relation: { schemaname: name.schema, relname: name.name }, selectStmt },
+    },
+  });
+  return `SELECT ${count}`;
 }
 
 export async function createView(

@@ -44,7 +44,7 @@ export function storageNames({ schema, name }: QualifiedName): {
   };
 }
 
-/** Runs a statement of the same session in a transaction of its own. */
+/** Runs a statement of the same session as part of the schema change. */
 export type RunStatement = (
   statement: ParsedStatement,
 ) => Promise<{ readonly rows: readonly (readonly Value[])[]; readonly count: number }>;
@@ -88,7 +88,7 @@ export class Ddl {
 
   /** All collections of the namespace, also those that the caller may not see. They can depend on a visible one. */
   get everyCollection(): readonly CollectionInfo[] {
-    return this.session.database.store.catalog().collections(this.session.namespace);
+    return this.session.schema.catalog().collections(this.session.namespace);
   }
 
   parse(text: string): ParsedStatement {

@@ -1,7 +1,7 @@
 import { hasCode } from '@themisdb/base';
-import { sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
-import { qualifiedName, sqlError, type pg } from '@themisdb/sql';
+import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
 import { sequencesOf } from '../catalog/sequences.ts';
 import type { Ddl } from './ddl-context.ts';
@@ -26,8 +26,7 @@ export async function dropForeignKeys(
 /** Drops those sequences that no column owns any more. A restored copy of a table shares the sequence of the original. */
 export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
   for (const sequence of sequences)
-    if (ownersOf(sequence, ddl).length === 0)
-      await ddl.session.database.store.dropCollection(sequence);
+    if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);
 }
 
 /** Drops tables and views, each after those that depend on it. All dependencies are checked before the first is dropped. */
@@ -98,21 +97,13 @@ export async function truncate(
   };
   tables.forEach(visit);
   for (const table of order) {
-    // The store does not truncate a table that another one refers to.
-    if (referring(table).length > 0)
-      await ddl.run(
-        ddl.parse(`DELETE FROM ${qualifiedName(sqlNameOf(table), sqlSchemaOf(table))}`),
-      );
-    else await ddl.collections.truncate(table.name);
+    await ddl.collections.truncate(table.name);
     for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : []) {
       const other = ownersOf(sequence, ddl).find((owner) =>
-        order.every(({ id }) => id !== owner.id),
+        order.every(({ name }) => name !== owner.name),
       );
       if (other === undefined)
-        await sequencesOf(ddl.session.database).set(
-          sequence,
-          BigInt(sequence.sql!.sequence!.start),
-        );
+        await sequencesOf(ddl.session).restart(sequence, BigInt(sequence.sql!.sequence!.start));
       else
         ddl.notice(
           `sequence "${sqlNameOf(sequence)}" is not restarted, because ${ddl.shown(other)} uses it too`,

@@ -1,10 +1,11 @@
 import { isName } from '@themisdb/protocol';
-import { sqlTree } from '@themisdb/query';
+import { findRelation, sqlTree } from '@themisdb/query';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { embeddedCaller } from '../../access/caller.ts';
 import { everyCollection, mustBeAllowed } from '../../access/permission.ts';
 import { Collections } from '../../collections/collections.ts';
 import { Session } from '../../session/session.ts';
+import type { SessionCatalog } from '../catalog/session-catalog.ts';
 import { alterTable, createIndex, dropIndexes } from './alter.ts';
 import { comment } from './comment.ts';
 import { createTable, createTableAs, createView } from './create.ts';
@@ -24,6 +25,39 @@ export interface SchemaChange {
 
 export function objectWord(type: pg.ObjectType | undefined): string {
   return type!.replace('OBJECT_', '').replaceAll('_', ' ');
+}
+
+/**
+ * Whether a statement takes effect at once, on the leader of shard 1, instead of being part of a transaction.
+ * @param isAlone Whether no other statement shares its transaction.
+ * @throws 25001 if it must, but is not alone.
+ */
+export function isImmediate(
+  tree: pg.Node,
+  { session, path }: SessionCatalog,
+  isAlone: boolean,
+): boolean {
+  const index = sqlTree.nodeAs(tree, 'IndexStmt');
+  const words =
+    'CreatedbStmt' in tree || 'DropdbStmt' in tree
+      ? schemaChangeOf(tree)!.tag
+      : index?.concurrent === true
+        ? 'CREATE INDEX CONCURRENTLY'
+        : undefined;
+  if (words !== undefined && !isAlone)
+    throw sqlError('25001', `${words} cannot run inside a transaction block`);
+  if (words !== undefined || 'CheckPointStmt' in tree) return true;
+  if (index === undefined || !isAlone) return false;
+  // These indexes are not part of the definition of an SQL table. They are built online, and resumed after a restart.
+  const table = findRelation(index.relation!, {
+    catalog: session.catalog,
+    namespace: session.namespace,
+    ...path,
+  });
+  return (
+    table !== undefined &&
+    (!/^(btree|hash)$/.test(index.accessMethod!) || table.columns === undefined)
+  );
 }
 
 /** Returns undefined unless the statement is a schema change that is supported. */
@@ -78,6 +112,7 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'CREATE DATABASE', run: (ddl) => createDatabase(tree.CreatedbStmt, ddl) };
   if ('DropdbStmt' in tree)
     return { tag: 'DROP DATABASE', run: (ddl) => dropDatabase(tree.DropdbStmt, ddl) };
+  if ('CheckPointStmt' in tree) return { tag: 'CHECKPOINT', run: checkpoint };
   const drop = sqlTree.nodeAs(tree, 'DropStmt');
   if (drop?.removeType === 'OBJECT_INDEX')
     return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
@@ -87,6 +122,18 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'DROP TYPE', run: (ddl) => dropTypes(drop, ddl) };
   if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
   return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
+}
+
+/** Commits are durable in any case. CHECKPOINT takes the next scheduled backup now, for those who may erase data. */
+async function checkpoint({ session, everyCollection: all }: Ddl): Promise<void> {
+  const { database, caller, namespace } = session;
+  const mayManage = ({ name }: { readonly name: string }): boolean =>
+    database.isAllowed(caller.principal, {
+      permission: 'collection:manage',
+      namespace,
+      collection: name,
+    });
+  if (all.some(mayManage)) await database.beforeErasure?.();
 }
 
 /** Returns the collections of another namespace, if the caller may manage all of them. */

@@ -77,6 +77,6 @@ export async function changeSequence(
       ? definition
       : defineSequence(undefined, types.int8, { ...definition, start: restart });
   const changed = await ddl.redefine(old, { sql: { sequence: definition } });
-  if (restart !== undefined) await sequencesOf(ddl.session.database).set(changed, BigInt(start));
+  if (restart !== undefined) await sequencesOf(ddl.session).restart(changed, BigInt(start));
   return changed;
 }

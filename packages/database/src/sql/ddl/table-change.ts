@@ -18,21 +18,10 @@ import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
-/** Creates the sequences that a draft needs, and drops them again unless `commit` makes a column own them. */
-export async function withSequences(
-  draft: TableDraft,
-  commit: () => Promise<unknown>,
-): Promise<void> {
-  const { ddl } = draft;
-  const created: CollectionInfo[] = [];
-  try {
-    for (const [name, sequence] of draft.sequences)
-      created.push(await ddl.create({ schema: draft.schema, name }, { sql: { sequence } }));
-    await commit();
-  } catch (error) {
-    await dropOrphans(created, ddl).catch(() => undefined);
-    throw error;
-  }
+/** Creates the sequences that the new columns of a draft need. */
+export async function createSequencesOf({ ddl, schema, sequences }: TableDraft): Promise<void> {
+  for (const [name, sequence] of sequences)
+    await ddl.create({ schema, name }, { sql: { sequence } });
 }
 
 /** Computes the new value of a column from the old row. */
@@ -234,26 +223,25 @@ export class TableChange {
     const { ddl } = draft;
     const old = this.#old;
     const sequences = ownedSequences(old, ddl);
-    await withSequences(draft, async () => {
-      const { columns, foreignKeys, sql } = draft.finish();
-      if (checksDependents) await this.#releaseDependents({ ...old, columns, sql });
-      const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
-        primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
-      const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
-      const conversions = [...this.#conversions].filter(([name]) =>
-        columns.some((column) => column.name === name),
-      );
-      await ddl.collections.alter(old.name, {
-        dropColumns: this.#dropped,
-        renameColumns: this.renamed,
-        columns,
-        foreignKeys,
-        sql: {
-          definition: sql,
-          changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
-          conversions: new Map(conversions),
-        },
-      });
+    await createSequencesOf(draft);
+    const { columns, foreignKeys, sql } = draft.finish();
+    if (checksDependents) await this.#releaseDependents({ ...old, columns, sql });
+    const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
+      primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
+    const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
+    const conversions = [...this.#conversions].filter(([name]) =>
+      columns.some((column) => column.name === name),
+    );
+    await ddl.collections.alter(old.name, {
+      dropColumns: this.#dropped,
+      renameColumns: this.renamed,
+      columns,
+      foreignKeys,
+      sql: {
+        definition: sql,
+        changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
+        conversions: new Map(conversions),
+      },
     });
     for (const sequence of sequences) {
       const options = this.#sequenceOptions.get(sqlNameOf(sequence));

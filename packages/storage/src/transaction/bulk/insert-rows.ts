@@ -63,8 +63,7 @@ export async function insertRows(
       table,
     });
     state.writeBuffer.setBulk(bulk);
-    state.writeBuffer.bytes +=
-      state.context.shard === undefined ? bulk.estimatedBytes : bulk.byteLength;
+    state.writeBuffer.bytes += bulk.estimatedBytes;
     state.writes += accepted.length;
     state.addCount(collection.id, accepted.length);
   }

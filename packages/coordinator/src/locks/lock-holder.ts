@@ -1,0 +1,334 @@
+import {
+  hasCode,
+  throwIfAborted,
+  toHex,
+  utf8Encode,
+  type Abortable,
+  type Env,
+  type TimerHandle,
+} from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type {
+  KeyLock,
+  LockMode,
+  LockRequest,
+  LockResult,
+  LockWait,
+  SchemaVersions,
+  Shard,
+  WaitPolicy,
+} from '@themisdb/storage';
+import {
+  KeySpace,
+  keyText,
+  lockLeaseMs,
+  lockModes,
+  metaName,
+  sinceWithoutReads,
+  tableKey,
+  type KeyText,
+  type LockModes,
+  type TextRange,
+} from '@themisdb/storage/internal';
+import { allOrFirstError } from '../read/distributed-view.ts';
+
+export interface LockHolderDeps {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly shards: ReadonlyMap<number, Shard>;
+}
+
+export interface LockHolderOptions {
+  /** Holders of one session do not block each other. Default: a session of its own. */
+  readonly session?: string | undefined;
+  /** Whether the caller retries after a deadlock, which makes it the preferred victim. */
+  readonly isRestartable?: boolean | undefined;
+  /** Called if a heartbeat finds that the locks on a shard are gone. */
+  readonly onLost?: ((error: Error) => void) | undefined;
+}
+
+export interface Acquisition extends LockWait {
+  readonly policy?: WaitPolicy | undefined;
+  /** The log index of the state that the caller has read. */
+  readonly since?: number | undefined;
+  /** Key ranges that are checked for changes, but not locked. */
+  readonly ranges?: readonly TextRange[] | undefined;
+  readonly schema?: SchemaVersions | undefined;
+}
+
+export type Acquired = Pick<LockResult, 'skipped'> & {
+  readonly status: Exclude<LockResult['status'], 'waiting'>;
+};
+
+interface OnShard {
+  /** Undefined until the leader has responded. */
+  grant: number | undefined;
+  readonly held: Map<KeyText, LockModes>;
+  /** Settles when the releases that were sent have been served. */
+  releasing: Promise<unknown> | undefined;
+  /** The sessions for which the running request waits. */
+  blockers: readonly string[];
+}
+
+const locksPerRequestMax = 5000;
+const noSchema: SchemaVersions = new Map();
+
+/** The client of the shards' lock tables, for one transaction or session. See `LockTable`. */
+export class LockHolder {
+  readonly #deps: LockHolderDeps;
+  readonly #options: LockHolderOptions;
+  /** Sorts by age, youngest last. */
+  readonly #id: string;
+  readonly #session: string;
+  readonly #shards = new Map<number, OnShard>();
+  /** The locks that were requested, in order, with only the modes that were new. */
+  #log: (KeyLock & { readonly shard: number })[] = [];
+  #sequence = 0;
+  #heartbeat: TimerHandle | undefined;
+  #isVictim = false;
+  #isClosed = false;
+
+  constructor(deps: LockHolderDeps, options: LockHolderOptions = {}) {
+    const { clock, random } = deps.env;
+    const age = Math.floor(clock.nowMs()).toString(16).padStart(12, '0');
+    this.#deps = deps;
+    this.#options = options;
+    this.#id = `${options.isRestartable === true ? '~' : ''}${age}${toHex(random.bytes(8))}`;
+    this.#session = options.session ?? this.#id;
+  }
+
+  /** The grant of each shard on which locks are held, which a commit must present. */
+  get grants(): ReadonlyMap<number, number> {
+    const holding = [...this.#shards].filter(([, { held }]) => held.size > 0);
+    return new Map(holding.map(([shard, { grant }]) => [shard, grant!]));
+  }
+
+  /** The position for `releaseTo`, which is also the number of locks that were requested. */
+  get mark(): number {
+    return this.#log.length;
+  }
+
+  holds(shard: number, key: KeyText, modes: LockModes): boolean {
+    return ((this.#shards.get(shard)?.held.get(key) ?? 0) & modes) === modes;
+  }
+
+  /**
+   * Acquires locks on one shard in the given order, and reports whether their keys have changed. Locks that are
+   * already held are left out. Calls for one shard must not overlap.
+   *
+   * @throws The errors of `TransactionLocks`; WRITE_CONFLICT if earlier locks are lost or a key has moved.
+   */
+  async acquire(shard: number, given: readonly KeyLock[], how: Acquisition): Promise<Acquired> {
+    const wanted = given.filter(({ key, modes }) => !this.holds(shard, key, modes));
+    const { policy = 'wait', since = sinceWithoutReads, ranges = [], schema = noSchema } = how;
+    let [status, skipped]: [Acquired['status'], readonly KeyText[]] = ['unchanged', []];
+    for (let at = 0; at < (wanted.length || Math.sign(ranges.length)); at += locksPerRequestMax) {
+      if (at > 0) await this.#deps.env.timers.yield();
+      const here = this.#on(shard);
+      if (here.releasing !== undefined) await here.releasing;
+      const locks = wanted.slice(at, at + locksPerRequestMax);
+      for (const { key, modes } of locks)
+        this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
+      const request = { sequence: ++this.#sequence, locks, ranges, since, schema, policy };
+      const result = await this.#poll(shard, request, how);
+      const refused = new Set(result.skipped);
+      for (const { key, modes } of locks)
+        if (!refused.has(key)) here.held.set(key, (here.held.get(key) ?? 0) | modes);
+      if (status !== 'stale' && result.status !== 'unchanged') status = result.status;
+      if (refused.size > 0) skipped = [...skipped, ...refused];
+    }
+    return { status, skipped };
+  }
+
+  /** Locks a table on all shards. Shard 1 comes first, so that two such calls cannot deadlock. */
+  async lockTable(id: number, mode: LockMode, how: Acquisition): Promise<void> {
+    const lock = (shard: number): Promise<unknown> =>
+      this.acquire(
+        shard,
+        [{ key: tableKey(new KeySpace(shard), id), modes: lockModes[mode] }],
+        how,
+      );
+    await lock(1);
+    await allOrFirstError([...this.#deps.shards.keys()].map(lock));
+  }
+
+  /** Releases the locks that were requested after `mark`, except for those that `keeps` selects. */
+  releaseTo(mark: number, keeps?: (key: KeyText) => boolean): void {
+    this.#release(this.#log.splice(mark).filter(({ key }) => keeps?.(key) !== true));
+  }
+
+  release(shard: number, lock: KeyLock): void {
+    this.#log = this.#log.filter(({ key, modes }) => key !== lock.key || modes !== lock.modes);
+    this.#release([{ shard, ...lock }]);
+  }
+
+  /** Releases all locks. If a request is lost, they expire with their lease. */
+  close(): void {
+    this.#isClosed = true;
+    this.#heartbeat?.cancel();
+    for (const shard of this.#shards.keys())
+      this.#deps.shards
+        .get(shard)!
+        .unlock(this.#id)
+        .catch(() => undefined);
+    this.#shards.clear();
+  }
+
+  #release(locks: readonly (KeyLock & { readonly shard: number })[]): void {
+    for (const [shard, here] of this.#shards) {
+      const releases = locks.filter((lock) => lock.shard === shard);
+      if (releases.length === 0) continue;
+      for (const { key, modes } of releases) {
+        const left = (here.held.get(key) ?? 0) & ~modes;
+        if (left === 0) here.held.delete(key);
+        else here.held.set(key, left);
+      }
+      // Without locks, it does not matter any more whether the grant is still valid.
+      if (here.held.size === 0) here.grant = undefined;
+      const sequence = ++this.#sequence;
+      const send = (): Promise<unknown> => this.#send(shard, { sequence, releases });
+      here.releasing = (here.releasing?.then(send) ?? send()).catch(() => undefined);
+    }
+  }
+
+  #on(shard: number): OnShard {
+    if (this.#isClosed) throw ended();
+    let here = this.#shards.get(shard);
+    if (here === undefined) {
+      here = { grant: undefined, held: new Map(), releasing: undefined, blockers: [] };
+      this.#shards.set(shard, here);
+    }
+    this.#heartbeat ??= this.#deps.env.timers.after(lockLeaseMs / 4, () => this.#renew());
+    return here;
+  }
+
+  /** Repeats a request until it is granted. */
+  async #poll(
+    shard: number,
+    request: Partial<LockRequest>,
+    { signal, timeoutMs }: LockWait,
+  ): Promise<LockResult & Acquired> {
+    const here = this.#on(shard);
+    const limit = new WaitLimit(this.#deps.env, signal, timeoutMs);
+    try {
+      for (;;) {
+        const result = await limit.race(this.#send(shard, request));
+        if (this.#isClosed) throw ended();
+        const { status, grant, blockers } = result;
+        if (status !== 'waiting') {
+          here.grant = grant;
+          return { ...result, status };
+        }
+        if (request.policy === 'nowait' && blockers.length > 0)
+          throw lockError('55P03', 'could not obtain a lock without waiting');
+        if (this.#isVictim) throw lockError('40P01', 'deadlock detected');
+        this.#report(here, blockers);
+      }
+    } catch (error) {
+      // A request with a higher number takes this holder out of the queue.
+      this.#send(shard, { sequence: ++this.#sequence }).catch(() => undefined);
+      throw error;
+    } finally {
+      limit.end();
+      if (here.blockers.length > 0) this.#report(here, []);
+    }
+  }
+
+  /** Tells the deadlock detector. The wait continues meanwhile, and also if shard 1 is unavailable. */
+  #report(here: OnShard, blockers: readonly string[]): void {
+    here.blockers = blockers;
+    const all = new Set([...this.#shards.values()].flatMap((each) => each.blockers));
+    if (all.size === 0) this.#isVictim = false;
+    const { mark } = this;
+    this.#deps.shards
+      .get(1)!
+      .reportWait({ session: this.#session, rank: this.#id, blockers: [...all] })
+      .then(
+        (isVictim) =>
+          (this.#isVictim ||= isVictim && mark === this.mark && here.blockers.length > 0),
+        () => undefined,
+      );
+  }
+
+  async #send(shard: number, request: Partial<LockRequest>): Promise<LockResult> {
+    if (this.#isClosed) throw ended();
+    return await this.#deps.shards.get(shard)!.lock({
+      holder: this.#id,
+      session: this.#session,
+      grant: this.#shards.get(shard)?.grant,
+      sequence: 0,
+      locks: [],
+      releases: [],
+      ranges: [],
+      since: sinceWithoutReads,
+      schema: noSchema,
+      policy: 'wait',
+      isConfirmed: this.#options.onLost !== undefined,
+      ...request,
+    });
+  }
+
+  #renew(): void {
+    const shards = [...this.grants.keys()];
+    for (const shard of shards)
+      this.#send(shard, {}).catch((error: unknown) => {
+        if (areLocksLost(error) && this.grants.has(shard)) this.#options.onLost?.(error as Error);
+      });
+    this.#heartbeat = this.#deps.env.timers.after(lockLeaseMs / 4, () => this.#renew());
+  }
+}
+
+/** Ends a wait early, after a cancellation or a timeout. */
+export class WaitLimit {
+  readonly #signal: Abortable | undefined;
+  readonly #timer: TimerHandle | undefined;
+  #timeout: Error | undefined;
+  #reject: ((error: unknown) => void) | undefined;
+  readonly #onAbort = (): void => this.#reject?.(this.#signal!.reason);
+
+  constructor({ timers }: Pick<Env, 'timers'>, signal?: Abortable, timeoutMs?: number) {
+    this.#signal = signal;
+    signal?.addEventListener('abort', this.#onAbort);
+    if (timeoutMs === undefined) return;
+    this.#timer = timers.after(timeoutMs, () => {
+      this.#timeout = lockError('55P03', 'canceling statement due to lock timeout');
+      this.#reject?.(this.#timeout);
+    });
+  }
+
+  race<Result>(waiting: Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.#reject = reject;
+      waiting.then(resolve, reject);
+      if (this.#timeout !== undefined) throw this.#timeout;
+      if (this.#signal !== undefined) throwIfAborted(this.#signal);
+    });
+  }
+
+  end(): void {
+    this.#timer?.cancel();
+    this.#signal?.removeEventListener('abort', this.#onAbort);
+  }
+}
+
+/** Returns the key of a lock on shard 1 that stands for no row or table. */
+export function namedKey(name: string): KeyText {
+  return keyText(
+    Uint8Array.of(...new KeySpace(1).meta(metaName.collection, 0), ...utf8Encode(name)),
+  );
+}
+
+export function areLocksLost(error: unknown): boolean {
+  return hasCode(error, 'WRITE_CONFLICT') && error.details['locks'] === 'lost';
+}
+
+export function isLockError(error: unknown, sqlstate: '40P01' | '55P03'): boolean {
+  return hasCode(error, 'SQL_INVALID_STATE') && error.details['sqlstate'] === sqlstate;
+}
+
+function lockError(sqlstate: '40P01' | '55P03', message: string): Error {
+  return themisError('SQL_INVALID_STATE', { message, details: { sqlstate } });
+}
+
+function ended(): Error {
+  return themisError('TRANSACTION_ENDED', { message: 'the transaction has ended' });
+}

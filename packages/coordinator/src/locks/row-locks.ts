@@ -1,0 +1,90 @@
+import { hasCode, tryFromHex } from '@themisdb/base';
+import type { KeyLock, LockWait } from '@themisdb/storage';
+import {
+  keyBytes,
+  keyText,
+  lockModes,
+  modeOfWrite,
+  space,
+  spaceOf,
+  textOnShard,
+  tokenOfKey,
+  type KeyText,
+  type LockModes,
+  type PendingEntry,
+  type PendingRecord,
+  type TransactionState,
+} from '@themisdb/storage/internal';
+import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
+
+/** Wanted locks, by keys with the prefix `virtualShard`. */
+export class WantedLocks {
+  readonly modes: Map<KeyText, LockModes> = new Map();
+
+  add(key: KeyText, modes: LockModes): void {
+    this.modes.set(key, (this.modes.get(key) ?? 0) | modes);
+  }
+
+  readonly addRecord = ({ text, parts }: PendingRecord): void =>
+    this.add(text, modeOfWrite(parts.body === undefined));
+
+  /** Of the index entries, only unique values need a lock. The lock on their row covers the others. */
+  readonly addEntry = (entry: PendingEntry): void => {
+    if (entry.isClaim) this.add(entry.text, modeOfWrite(entry.value === undefined));
+  };
+
+  /** Returns the locks by shard. Everything is sorted, so that two statements alone cannot deadlock. */
+  byShard(shardOf: (token: bigint) => number): [shard: number, locks: KeyLock[]][] {
+    const groups = new Map<number, KeyLock[]>();
+    for (const text of [...this.modes.keys()].sort()) {
+      const shard = shardOf(tokenOfKey(keyBytes(text))!);
+      if (!groups.has(shard)) groups.set(shard, []);
+      groups.get(shard)!.push({ key: textOnShard(text, shard), modes: this.modes.get(text)! });
+    }
+    return [...groups].sort(([a], [b]) => a - b);
+  }
+}
+
+/** Returns the key, with the prefix of its shard, whose lock made a commit fail. */
+export function lockedKeyOf(error: unknown): KeyText | undefined {
+  const hex = hasCode(error, 'WRITE_CONFLICT') ? error.details['lockedKey'] : undefined;
+  return typeof hex === 'string' ? keyText(tryFromHex(hex)!) : undefined;
+}
+
+/**
+ * Makes an optimistic transaction wait for the lock that refused its commit. It queues for that lock and for the
+ * rows that it writes, because it would otherwise starve beside pessimistic writers of the same rows. The caller
+ * must close the returned holder.
+ */
+export async function queueForLocks(
+  deps: LockHolderDeps,
+  { writeBuffer, view }: TransactionState,
+  lockedKey: KeyText,
+  wait: LockWait,
+): Promise<LockHolder> {
+  const wanted = new WantedLocks();
+  writeBuffer.records.forEach(wanted.addRecord);
+  writeBuffer.entries.forEach(wanted.addEntry);
+  const groups = wanted.byShard((token) => view.shardOf!(token));
+  const bytes = keyBytes(lockedKey);
+  if (!groups.some(([, locks]) => locks.some(({ key }) => key === lockedKey))) {
+    const modes = spaceOf(bytes) === space.meta ? lockModes.intent : lockModes['key share'];
+    groups.unshift([
+      new DataView(bytes.buffer, bytes.byteOffset).getUint32(0),
+      [{ key: lockedKey, modes }],
+    ]);
+  }
+  for (;;) {
+    const holder = new LockHolder(deps, { isRestartable: true });
+    try {
+      for (const [shard, locks] of groups) await holder.acquire(shard, locks, wait);
+      return holder;
+    } catch (error) {
+      holder.close();
+      if (isLockError(error, '40P01') || areLocksLost(error)) continue;
+      // The rows have moved, so the next attempt has to find them first.
+      if (hasCode(error, 'WRITE_CONFLICT')) return holder;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,474 @@
+import { assert, hasCode, throwIfAborted, type ThemisError } from '@themisdb/base';
+import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
+import {
+  emptyWriteSet,
+  validatedError,
+  type CollectionInfo,
+  type LockMode,
+  type LockWait,
+  type Savepoint,
+  type Timestamp,
+  type TransactionLocks,
+  type TransactionOptions,
+  type WaitPolicy,
+} from '@themisdb/storage';
+import {
+  KeySpace,
+  keyText,
+  lockModes,
+  keyBytes,
+  rangeOf,
+  schemaChanged,
+  space,
+  spaceOf,
+  StoreTransaction,
+  tableKey,
+  textOnShard,
+  virtualShard,
+  type KeyText,
+  type TextRange,
+  type TransactionContext,
+  type WriteBufferMark,
+} from '@themisdb/storage/internal';
+import { partsOf } from './commit/split.ts';
+import type { TransactionCommitter } from './commit/transaction-committer.ts';
+import { allOrFirstError, viewOf, type DistributedView } from './read/distributed-view.ts';
+import type { ShardMap } from '@themisdb/sharding';
+import { areLocksLost, LockHolder, WaitLimit, type LockHolderDeps } from './locks/lock-holder.ts';
+import { restart, restartOf } from './locks/restart.ts';
+import { WantedLocks } from './locks/row-locks.ts';
+import { SchemaTransaction, type SchemaTransactionDeps } from './schema/schema-transaction.ts';
+
+export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
+  readonly committer: TransactionCommitter;
+  map(): ShardMap;
+}
+
+/** A statement is repeated this often after conflicts that locks do not resolve, such as leader changes. */
+const conflictsMax = 20;
+const backOffMsMax = 250;
+/** The interval at which a statement checks whether a migration of its table has ended. */
+const migrationPollMs = 20;
+
+/**
+ * A transaction that locks the rows that it writes, as in PostgreSQL. It can run at READ COMMITTED, and can change
+ * the schema (see `SchemaTransaction`). The locks are in the memory of the shards' leaders (see `LockTable`).
+ *
+ * 1. At READ COMMITTED, each statement reads a new snapshot, together with the transaction's write buffer.
+ * 2. The statement runs without waiting. It then locks the rows and unique values that it wrote, and the targets
+ *    of its foreign keys. Each leader waits for conflicting holders and prepared transactions, and then reports
+ *    whether a newly locked key has changed since the snapshot.
+ * 3. If the statement has removed a row, the key ranges in which it looked for dependent rows are checked too. This
+ *    comes after step 2, because only the lock on the row keeps new dependents away.
+ * 4. After a change, the statement is undone and repeated. It keeps its locks, so it cannot starve.
+ * 5. The commit presents a grant to every shard with locks. The leader checks it in the same step as it validates
+ *    the write set. If the locks were lost to a change of leader, a range move or an expired lease, the commit
+ *    fails with WRITE_CONFLICT.
+ *
+ * Invariants:
+ * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
+ * P2. A write set commits only while the transaction holds all its locks on that shard.
+ * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is
+ *     held on all shards. One shard is enough for exclusion, and more could deadlock with a waiting table lock.
+ *
+ * `docs/internals/locks.md` describes the model that checks these rules.
+ */
+export class PessimisticTransaction extends StoreTransaction implements TransactionLocks {
+  override readonly locks: TransactionLocks = this;
+  override readonly schema: SchemaTransaction;
+  readonly #deps: PessimisticDeps;
+  readonly #holder: LockHolder;
+  readonly #isReadCommitted: boolean;
+  /** The shards whose locks must last until the commit. Other locks only delay. */
+  readonly #essential = new Set<number>();
+  /** The version of the definition of each table whose rows are locked. */
+  #written: ReadonlyMap<number, number> = new Map();
+  #wait: LockWait = {};
+  /** The start of the writes that are not locked yet. Undefined outside a statement. */
+  #unlocked: WriteBufferMark | undefined;
+  /** The rows of `lockRow` that are not locked yet. */
+  readonly #requested = new Map<WaitPolicy, WantedLocks>();
+  #requestedCount = 0;
+  readonly #skipped = new Set<KeyText>();
+  /** The ranges that have passed step 3 since the last new lock. */
+  readonly #settled = new Set<string>();
+
+  /** @param context Supplies the first view. Later ones come from `deps.context`. */
+  constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
+    super(context, options);
+    this.#deps = deps;
+    this.#holder = new LockHolder(deps, { session: options.lockSession });
+    this.#isReadCommitted = options.isolation === 'read committed';
+    this.schema = new SchemaTransaction(deps, {
+      transaction: this,
+      state: this.transactionState,
+      lockTable: (id, policy) => this.#holder.lockTable(id, 'update', { ...this.#wait, policy }),
+      lockKey: async (key, mode) => {
+        this.#essential.add(1);
+        await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#wait);
+        return this.#holder.grants.get(1)!;
+      },
+      settle: () => this.#settle(),
+      refresh: () => this.#refresh(),
+      checkAborted: () => this.#checkAborted(),
+    });
+    this.#view.overlay = this.schema.overlay;
+  }
+
+  async runStatement<Result>(work: () => Promise<Result>, wait: LockWait): Promise<Result> {
+    const state = this.transactionState;
+    assert(this.#unlocked === undefined, 'statements do not nest');
+    state.mustBeOpen();
+    this.#wait = wait;
+    this.#skipped.clear();
+    this.#settled.clear();
+    let migrationLimit: WaitLimit | undefined;
+    try {
+      for (let conflicts = 0; ;) {
+        if (this.#isReadCommitted) this.#advance();
+        const outcome = await this.#attempt(work, conflicts >= 2);
+        if ('result' in outcome) return outcome.result;
+        const { error } = outcome;
+        if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error)) throw error;
+        const reason = restartOf(error);
+        const migrating = this.#migratingIn(error);
+        if (!this.#isReadCommitted && (reason === undefined || reason === 'changed')) throw error;
+        if (migrating !== undefined) {
+          migrationLimit ??= new WaitLimit(this.#deps.env, wait.signal, wait.timeoutMs);
+          await migrationLimit.race(this.#awaitMigration(migrating));
+        } else if (reason === undefined) {
+          if (++conflicts === conflictsMax) throw error;
+          await this.#backOff(conflicts);
+        } else if (reason === 'schema' && !this.#isReadCommitted) await this.#refresh();
+        this.#checkAborted();
+      }
+    } finally {
+      migrationLimit?.end();
+    }
+  }
+
+  async lockTable({ id }: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void> {
+    if (this.schema.isPrivate(id)) return;
+    await this.#holder.lockTable(id, mode, { ...this.#wait, policy });
+    if (mode !== 'key share')
+      for (const shard of this.#deps.shards.keys()) this.#essential.add(shard);
+  }
+
+  override lockRow(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    mode: LockMode,
+    policy: WaitPolicy,
+  ): void {
+    const state = this.transactionState;
+    if (this.#unlocked === undefined) return;
+    const { transactionWritesMax } = state.context.limits;
+    if (this.#holder.mark + ++this.#requestedCount > transactionWritesMax)
+      throw themisError('TRANSACTION_TOO_LARGE', {
+        message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
+      });
+    if (!this.#requested.has(policy)) this.#requested.set(policy, new WantedLocks());
+    this.#requested.get(policy)!.add(keyText(state.recordKey(collection, uuid)), lockModes[mode]);
+  }
+
+  override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
+    return (
+      this.#skipped.size > 0 &&
+      this.#skipped.has(keyText(this.transactionState.recordKey(collection, uuid)))
+    );
+  }
+
+  override savepoint(): Savepoint {
+    const { rollback, release } = this.#markWrites();
+    const { mark } = this.#holder;
+    return {
+      release,
+      rollback: () => {
+        rollback();
+        // Staged definitions stay in the catalog until the transaction ends, and so do their locks.
+        const { hasStaged } = this.schema;
+        this.#holder.releaseTo(mark, (key) => hasStaged && spaceOf(keyBytes(key)) === space.meta);
+      },
+    };
+  }
+
+  override async commit(): Promise<Timestamp> {
+    this.transactionState.mustBeOpen();
+    try {
+      return await super.commit();
+    } finally {
+      this.#holder.close();
+    }
+  }
+
+  override rollback(): void {
+    if (this.transactionState.status === 'open') this.#holder.close();
+    super.rollback();
+  }
+
+  protected override get isEmpty(): boolean {
+    return super.isEmpty && !this.schema.hasChanges;
+  }
+
+  protected override async send(): Promise<Timestamp> {
+    const grants = new Map(
+      [...this.#holder.grants].filter(([shard]) => this.#essential.has(shard)),
+    );
+    for (let attempt = 1; ; attempt++) {
+      if (this.#isReadCommitted) this.#advance();
+      for (const [id, version] of this.#expectedVersions()) this.#view.schema.set(id, version);
+      try {
+        const extras = { grants, isPessimistic: true, publication: this.schema.publication() };
+        const timestamp = await this.#deps.committer.commit(this.transactionState, extras);
+        // The session's next statement must see its own schema change.
+        if (extras.publication !== undefined)
+          await this.#deps.syncCatalog()?.catch(() => undefined);
+        return timestamp;
+      } catch (error) {
+        // The rows are locked, so any other conflict is with a transaction that is about to end.
+        const isTransient = hasCode(error, 'WRITE_CONFLICT') && !areLocksLost(error);
+        if (!this.#isReadCommitted || !isTransient || attempt === conflictsMax) throw error;
+        await this.#backOff(attempt);
+      }
+    }
+  }
+
+  get #view(): DistributedView {
+    return viewOf(this.transactionState.snapshot());
+  }
+
+  /** @param isPinned Whether to read a snapshot of all shards, whose reads cannot conflict. */
+  async #attempt<Result>(
+    work: () => Promise<Result>,
+    isPinned: boolean,
+  ): Promise<{ readonly result: Result } | { readonly error: unknown }> {
+    const state = this.transactionState;
+    const undo = this.#markWrites();
+    this.#unlocked = state.writeBuffer.position;
+    try {
+      if (isPinned) await this.pin();
+      const result = await work();
+      await this.#settle();
+      return { result };
+    } catch (thrown) {
+      const error = await validatedError(this, thrown);
+      if (state.status === 'open') undo.rollback();
+      return { error };
+    } finally {
+      undo.release();
+      this.#unlocked = undefined;
+      this.#forgetRequests();
+    }
+  }
+
+  #markWrites(): Savepoint {
+    const { rollback, release } = super.savepoint();
+    const restoreSchema = this.schema.mark();
+    const written = this.#written;
+    return {
+      release,
+      rollback: () => {
+        rollback();
+        restoreSchema();
+        this.#written = written;
+      },
+    };
+  }
+
+  #forgetRequests(): void {
+    const state = this.transactionState;
+    this.#requested.clear();
+    this.#requestedCount = 0;
+    state.guards.clear();
+    state.constraintReads = undefined;
+  }
+
+  /** Performs steps 2 and 3 for the statement's work so far, and validates its reads. */
+  async #settle(): Promise<void> {
+    const state = this.transactionState;
+    if (this.#unlocked === undefined) return await this.validate();
+    const { writeBuffer, guards, constraintReads } = state;
+    const wanted = this.#requested.get('wait') ?? new WantedLocks();
+    this.#requested.set('wait', wanted);
+    writeBuffer.forEachSince(this.#unlocked, wanted.addRecord, wanted.addEntry);
+    const hasRemoved = [...wanted.modes.values()].some((modes) => (modes & lockModes.remove) !== 0);
+    const dependents: TextRange[] = [];
+    for (const key of guards) wanted.add(key, lockModes.share);
+    constraintReads?.forEach(
+      (key) => {
+        wanted.add(key, lockModes['key share']);
+        if (hasRemoved) dependents.push({ gte: key, lt: `${key}\0` as KeyText });
+      },
+      (range) => dependents.push(range),
+    );
+    const { mark } = this.#holder;
+    const [skippedBefore, view] = [this.#skipped.size, this.#view];
+    let isChanged = false;
+    try {
+      // A statement must not wait to write a row that it is going to skip.
+      isChanged = await this.#lockRows('skip locked');
+      if (this.#skipped.size > skippedBefore && !isChanged) throw restart('skipped');
+      isChanged ||= await this.#lockRows('nowait');
+      isChanged ||= await this.#lockRows('wait');
+      if (this.#holder.mark > mark) this.#settled.clear();
+      isChanged = (await this.#checkRanges(dependents)) || isChanged;
+    } catch (error) {
+      if (this.#holder.mark > mark) this.#settled.clear();
+      if (restartOf(error) === undefined) await view.recover(error);
+      throw error;
+    }
+    if (isChanged) throw restart('changed');
+    this.#unlocked = writeBuffer.position;
+    this.#forgetRequests();
+    await this.validate();
+  }
+
+  /** Returns whether one of the rows has changed since the snapshot. */
+  async #lockRows(policy: WaitPolicy): Promise<boolean> {
+    const wanted = this.#requested.get(policy);
+    if (wanted === undefined) return false;
+    const view = this.#view;
+    const tableOf = new Map<KeyText, number>();
+    for (const key of wanted.modes.keys()) {
+      const id = view.useKey(keyBytes(key));
+      if (id === undefined || !this.schema.needsRowLocks(id)) wanted.modes.delete(key);
+      else if (wanted.modes.get(key) !== lockModes['key share']) tableOf.set(key, id);
+    }
+    let isChanged = false;
+    for (const [shard, locks] of wanted.byShard((token) => view.shardOf(token))) {
+      const how = { ...this.#wait, policy, since: view.since(shard), schema: view.schema };
+      const tables = new Set(locks.map(({ key }) => tableOf.get(textOnShard(key, virtualShard))));
+      const intents = [...tables].flatMap((id) =>
+        id === undefined ? [] : this.#intentOn(id, shard),
+      );
+      this.#essential.add(shard);
+      // A table lock is always waited for.
+      const parts = policy === 'wait' ? [[...intents, ...locks]] : [intents, locks];
+      for (const part of parts) {
+        const { status, skipped } = await this.#holder.acquire(shard, part, {
+          ...how,
+          ...(part === intents && { policy: 'wait' }),
+        });
+        if (status === 'stale') throw schemaChanged();
+        isChanged ||= status === 'changed';
+        for (const key of skipped) this.#skipped.add(textOnShard(key, virtualShard));
+      }
+    }
+    return isChanged;
+  }
+
+  /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
+  #intentOn(id: number, shard: number): { key: KeyText; modes: number }[] {
+    if (this.#written.has(id)) return [];
+    this.#written = new Map(this.#written).set(id, this.#view.schema.get(id)!);
+    return [{ key: tableKey(new KeySpace(shard), id), modes: lockModes.intent }];
+  }
+
+  async #checkRanges(ranges: readonly TextRange[]): Promise<boolean> {
+    const view = this.#view;
+    const byShard = new Map<number, TextRange[]>();
+    const fresh = ranges.filter(({ gte, lt }) => !this.#settled.has(gte + lt));
+    for (const range of fresh)
+      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#deps.map(), range)) {
+        if (!view.hasRead(shard)) continue;
+        if (!byShard.has(shard)) byShard.set(shard, []);
+        byShard.get(shard)!.push(part);
+      }
+    let isChanged = false;
+    for (const [shard, parts] of byShard) {
+      const how = { ...this.#wait, ranges: parts, since: view.since(shard) };
+      isChanged = (await this.#holder.acquire(shard, [], how)).status !== 'unchanged' || isChanged;
+    }
+    for (const { gte, lt } of fresh) this.#settled.add(gte + lt);
+    return isChanged;
+  }
+
+  /** The versions that the committed definitions must still have. */
+  #expectedVersions(): ReadonlyMap<number, number> {
+    return new Map([...this.#written, ...this.schema.expectedVersions()]);
+  }
+
+  /** Replaces the view. @throws WRITE_CONFLICT if a table that was written has another definition by now. */
+  #advance(): void {
+    const next = this.#openView();
+    this.#adopt(next);
+    if (this.#written.size === 0 && !this.schema.hasChanges) return;
+    for (const [id, version] of this.#expectedVersions()) {
+      const { info } = next.committedCatalog.entry(id) ?? {};
+      if (info !== undefined && info.schemaVersion > version) throw schemaChanged(info.name);
+    }
+  }
+
+  #openView(): DistributedView {
+    const { isolation, readOnly } = this.transactionState.options;
+    return viewOf(this.#deps.context.views.hold({ isolation, readOnly }).snapshot());
+  }
+
+  #adopt(next: DistributedView): void {
+    const state = this.transactionState;
+    if (state.view.timestamp > state.after) state.after = state.view.timestamp;
+    this.#deps.context.views.release(state.view);
+    next.overlay = this.schema.overlay;
+    state.view = next;
+    state.lastRead = state.awaitedLock = undefined;
+  }
+
+  /**
+   * Moves to a new snapshot, which has the data that the transaction has staged. Above READ COMMITTED, this is
+   * correct only if the tables used so far are the same in both snapshots.
+   */
+  async #refresh(): Promise<void> {
+    if (this.#isReadCommitted) return this.#advance();
+    const [old, next] = [this.#view, this.#openView()];
+    const { keys, views } = this.#deps.context;
+    try {
+      await next.pin();
+      const used = [...old.schema.keys()].filter((id) => !this.schema.isPrivate(id));
+      const ranges = used
+        .flatMap((id) => [keys.owned(space.record, id), keys.owned(space.series, id)])
+        .map((prefix) => rangeOf(prefix))
+        .flatMap(({ gte, lt }) => partsOf(next.fixed!.map, { gte: keyText(gte), lt: keyText(lt) }));
+      await allOrFirstError(
+        [...new Set(ranges.map(({ shard }) => shard))].map((shard) =>
+          this.#deps.shards.get(shard)!.validate({
+            ...emptyWriteSet,
+            since: old.since(shard),
+            reads: { keys: [], ranges: ranges.filter((range) => range.shard === shard) },
+          }),
+        ),
+      );
+      for (const id of used) next.use(id);
+      this.transactionState.mustBeOpen();
+    } catch (error) {
+      views.release(next);
+      throw error;
+    }
+    this.#adopt(next);
+  }
+
+  /** Returns the collection whose migration has caused a conflict. */
+  #migratingIn({ details }: ThemisError): number | undefined {
+    const { namespace = defaultNamespace } = this.transactionState.options;
+    const name = details['collection'];
+    return typeof name === 'string' ? this.catalog.find(namespace, name)?.id : undefined;
+  }
+
+  /** If a transaction runs the migration, waiting for its table lock lets a deadlock be detected. */
+  async #awaitMigration(id: number): Promise<void> {
+    const { mark } = this.#holder;
+    const key = tableKey(new KeySpace(1), id);
+    await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.#wait);
+    this.#holder.releaseTo(mark);
+    await this.#deps.env.timers.sleep(migrationPollMs);
+  }
+
+  #backOff(conflicts: number): Promise<void> {
+    const { timers, random } = this.#deps.env;
+    return timers.sleep(random.float() * Math.min(backOffMsMax, 2 ** conflicts));
+  }
+
+  #checkAborted(): void {
+    if (this.#wait.signal !== undefined) throwIfAborted(this.#wait.signal);
+    this.transactionState.mustBeOpen();
+  }
+}

@@ -1,0 +1,466 @@
+import { assert, hasCode } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import {
+  publicVersionOf,
+  type BulkLoad,
+  type CollectionInfo,
+  type CollectionSpec,
+  type IndexInfo,
+  type IndexSpec,
+  type LockMode,
+  type Migration,
+  type Shard,
+  type Transaction,
+  type TransactionSchema,
+  type WaitPolicy,
+} from '@themisdb/storage';
+import {
+  afterInternalStep,
+  beingChanged,
+  bufferedRecordsOf,
+  entriesOfStep,
+  indexBufferedRecords,
+  schemaChanged,
+  SchemaChanges,
+  type CatalogEntry,
+  type CatalogView,
+  type Clearing,
+  type KeyText,
+  type SchemaStep,
+  type TransactionContext,
+  type TransactionState,
+} from '@themisdb/storage/internal';
+import type { Publication } from '../commit/split.ts';
+import { namedKey } from '../locks/lock-holder.ts';
+import { restart } from '../locks/restart.ts';
+import { viewOf } from '../read/distributed-view.ts';
+import { beginBulkLoad } from './bulk-load.ts';
+import type { IndexBuilder } from './index-builder.ts';
+import type { SchemaCommitter } from './schema-committer.ts';
+
+export interface SchemaTransactionDeps {
+  readonly context: TransactionContext;
+  readonly shards: ReadonlyMap<number, Shard>;
+  readonly schemaCommitter: SchemaCommitter;
+  readonly indexBuilder: IndexBuilder;
+  /** Returns this node's newest catalog. */
+  catalog(): CatalogView;
+  syncCatalog(): Promise<void> | undefined;
+  indexLoaded(index: IndexInfo): Promise<void>;
+}
+
+/** The services of the transaction to which the schema changes belong. */
+export interface SchemaHost {
+  readonly transaction: Transaction;
+  readonly state: TransactionState;
+  lockTable(id: number, policy?: WaitPolicy): Promise<void>;
+  /** Locks a key on shard 1 until the commit, and returns the grant. */
+  lockKey(key: KeyText, mode: LockMode): Promise<number>;
+  /** Locks the statement's writes so far, and validates its reads. */
+  settle(): Promise<void>;
+  /** Moves to a snapshot that has everything that was staged. */
+  refresh(): Promise<void>;
+  checkAborted(): void;
+}
+
+/** A collection as the transaction sees it. */
+interface Change {
+  readonly entry: CatalogEntry;
+  /** The committed entry that it replaces. Undefined for a collection that the transaction has created. */
+  readonly original: CatalogEntry | undefined;
+  /** For a dropped collection, the operation in the change feed. */
+  readonly end?: Clearing['change'];
+}
+
+/** Private catalogs count downwards, so that no plan cache confuses one with another catalog. */
+let lastVersion = 0;
+
+/** The lock that tells the leader of shard 1 that a staged definition is not abandoned. */
+export function stagingKey(collectionId: number): KeyText {
+  return namedKey(`staged ${collectionId}`);
+}
+
+/**
+ * The schema changes of a transaction, which may run on any node. They are the ordinary `SchemaChanges`, applied to
+ * a private catalog. The commit publishes the net result as one schema step, in the same log commands as the writes.
+ *
+ * - A changed table is locked on all shards, and a new name on shard 1. These locks only make others wait: the
+ *   commit checks the versions of the definitions, and that the names are free.
+ * - Ids come from the leader of shard 1. They are valid for as long as the transaction's locks there.
+ * - Work that is too large for the write buffer is **staged**. A copy of a table is committed as a `hidden`
+ *   collection, and a new index of an existing table as `building`. The table itself is then `locked`, which excludes
+ *   writers even after a change of leader. Staged data is written in separate transactions.
+ *
+ * After a rollback, a crash or a change of leader, the locks on shard 1 are gone, and `Migrations.recover` removes
+ * whatever was staged.
+ *
+ * Invariant: only the statement that stages a copy or an index writes its data outside the write buffer. Returning
+ * to a savepoint therefore needs only the earlier private catalog.
+ */
+export class SchemaTransaction implements TransactionSchema {
+  readonly #deps: SchemaTransactionDeps;
+  readonly #host: SchemaHost;
+  #changes: ReadonlyMap<number, Change> = new Map();
+  /** The staged collections, each with its committed version, and with its entry before the staging if it had one. */
+  readonly #staged = new Map<number, Pick<Change, 'original'> & { readonly version: number }>();
+  /** The hidden collection that a bulk load is filling. */
+  #loading: number | undefined;
+  #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
+  #editorMade: SchemaChanges | undefined;
+
+  constructor(deps: SchemaTransactionDeps, host: SchemaHost) {
+    this.#deps = deps;
+    this.#host = host;
+  }
+
+  get hasChanges(): boolean {
+    return this.#changes.size > 0 || this.hasStaged;
+  }
+
+  get hasStaged(): boolean {
+    return this.#staged.size > 0;
+  }
+
+  get erasesData(): boolean {
+    return [...this.#changes.values()].some(
+      ({ entry, original }) => entry.isDropped && original !== undefined,
+    );
+  }
+
+  hasChanged(id: number): boolean {
+    return this.#changes.has(id) || this.#staged.has(id);
+  }
+
+  /** Whether the transaction has created the collection. */
+  isPrivate(id: number): boolean {
+    const known = this.#changes.get(id) ?? this.#staged.get(id);
+    return known !== undefined && known.original === undefined;
+  }
+
+  /** Rows of a staged copy are locked too, because a range move must not separate them from buffered entries. */
+  needsRowLocks(id: number): boolean {
+    return !this.isPrivate(id) || (this.#staged.has(id) && id !== this.#loading);
+  }
+
+  /** Returns the function that restores the current private catalog. */
+  mark(): () => void {
+    const changes = this.#changes;
+    return () => void (this.#changes = changes);
+  }
+
+  /** The versions that the committed definitions must have at the commit. */
+  expectedVersions(): readonly (readonly [number, number])[] {
+    const changed = [...this.#changes].flatMap(([id, { original }]) =>
+      original === undefined ? [] : [[id, original.info.schemaVersion] as const],
+    );
+    return [...changed, ...[...this.#staged].map(([id, { version }]) => [id, version] as const)];
+  }
+
+  /** Lays the changes over a committed catalog. */
+  readonly overlay = (base: CatalogView): CatalogView => {
+    if (!this.hasChanges) return base;
+    const [changes, staged] = [this.#changes, this.#staged.size];
+    if (this.#last?.base === base && this.#last.changes === changes && this.#last.staged === staged)
+      return this.#last.result;
+    const own = this.#finalChanges();
+    // A collection that has taken one of the names meanwhile is left out. The commit is going to fail.
+    const rivals = [...own.values()].flatMap(({ entry: { info, isDropped } }) => {
+      const other = isDropped ? undefined : base.find(info.namespace, info.name);
+      return other === undefined || own.has(other.id)
+        ? []
+        : { ...base.entry(other.id)!, isDropped: true };
+    });
+    const entries = [...own.values()].map(({ entry }) => entry);
+    const result = base.with([...rivals, ...entries]).asVersion(--lastVersion);
+    this.#last = { base, changes, staged, result };
+    return result;
+  };
+
+  catalog(): CatalogView {
+    return this.#host.state.view.catalog;
+  }
+
+  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo> {
+    return this.#editor.createCollection(namespace, spec);
+  }
+
+  dropCollection(collection: CollectionInfo): Promise<void> {
+    return this.#editor.dropCollection(collection);
+  }
+
+  createIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo> {
+    return this.#editor.createIndex(collection, spec);
+  }
+
+  dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
+    return this.#editor.dropIndex(collection, index);
+  }
+
+  async migrateCollection(old: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
+    const prepare = async (target: CollectionInfo): Promise<void> => {
+      if (migration.rewrites && (await this.#host.transaction.count(old)) > 0)
+        await this.#stage([target]);
+      await migration.prepare!(target);
+      if (migration.rewrites) await this.refresh();
+    };
+    return await this.#editor.migrations.run(old, {
+      ...migration,
+      prepare: migration.prepare && prepare,
+    });
+  }
+
+  /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
+  async truncateCollection(collection: CollectionInfo): Promise<void> {
+    await this.#replace(collection, await this.#cloneOf(collection), 'truncate');
+  }
+
+  async refresh(): Promise<void> {
+    if (!this.hasStaged) return;
+    await this.#host.settle();
+    await this.#host.refresh();
+  }
+
+  beginBulkLoad(collection: CollectionInfo): BulkLoad {
+    return beginBulkLoad(this.#deps.context, this.#host, collection, {
+      rewrite: async (copyInto) => {
+        const old = this.catalog().byId(collection.id)!;
+        if (!this.isPrivate(old.id)) await this.#host.lockTable(old.id, 'nowait');
+        const copy = await this.#cloneOf(old);
+        const entry = this.catalog().entry(old.id)!;
+        await this.#apply({
+          type: 'collection',
+          entry: { ...entry, info: { ...old, state: 'locked' } },
+        });
+        await this.#stage([copy]);
+        await copyInto(copy);
+        await this.#replace(old, copy, 'rewrite');
+        this.#loading = copy.id;
+      },
+      end: () => void (this.#loading = undefined),
+    });
+  }
+
+  /** Returns the schema step of the commit, or undefined if there is nothing to change. */
+  publication(): Publication | undefined {
+    if (!this.hasChanges) return undefined;
+    const catalog = this.catalog();
+    const committed = viewOf(this.#host.state.snapshot()).committedCatalog;
+    const versions = new Map(this.expectedVersions());
+    const [related, clearings, published] = [
+      [] as CatalogEntry[],
+      [] as Clearing[],
+      [] as number[],
+    ];
+    const changes = [...this.#finalChanges().values()];
+    const isRewritten = ({ namespace, name }: CollectionInfo): boolean => {
+      const successor = catalog.find(namespace, name);
+      return successor !== undefined && this.#staged.has(successor.id);
+    };
+    const reported = new Set<string>();
+    for (const { entry: own, original, end } of changes) {
+      const { id, name } = own.info;
+      // A staged copy that is not needed any more is left to `Migrations.recover`.
+      if (own.isDropped && original === undefined) continue;
+      const { info } = own.isDropped ? original! : own;
+      const schemaVersion = (versions.get(id) ?? 0) + 1;
+      const publicVersion =
+        publicVersionOf(own.info) === schemaVersion ? undefined : publicVersionOf(own.info);
+      const entry = { ...own, info: { ...info, schemaVersion, publicVersion } };
+      related.push(entry);
+      if (own.isDropped) {
+        const change = isRewritten(info)
+          ? 'rewrite'
+          : end === 'truncate' && !catalog.find(info.namespace, name)
+            ? 'drop'
+            : end;
+        if (change === 'rewrite') reported.add(name);
+        clearings.push({ entry, clear: 'collection', change });
+        continue;
+      }
+      const clear = (committed.byId(id)?.indexes ?? [])
+        .map((index) => index.id)
+        .filter((index) => !info.indexes.some((kept) => kept.id === index));
+      if (original === undefined && this.#staged.has(id)) published.push(id);
+      clearings.push({ entry, clear });
+    }
+    // The change feed lacks the staged rows, so its readers have to copy the whole collection.
+    const step: SchemaStep = {
+      type: 'transaction',
+      related,
+      published,
+      clearings: clearings.map((each) =>
+        published.includes(each.entry.info.id) && !reported.has(each.entry.info.name)
+          ? { ...each, change: 'rewrite' }
+          : each,
+      ),
+    };
+    return { step, isEverywhere: related.some(({ info }) => info.schemaVersion > 1) };
+  }
+
+  /** The changes, and the original entries of the tables whose changes were staged and then undone. */
+  #finalChanges(): ReadonlyMap<number, Change> {
+    const undone = [...this.#staged].flatMap(([id, { original }]) =>
+      original === undefined ? [] : [[id, { entry: original, original }] as const],
+    );
+    return new Map<number, Change>([...undone, ...this.#changes]);
+  }
+
+  get #editor(): SchemaChanges {
+    return (this.#editorMade ??= new SchemaChanges({
+      indexKinds: this.#deps.context.home.indexKinds,
+      ids: { take: (of, count) => this.#takeIds(of, count) },
+      catalog: () => this.catalog(),
+      // After an error, the statement is undone as a whole.
+      isLeading: () => false,
+      isInUse: () => true,
+      commit: (step) => this.#apply(step),
+      checkInsert: () => undefined,
+      fillIndex: (index) => this.#fill(index),
+      indexLoaded: async (index) => {
+        if (this.#staged.has(index.collectionId)) await this.#deps.indexLoaded(index);
+      },
+    }));
+  }
+
+  async #takeIds(of: 'collection' | 'index', count: number): Promise<number> {
+    await this.#host.lockKey(namedKey('ids'), 'key share');
+    return await this.#deps.shards.get(1)!.takeIds(of, count);
+  }
+
+  async #cloneOf(collection: CollectionInfo): Promise<CollectionInfo> {
+    if (
+      collection.state !== undefined ||
+      collection.indexes.some(({ state }) => state === 'building')
+    )
+      throw beingChanged(collection);
+    const id = await this.#takeIds('collection', 1);
+    const first = await this.#takeIds('index', collection.indexes.length);
+    const indexes = collection.indexes.map((index, n) => {
+      return { ...index, id: first + n, claimsId: first + n, collectionId: id };
+    });
+    return { ...collection, id, indexes, publicVersion: publicVersionOf(collection) + 1 };
+  }
+
+  #replace(old: CollectionInfo, copy: CollectionInfo, change: Clearing['change']): Promise<void> {
+    const entry = { ...this.catalog().entry(old.id)!, isDropped: true };
+    const related = [{ info: copy, historyStart: 0n, isDropped: false }];
+    return this.#apply({ type: 'collection', entry, related, change });
+  }
+
+  /** Applies a step to the private catalog, and stages it if it is going to need the existing rows. */
+  async #apply(step: SchemaStep): Promise<void> {
+    assert(step.type === 'collection', 'a transaction changes only collections');
+    const changes = new Map(this.#changes);
+    for (const entry of entriesOfStep(step)) {
+      const original = await this.#lock(entry);
+      changes.set(entry.info.id, {
+        entry,
+        original,
+        end: entry.isDropped ? step.change : undefined,
+      });
+    }
+    this.#changes = changes;
+    const committed = this.#deps.catalog();
+    const stored = entriesOfStep(step).filter(({ info, isDropped }) => {
+      const known = isDropped ? undefined : committed.byId(info.id);
+      if (known === undefined) return false;
+      return (
+        (info.state === 'locked' && known.state === undefined) || newIndexes(info, known).length > 0
+      );
+    });
+    if (stored.length > 0) await this.#stage(stored.map(({ info }) => info));
+  }
+
+  /** Locks a table or a new name. Returns the committed entry that the change replaces, if any. */
+  async #lock({ info, isDropped }: CatalogEntry): Promise<CatalogEntry | undefined> {
+    const { id, namespace, name } = info;
+    const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
+    const known = this.#changes.get(id) ?? this.#staged.get(id);
+    if (known?.original !== undefined) return known.original;
+    const original = known === undefined ? seen.entry(id) : undefined;
+    if (original !== undefined) await this.#host.lockTable(id);
+    else if (
+      isDropped ||
+      info.state === 'hidden' ||
+      this.catalog().find(namespace, name)?.id === id
+    )
+      return undefined;
+    else await this.#host.lockKey(namedKey(`name ${namespace}/${name}`), 'update');
+    await this.#deps.syncCatalog();
+    const stateIn = (catalog: CatalogView): number | undefined =>
+      original === undefined
+        ? catalog.find(namespace, name)?.id
+        : catalog.entry(id)?.info.schemaVersion;
+    if (stateIn(this.#deps.catalog()) !== stateIn(seen)) throw restart('schema');
+    return original;
+  }
+
+  /** Commits as much of the definitions as is needed to write their data outside the transaction. */
+  async #stage(infos: readonly CollectionInfo[]): Promise<void> {
+    await this.#host.settle();
+    const committed = this.#deps.catalog();
+    const expected = new Map(this.expectedVersions());
+    const entries = infos.map((info): CatalogEntry => {
+      const known = committed.entry(info.id);
+      if (known === undefined)
+        return {
+          info: { ...info, state: 'hidden', schemaVersion: 1 },
+          historyStart: 0n,
+          isDropped: false,
+        };
+      if (known.info.schemaVersion !== expected.get(info.id)) throw schemaChanged(info.name);
+      // Recovery would remove the index of a concurrent build together with the staged ones.
+      if (
+        !this.#staged.has(info.id) &&
+        known.info.indexes.some(({ state }) => state === 'building')
+      )
+        throw beingChanged(info);
+      const added = newIndexes(info, known.info).map((index) => ({
+        ...index,
+        state: 'building' as const,
+      }));
+      const indexes = [...known.info.indexes, ...added];
+      const state = known.info.state ?? 'locked';
+      return {
+        ...known,
+        info: { ...known.info, ...afterInternalStep(known.info), indexes, state },
+      };
+    });
+    let grant = 0;
+    for (const { id } of infos) grant = await this.#host.lockKey(stagingKey(id), 'key share');
+    const [entry, ...related] = entries;
+    try {
+      await this.#deps.schemaCommitter.stage({ type: 'collection', entry: entry!, related }, grant);
+      await this.#deps.syncCatalog();
+    } catch (error) {
+      // The step may have been committed, so the transaction no longer knows the versions of its tables.
+      this.#host.transaction.rollback();
+      if (!hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT')) throw error;
+      throw themisError('WRITE_CONFLICT', {
+        message: `the schema change was interrupted (${error.message})`,
+        details: { locks: 'lost' },
+      });
+    }
+    for (const { info } of entries) {
+      const { original } = this.#staged.get(info.id) ?? this.#changes.get(info.id) ?? {};
+      this.#staged.set(info.id, { original, version: info.schemaVersion });
+    }
+    await this.#host.refresh();
+  }
+
+  /** Stages the entries of the stored rows, and buffers those of the rows that the transaction has written. */
+  async #fill(index: IndexInfo): Promise<void> {
+    const { state } = this.#host;
+    const buffered = bufferedRecordsOf(state, index.collectionId);
+    if (this.#staged.has(index.collectionId)) {
+      const skipped = new Set(buffered.map(({ text }) => text));
+      await this.#deps.indexBuilder.fill(index, () => this.#host.checkAborted(), skipped);
+      await this.refresh();
+    }
+    await indexBufferedRecords(state, index, buffered);
+  }
+}
+
+function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] {
+  return wanted.indexes.filter(({ id }) => !known.indexes.some((index) => index.id === id));
+}

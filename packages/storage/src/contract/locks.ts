@@ -1,0 +1,89 @@
+import type { Abortable } from '@themisdb/base';
+import type {
+  Catalog,
+  CollectionInfo,
+  CollectionSpec,
+  IndexInfo,
+  IndexSpec,
+  Migration,
+} from './catalog.ts';
+
+/**
+ * The first four are PostgreSQL's row-level lock modes. `remove` is `update` for a row that is being deleted, and
+ * also excludes optimistic writers that have read the row. A writer holds `intent` on the table.
+ * `barrier` on a table excludes pessimistic writers only.
+ */
+export type LockMode =
+  'key share' | 'share' | 'no key update' | 'update' | 'remove' | 'intent' | 'barrier';
+
+/** The reaction to a lock that another session holds. */
+export type WaitPolicy = 'wait' | 'nowait' | 'skip locked';
+
+/** The limits of waiting for a lock. */
+export interface LockWait {
+  readonly signal?: Abortable | undefined;
+  /** The limit for each wait, in milliseconds. Default: none. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * The pessimistic side of a transaction that was begun with `TransactionOptions.lockSession`. All its writes must
+ * be made inside `runStatement`. Locks are released when the transaction ends, or returns to an earlier savepoint.
+ *
+ * A wait fails with SQL_INVALID_STATE, whose `details.sqlstate` is 40P01 after a deadlock, and 55P03 after a
+ * timeout or with `nowait`.
+ */
+export interface TransactionLocks {
+  /**
+   * Runs a statement, validates its reads, and locks the rows that it has written or passed to `lockRow`. If one
+   * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
+   * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
+   */
+  runStatement<Result>(work: () => Promise<Result>, wait: LockWait): Promise<Result>;
+  /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
+  lockTable(collection: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void>;
+}
+
+/** The advisory locks of one session. The leader of shard 1 keeps them. */
+export interface AdvisoryLocks {
+  /** Acquiring a lock twice has no further effect. Without `wait`, returns false if the lock is not free. */
+  acquire(name: string, mode: 'share' | 'update', wait: LockWait | undefined): Promise<boolean>;
+  release(name: string, mode: 'share' | 'update'): void;
+  /** Releases all locks. The object cannot be used afterwards. */
+  close(): void;
+}
+
+/** The schema changes that can be part of a transaction. See `Store` for their meaning. */
+export interface SchemaEditor {
+  catalog(): Catalog;
+  createCollection(namespace: string, spec: CollectionSpec): Promise<CollectionInfo>;
+  migrateCollection(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo>;
+  dropCollection(collection: CollectionInfo): Promise<void>;
+  truncateCollection(collection: CollectionInfo): Promise<void>;
+  createIndex(collection: CollectionInfo, spec: IndexSpec): Promise<IndexInfo>;
+  dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void>;
+}
+
+/**
+ * The private catalog of a pessimistic transaction. Changes must be made inside `runStatement`. Other transactions
+ * see them after the commit, and their writes to a changed table wait until then.
+ */
+export interface TransactionSchema extends SchemaEditor {
+  readonly hasChanges: boolean;
+  /** Whether the commit is going to delete a committed collection together with its history. */
+  readonly erasesData: boolean;
+  /** Whether the transaction has created or changed the collection. */
+  hasChanged(collectionId: number): boolean;
+  /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
+  refresh(): Promise<void>;
+  /** Lets the following statements insert more rows into a table than a transaction can buffer. */
+  beginBulkLoad(collection: CollectionInfo): BulkLoad;
+}
+
+/** While a load is running, the transaction may only insert into its table, whose id can change. */
+export interface BulkLoad {
+  /** Call this between the statements. It may lock the table, and move rows from the write buffer to disk. */
+  afterBatch(wait: LockWait): Promise<void>;
+  /** Must be called in any case. After an error, return to a savepoint from before the load, or roll back. */
+  end(): void;
+}

@@ -1,0 +1,105 @@
+import { hasCode } from '@themisdb/base';
+import { keyBytes, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
+import { Footprint } from '../transaction/footprint.ts';
+import { lockModes } from '../transaction/lock-modes.ts';
+import type { ParticipantContext } from './context.ts';
+import { affects } from './in-doubt.ts';
+import type { Holder } from './lock-table.ts';
+import { matchesSchema, mustOwnKey, ownedIn } from './preconditions.ts';
+import type { Prepared } from './prepared-transactions.ts';
+import type { LockRequest, LockResult } from './shard.ts';
+
+/** A request waits for at most this long, so that it ends well within the timeout of its RPC. */
+export const lockPollMs = 500;
+/** The number of locked rows that a request with `skip locked` learns about. */
+const reportedMax = 1000;
+
+/** Implements `Shard.lock` on the leader. */
+export async function acquireLocks(
+  context: ParticipantContext,
+  request: LockRequest,
+): Promise<LockResult> {
+  const { locks: table, pipeline, env } = context;
+  const { sequence, locks, ranges, policy } = request;
+  const holder = table.enter(request);
+  const result = (status: LockResult['status'], blockers: readonly Holder[] = []): LockResult => ({
+    status,
+    grant: holder.grant,
+    blockers: blockers.map(({ session }) => session),
+    skipped,
+  });
+  const skipped: KeyText[] = [];
+  // A heartbeat has the number 0. Any other older request is a delayed duplicate.
+  if (sequence < holder.sequence) return result('waiting');
+  if (sequence > holder.sequence) table.stopWaiting(holder);
+  holder.sequence = sequence;
+  for (const { key, modes } of request.releases) table.unlock(holder, key, modes);
+  const keys = locks.map(({ key }) => keyBytes(key));
+  const mustOwnKeys = (): void => {
+    const owned = ownedIn(context, pipeline.catalog);
+    for (const key of keys) mustOwnKey(owned, key);
+  };
+  mustOwnKeys();
+
+  const endMs = env.clock.monotonicMs() + lockPollMs;
+  const leftMs = (): number => endMs - env.clock.monotonicMs();
+  const isCurrent = (): boolean => {
+    pipeline.mustLead();
+    return table.mustHold(holder.grant).sequence === sequence;
+  };
+  for (const { key, modes } of locks) {
+    for (let blockers; (blockers = table.tryLock(holder, key, modes)).length > 0;) {
+      if (policy === 'nowait' || leftMs() <= 0) return result('waiting', blockers);
+      if (policy === 'skip locked') {
+        // The statement is going to be repeated, and should not choose the next locked row then.
+        const prefix = key.slice(0, ownedPrefixBytes);
+        if (skipped.length === 0)
+          skipped.push(...table.lockedWith(prefix, holder, modes, reportedMax));
+        skipped.push(key);
+        break;
+      }
+      await table.wait(holder, key, modes, leftMs());
+      if (!isCurrent()) return result('waiting');
+    }
+  }
+
+  // A prepared transaction has passed validation before the locks were granted, so its outcome decides.
+  for (const entry of preparedInTheWay(context, request, keys)) {
+    try {
+      await entry.ended(env.timers, Math.max(1, leftMs()));
+    } catch (error) {
+      if (!hasCode(error, 'NO_LEADER')) throw error;
+      await env.timers.sleep(Math.max(0, leftMs()));
+      return result('waiting');
+    }
+  }
+  if (!isCurrent()) return result('waiting');
+  mustOwnKeys();
+  const { recent, clock } = context;
+  const { since } = request;
+  const isStale = !matchesSchema(pipeline.catalog, request.schema);
+  const isChanged =
+    recent.isForgotten(since) ||
+    locks.some(({ key }) => !skipped.includes(key) && recent.changedSince(key, since)) ||
+    ranges.some((range) => recent.rangeChangedSince(range, since));
+  if (!isStale && !isChanged) return result('unchanged');
+  // The caller's next snapshot must have the change, because a lock that is held is not checked again.
+  await pipeline.visibleUpTo(clock.now());
+  return result(isStale ? 'stale' : 'changed');
+}
+
+function preparedInTheWay(
+  context: ParticipantContext,
+  { locks, ranges, schema }: LockRequest,
+  keys: readonly Uint8Array[],
+): readonly Prepared[] {
+  const { prepared } = context;
+  if (prepared.isEmpty || locks.length + ranges.length === 0) return [];
+  const scanned = new Footprint(new Set(), ranges);
+  const removed = locks.filter(({ modes }) => (modes & lockModes.remove) !== 0);
+  return prepared.all.filter((entry) => {
+    if (affects(context, entry, { keys }, schema)) return true;
+    const { written, touched } = prepared.locksOf(entry);
+    return written.overlaps(scanned) || removed.some(({ key }) => touched.has(key));
+  });
+}

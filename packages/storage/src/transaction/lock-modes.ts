@@ -1,0 +1,34 @@
+import type { LockMode } from '../contract/locks.ts';
+
+/** A set of lock modes, with one bit for each. */
+export type LockModes = number;
+
+export const lockModes: Readonly<Record<LockMode, LockModes>> = {
+  'key share': 1,
+  share: 2,
+  'no key update': 4,
+  update: 8,
+  remove: 16,
+  intent: 32,
+  barrier: 64,
+};
+
+const { share, 'no key update': noKeyUpdate, update, remove, intent, barrier } = lockModes;
+const exclusive = update | remove;
+
+/** Returns the modes that no other session may hold together with any of `modes`. */
+export function conflictsOf(modes: LockModes): LockModes {
+  if ((modes & exclusive) !== 0) return ~0;
+  return (
+    exclusive |
+    ((modes & share) === 0 ? 0 : noKeyUpdate | intent) |
+    ((modes & noKeyUpdate) === 0 ? 0 : share | noKeyUpdate) |
+    ((modes & intent) === 0 ? 0 : share | barrier) |
+    ((modes & barrier) === 0 ? 0 : intent)
+  );
+}
+
+/** Returns the mode that a write to a record or to a unique value needs. */
+export function modeOfWrite(isRemoval: boolean): LockModes {
+  return isRemoval ? remove : noKeyUpdate;
+}

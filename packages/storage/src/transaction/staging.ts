@@ -1,0 +1,64 @@
+// The data that a transaction's schema changes write. See `SchemaTransaction` in `@themisdb/coordinator`.
+import { concatBytes, hasCode } from '@themisdb/base';
+import type { KvEntry } from '@themisdb/kv';
+import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
+import type { StoredRecord } from '../contract/transaction.ts';
+import { envelopeBytes } from '../format/envelope.ts';
+import { keyText, rangeOf, space } from '../format/keys.ts';
+import type { AnyRecord } from '../format/record.ts';
+import type { TransactionContext } from './context.ts';
+import { bufferEntries } from './index-build.ts';
+import { attemptsMaxDefault } from './run.ts';
+import { TransactionState } from './state.ts';
+import { PendingRecord } from './write-buffer.ts';
+
+const noEnvelope = new Uint8Array(envelopeBytes);
+
+/** Returns the buffered writes to a collection, including removals. */
+export function bufferedRecordsOf(state: TransactionState, collectionId: number): PendingRecord[] {
+  const { gte, lt } = rangeOf(state.context.keys.owned(space.record, collectionId));
+  return state.writeBuffer.records.slice(keyText(gte), keyText(lt));
+}
+
+/** Buffers the entries of a new index for buffered records. @throws UNIQUE_VIOLATION */
+export function indexBufferedRecords(
+  state: TransactionState,
+  index: IndexInfo,
+  records: readonly PendingRecord[],
+): Promise<void> {
+  const entries = records.flatMap(({ key, parts: { body } }): KvEntry[] =>
+    body === undefined ? [] : [{ key, value: concatBytes(noEnvelope, body) }],
+  );
+  return bufferEntries(state, index, entries);
+}
+
+/** Commits records and their index entries to a hidden collection. They are not validated or encrypted again. */
+export async function storeRecords(
+  context: TransactionContext,
+  collection: CollectionInfo,
+  rows: readonly StoredRecord[],
+): Promise<void> {
+  for (let attempt = 1; rows.length > 0; attempt++) {
+    const state = new TransactionState(context, { isolation: 'snapshot' });
+    try {
+      const records = (rows as readonly AnyRecord[]).map((row) => {
+        const { uuid } = row;
+        const body = row.checkedBytes().subarray(row.bodyStart);
+        const absent = { committed: undefined, before: undefined };
+        const parts = { collection, uuid, name: '', body, cell: state.cell, ...absent };
+        state.writeBuffer.bytes += body.length + 150;
+        return new PendingRecord(state.recordKey(collection, uuid), parts);
+      });
+      for (const record of records) state.writeBuffer.records.append(record);
+      state.addCount(collection.id, records.length);
+      for (const index of collection.indexes) await indexBufferedRecords(state, index, records);
+      await context.commit(state);
+      return;
+    } catch (error) {
+      if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMaxDefault) throw error;
+      await context.env.timers.sleep(10 * attempt);
+    } finally {
+      state.end('rolled-back');
+    }
+  }
+}

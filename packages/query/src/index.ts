@@ -14,6 +14,7 @@ export {
 } from './storage-extensions.ts';
 export {
   bindStatement,
+  searchedAttributes,
   compileRowExpression,
   statementParams,
   type BoundStatement,
@@ -35,3 +36,4 @@ export type { SqlSchema } from './sql/context.ts';
 export * as sqlTree from './sql/tree.ts';
 export { catalogKey } from './results/catalog-key.ts';
 export { countWhile } from './exec/spill/spool.ts';
+export { textSearchConfigOf } from './sql/text-search.ts';

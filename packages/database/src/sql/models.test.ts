@@ -346,6 +346,21 @@ test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not
       expect((await sql.outcome(text)).sqlstate, text).toBe(sqlstate);
   }));
 
+test('a window partition larger than the memory spills to disk, and an endless recursion fails', () =>
+  withDatabase({ queryLimits: { memoryBytesMax: 1_000_000 } }, async ({ open }) => {
+    const sql = new TestSql(open);
+    const windows = `SELECT n, count(*) OVER () AS total, lead(n, 3000) OVER w, cume_dist() OVER w,
+        sum(n) OVER (w RANGE BETWEEN 1 PRECEDING AND 1 FOLLOWING)
+      FROM generate_series(1, 8000) n WINDOW w AS (ORDER BY n)`;
+    expect(await sql.rows(`SELECT * FROM (${windows}) w WHERE n IN (2000, 8000)`)).toEqual([
+      '2000|8000|5000|0.25|6000',
+      '8000|8000||1|15999',
+    ]);
+    const endless =
+      "WITH RECURSIVE r (s) AS (SELECT 'x' UNION SELECT s || 'x' FROM r) SELECT count(*) FROM r";
+    expect((await sql.outcome(endless)).sqlstate).toBe('53200');
+  }));
+
 test('a statement whose WITH queries expand exponentially is refused', () =>
   withSql(1, async (sql) => {
     const levels = Array.from(

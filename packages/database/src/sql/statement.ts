@@ -362,8 +362,8 @@ class QueryResult implements StatementResult {
   }
 
   get commandTag(): string {
-    const { stats, modifies } = this.#run;
-    return `${this.#verb} ${modifies ? stats.writesExecuted : stats.rowsReturned}`;
+    const { stats } = this.#run;
+    return `${this.#verb} ${this.#verb === 'SELECT' ? stats.rowsReturned : stats.writesExecuted}`;
   }
 
   get commitTimestamp(): Timestamp | undefined {

@@ -1,11 +1,12 @@
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { checkCollectionSpec } from '@themisdb/models';
-import { RootKeys } from '@themisdb/pki';
+import { EphemeralCipher, RootKeys } from '@themisdb/pki';
 import { defaultNamespace } from '@themisdb/protocol';
 import {
   indexKindsWithExpressions as indexKinds,
   rulesWithExpressions,
   makeQueryEngine,
+  type QueryLimits,
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator';
@@ -24,6 +25,8 @@ await loadTokenHash();
 export interface TestDatabaseOptions {
   /** Default 1. */
   readonly shards?: number;
+  /** If set, queries can spill to disk. */
+  readonly queryLimits?: Partial<QueryLimits>;
   readonly rootKeys?: () => RootKeys;
   readonly isAllowed?: Authorizer;
   /** The files of a database that was closed, to open it again. */
@@ -69,7 +72,14 @@ export async function openTestDatabase(
       env,
       store,
       cipher,
-      queries: makeQueryEngine({ store, env }),
+      queries: makeQueryEngine({
+        store,
+        env,
+        ...(options.queryLimits && {
+          limits: options.queryLimits,
+          spill: { disk: env.disk, log: env.log, cipher: new EphemeralCipher() },
+        }),
+      }),
       checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
       close: () => storage.close().then(() => wal.close()),
     },

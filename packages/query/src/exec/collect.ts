@@ -38,6 +38,8 @@ async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: 
   const emitsEarly = countsDistinct && deps.stage === 'partial';
   const maySpill = !emitsEarly && (countsDistinct || deps.groups.length > 0);
   let groups = new Groups(deps);
+  for (const values of deps.fixedGroups ?? [])
+    groups.add(valuesKey(values, run.context), startGroup(values, deps));
   let overflow: GroupOverflow | undefined;
   let bytes = 0;
   const charge = (): void => {

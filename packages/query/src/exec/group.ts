@@ -10,6 +10,7 @@ import type { Origin, Row, Run } from './operator.ts';
 export interface CollectDeps {
   readonly nodeId: number;
   readonly groups: readonly { readonly register: number; readonly value: Evaluate }[];
+  readonly fixedGroups?: CollectNode['fixedGroups'];
   readonly aggregates: readonly AggregateCode[];
   readonly into: { readonly register: number; readonly value: Evaluate } | undefined;
   readonly count: number | undefined;

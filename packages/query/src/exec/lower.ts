@@ -42,6 +42,7 @@ import { makeModify } from './modify.ts';
 import type { Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort, makeTopSort } from './sort.ts';
+import { asStatement } from './statement-writes.ts';
 import { makeSubquery } from './subquery.ts';
 import { makeUpsert } from './upsert.ts';
 import { makeWindow } from './window.ts';
@@ -188,8 +189,16 @@ class Lowering implements LoweringTools {
         const make = node.awaits === true ? makeAwaitingLet : makeLet;
         return make(node.id, layout.declare(node.variable), value);
       }
-      case 'derived':
-        return this.#lowerDerived(node);
+      case 'derived': {
+        const operator = this.#lowerDerived(node);
+        const { statementOn } = node;
+        if (statementOn === undefined) return operator;
+        return {
+          ...operator,
+          open: (input, run, origin) =>
+            asStatement(operator.open(input, run, origin), statementOn, run),
+        };
+      }
       case 'join': {
         const chain = this.chain(node.body);
         const registers = { register: layout.declare(node.variable), position: layout.allocate() };
@@ -375,6 +384,7 @@ class Lowering implements LoweringTools {
         register: layout.declare(group.variable),
         value: values[i]!,
       })),
+      fixedGroups: node.fixedGroups,
       aggregates,
       into: node.into && { register: layout.declare(node.into.variable), value: intoValue! },
       count,

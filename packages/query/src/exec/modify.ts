@@ -226,12 +226,12 @@ async function insertOrOverwrite(
 export function finishRow(
   row: Row,
   outcome: Outcome,
-  registers: Pick<ModifyDeps, 'old' | 'new'>,
+  registers: Pick<ModifyDeps, 'old' | 'new' | 'options'>,
   run: Run,
 ): Row {
   const skipped = 'skipped' in outcome;
   if (skipped) run.counters.writesIgnored++;
-  else run.counters.writesExecuted++;
+  else if (registers.options.isUncounted !== true) run.counters.writesExecuted++;
   if (!skipped && outcome.isMerged === true) {
     const time = tryFormatIso(outcome.after!.read({ steps: ['time'] }) as number);
     run.context.warn(

@@ -4,7 +4,7 @@
 import { isArray, isObject, makeObject, type Value } from '@themisdb/base';
 import { keyOfPrimaryKey } from '@themisdb/models';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, unsupported } from '@themisdb/sql';
 import { pointTime } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
@@ -95,6 +95,20 @@ function valuesWithText(text: Value): Value {
   } catch {
     return [text];
   }
+}
+
+/** The third element of a term tells whether it is negated. An index can exclude words only from other matches. */
+function searchableClauses(clauses: readonly (readonly List[])[]): Value {
+  const negated = clauses.filter((terms) => terms.some((term) => term[2] === true));
+  if (
+    negated.length === 0 ||
+    (negated.length < clauses.length && negated.every(({ length }) => length === 1))
+  )
+    return clauses;
+  throw unsupported(
+    'a text search that can match by a negation alone',
+    'Combine the negation with a word by AND, or write NOT (… @@ …).',
+  );
 }
 
 export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
@@ -207,6 +221,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
       return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
     }),
   ],
+  ['clauses', eager(([query]) => searchableClauses((query ?? []) as readonly (readonly List[])[]))],
   ['tags', without('time', 'value')],
   [
     'attributes',

@@ -325,6 +325,8 @@ export interface CollectNode extends NodeBase {
   readonly type: 'collect';
   readonly groups: readonly NamedExpression[];
   readonly aggregates: readonly PlanAggregate[];
+  /** The values of groups that exist even without rows, as the totals of grouping sets do. */
+  readonly fixedGroups?: readonly (readonly Value[])[] | undefined;
   /** For each row of a group, `value` goes into the array `variable`. */
   readonly into: NamedExpression | undefined;
   readonly count: string | undefined;
@@ -384,6 +386,8 @@ export interface ModifyOptions {
   readonly commitEvery: number | undefined;
   /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.beginStatement`. */
   readonly isStatement?: boolean;
+  /** Set for a write in WITH, which the command tag leaves out. */
+  readonly isUncounted?: boolean;
 }
 
 export interface UpsertNode extends NodeBase {

@@ -1,4 +1,4 @@
-// The table functions aql() and traverse(). Their AQL is bound into the plan of the SQL statement.
+// The table functions aql(), traverse(), shortest_path() and pagerank(). Their AQL is bound into the plan of the SQL statement.
 
 import { parse } from '@themisdb/aql';
 import { isObject, isThemisError, type Value } from '@themisdb/base';
@@ -28,6 +28,16 @@ const signatures: Readonly<
     required: 2,
     usage:
       'traverse(graph text, start text [, min_depth integer [, max_depth integer [, direction text]]])',
+  },
+  shortest_path: {
+    types: [types.text, types.text, types.text, types.text, types.text],
+    required: 3,
+    usage: 'shortest_path(graph text, start text, target text [, direction text [, weight text]])',
+  },
+  pagerank: {
+    types: [types.text, types.jsonb],
+    required: 1,
+    usage: 'pagerank(graph text [, options jsonb])',
   },
 };
 
@@ -70,28 +80,66 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
   }
 
   const graph = constantAt(0) as string;
-  const [depthMin, direction] = [
-    constantAt(2, 1) as number,
-    (constantAt(4, 'outbound') as string).toUpperCase(),
-  ];
-  if (!['OUTBOUND', 'INBOUND', 'ANY'].includes(direction))
-    throw sqlError('22023', `invalid direction "${constantAt(4) as string}"`, {
+  const { catalog, namespace } = context.schema;
+  const source = catalog.findGraph(namespace, graph) === undefined ? '@@edges' : 'GRAPH @graph';
+  const directionAt = (i: number): string => {
+    const direction = constantAt(i, 'outbound') as string;
+    if (/^(outbound|inbound|any)$/i.test(direction)) return direction.toUpperCase();
+    throw sqlError('22023', `invalid direction "${direction}"`, {
       hint: 'Use outbound, inbound or any.',
       location,
     });
-  const { catalog, namespace } = context.schema;
-  const source = catalog.findGraph(namespace, graph) === undefined ? '@@edges' : 'GRAPH @graph';
-  const text = `FOR v, e, p IN ${depthMin}..${constantAt(3, depthMin) as number} ${direction} @start ${source} RETURN [LENGTH(p.edges), v, e]`;
-  const start = held(values[1]!);
-  const parameter = (key: string): Expression => (key === 'start' ? start : literal(graph));
-  const row = embed(text, { '@edges': graph, graph, start: '' }, parameter, site, location);
-  return ['depth', 'vertex', 'edge'].map((column, i) => ({
-    name: column,
-    get: () =>
-      i === 0
-        ? typed(element(row, 0), types.int4, [], { isNullable: false })
-        : typed(element(row, i), types.jsonb, [], { path: element(row, i) }),
-  }));
+  };
+  /** Runs a query whose results are arrays of the columns. */
+  const rowsOf = (
+    text: string,
+    constants: Record<string, Value>,
+    columns: Record<string, SqlType>,
+  ): Column[] => {
+    const known: Record<string, Value> = {
+      '@edges': graph,
+      graph,
+      start: '',
+      target: '',
+      ...constants,
+    };
+    const computed = ['start', 'target'].map((key, i) =>
+      text.includes(`@${key}`) ? held(values[i + 1]!) : undefined,
+    );
+    const parameter = (key: string): Expression =>
+      computed[['start', 'target'].indexOf(key)] ?? literal(known[key]!);
+    const row = embed(text, known, parameter, site, location);
+    return Object.entries(columns).map(([column, type], i) => ({
+      name: column,
+      get: () =>
+        typed(
+          element(row, i),
+          type,
+          [],
+          type === types.jsonb ? { path: element(row, i) } : { isNullable: false },
+        ),
+    }));
+  };
+  if (name === 'pagerank')
+    return rowsOf(
+      'FOR r IN PAGERANK(@graph, @options) RETURN [r.vertex, r.rank]',
+      { options: constantAt(1, {}) },
+      { vertex: types.text, rank: types.float8 },
+    );
+  const steps = { depth: types.int4, vertex: types.jsonb, edge: types.jsonb };
+  if (name === 'shortest_path') {
+    const options = values.length > 4 ? 'OPTIONS { weightAttribute: @weight }' : '';
+    const path = `FOR v, e IN ${directionAt(3)} SHORTEST_PATH @start TO @target ${source} ${options} RETURN [v, e]`;
+    const text = `LET path = (${path}) FOR i IN 0..LENGTH(path) FILTER i < LENGTH(path) RETURN [i, path[i][0], path[i][1]]`;
+    return rowsOf(text, { weight: constantAt(4, '') }, steps);
+  }
+  const depthMin = constantAt(2, 1) as number;
+  const depths = `${depthMin}..${constantAt(3, depthMin) as number}`;
+  return rowsOf(
+    `FOR v, e, p IN ${depths} ${directionAt(4)} @start ${source} RETURN [LENGTH(p.edges), v, e]`,
+    {},
+    steps,
+  );
 }
 
 /**

@@ -12,6 +12,7 @@ import {
 import { coerce, invoke } from './coerce.ts';
 import { bind, mustNodes, type BindContext, type Scope, type Site } from './context.ts';
 import type { Scope as NameScope } from './scope.ts';
+import { bindSearchCall } from './text-search.ts';
 import { namesOf, nodeAs, unqualified, walk } from './tree.ts';
 import { constant, form, heldBy, literal, variable, type Typed } from './typed.ts';
 
@@ -133,7 +134,12 @@ export function ownerOfAggregate(call: pg.FuncCall, scope: Scope): NameScope {
   return owner ?? scope;
 }
 
-export function bindFuncCall(call: pg.FuncCall, site: Site): Typed {
+/** @param onSet Receives the call if it returns a set, in place of `site.setCall`. */
+export function bindFuncCall(
+  call: pg.FuncCall,
+  site: Site,
+  onSet?: (call: Typed, columnName: string | undefined) => Typed,
+): Typed {
   const { location } = call;
   const name = unqualified(call.funcname, location);
   if (call.over !== undefined) {
@@ -145,6 +151,8 @@ export function bindFuncCall(call: pg.FuncCall, site: Site): Typed {
   if (call.agg_within_group === true && windowFunctionNames.includes(name))
     throw unsupported(`${name} with WITHIN GROUP`, 'Use it as a window function.', location);
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
+  const search = bindSearchCall(name, call, site);
+  if (search !== undefined) return search;
   const operands = bindArguments(call, site);
   if (name === 'pg_typeof' && operands.length === 1)
     return constant(operands[0]!.type.oid, types.regtype, location);
@@ -161,6 +169,8 @@ export function bindFuncCall(call: pg.FuncCall, site: Site): Typed {
     throw sqlError('42809', `${misplaced} specified, but ${name} is not an aggregate function`, {
       location,
     });
+  if (onSet !== undefined && resolved.routine.kind === 'set')
+    return onSet(invokeCall(resolved, site.context), resolved.routine.columnName);
   return { ...finishCall(name, resolved, site, location), location };
 }
 
@@ -210,5 +220,17 @@ function bindAggregateCall(call: pg.FuncCall, site: Site): Typed {
     'an aggregate of an outer query that is not grouped',
     'Compute the aggregate in the outer query.',
     location,
+  );
+}
+
+export function bindGroupingCall({ args = [], location }: pg.GroupingFunc, site: Site): Typed {
+  if (args.length > 31)
+    throw sqlError('54023', 'GROUPING must have fewer than 32 arguments', { location });
+  const value = ownerOfAggregate({ args }, site.scope).grouped?.grouping(args);
+  if (value !== undefined) return value;
+  throw sqlError(
+    '42803',
+    'arguments to GROUPING must be grouping expressions of the associated query level',
+    { location },
   );
 }

@@ -11,7 +11,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { isThemisError } from '@themisdb/base';
-import { bindFuncCall, callFunction } from './bind-call.ts';
+import { bindFuncCall, bindGroupingCall, callFunction } from './bind-call.ts';
 import { bindRowSubquery, bindSubLink } from './bind-subquery.ts';
 import { cannotCast, coerce, constantOf, mustBe, resolved, tryFit, unified } from './coerce.ts';
 import { shared, type BindContext, type Output, type Site } from './context.ts';
@@ -68,6 +68,7 @@ function bindNode(node: pg.Node, site: Site): Typed {
   if ('A_Expr' in node) return bindOperation(node.A_Expr, site);
   if ('BoolExpr' in node) return bindBoolean(node.BoolExpr, site);
   if ('FuncCall' in node) return bindFuncCall(node.FuncCall, site);
+  if ('GroupingFunc' in node) return bindGroupingCall(node.GroupingFunc, site);
   if ('TypeCast' in node) return bindCast(node.TypeCast, site);
   if ('NullTest' in node) {
     const value = resolved(bindExpression(node.NullTest.arg!, site), site.context);

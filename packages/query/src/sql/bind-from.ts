@@ -1,26 +1,18 @@
 import { sqlNameOf } from '@themisdb/models';
 import { sqlError, types, unsupported, type pg, type RecordField } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
-import { bindAqlFunction } from './bind-aql.ts';
-import { bindArguments, invokeCall, isAggregateCall, resolveCall } from './bind-call.ts';
+import { invokeCall, resolveCall } from './bind-call.ts';
 import { coalesce } from './bind-expression.ts';
+import { bindFunctions } from './bind-functions.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { resolved, unified } from './coerce.ts';
 import { mustRelation, tableOver } from './collection-table.ts';
-import {
-  bind,
-  type BindContext,
-  type BoundSelect,
-  type Relation,
-  type Scope,
-  type Site,
-} from './context.ts';
+import { type BindContext, type BoundSelect, type Relation, type Scope } from './context.ts';
 import { compare } from './operators.ts';
 import { Scope as NameScope, type Column, type Names, type Table } from './scope.ts';
-import { columnNameOf, itemsOf, namesOf, nodeAs, typeOfNode, unqualified } from './tree.ts';
+import { namesOf, nodeAs, typeOfNode } from './tree.ts';
 import {
   arrayOf,
   constant,
@@ -33,6 +25,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { scanSnapshot } from './write-queries.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -76,8 +69,14 @@ function bindItem(item: pg.Node, site: FromSite): Relation {
   const { context, scope, earlier } = site;
   if ('RangeVar' in item) return bindNamed(item.RangeVar, site);
   if ('JoinExpr' in item) return bindJoin(item.JoinExpr, site);
-  if ('RangeFunction' in item)
-    return bindFunctions(item.RangeFunction, new NameScope(scope, earlier), context);
+  if ('RangeFunction' in item) {
+    const { nodes, table } = bindFunctions(
+      item.RangeFunction,
+      new NameScope(scope, earlier),
+      context,
+    );
+    return relationOf(nodes, table, item.RangeFunction.alias);
+  }
   if (!('RangeSubselect' in item))
     throw unsupported(`${typeOfNode(item)} in FROM`, 'Use a subquery.');
   const { lateral, subquery, alias } = item.RangeSubselect;
@@ -232,7 +231,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   context.reads.add(collection);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
-    [scanAll(context.id(), row, collection)],
+    scanSnapshot(row, collection, context),
     tableOver(collection, variable(row), name, context.schema),
     alias,
   );
@@ -296,96 +295,6 @@ function fromSystemTable(
     table,
     alias,
   );
-}
-
-function bindFunctions(range: pg.RangeFunction, scope: Scope, context: BindContext): Relation {
-  const { functions, ordinality, alias, coldeflist } = range;
-  const nodes: PlanNode[] = [];
-  const site: Site = { context, scope, nodes, clause: 'functions in FROM' };
-  const given = functions!.map(itemsOf);
-  if (coldeflist !== undefined || given.some(([, definitions]) => itemsOf(definitions).length > 0))
-    throw unsupported(
-      'a column definition list',
-      'Use jsonb_array_elements() or jsonb_each(), and cast the fields.',
-    );
-  // unnest(a, b) stands for ROWS FROM (unnest(a), unnest(b)).
-  const items = given.flatMap(([node]): pg.Node[] => {
-    const call = nodeAs(node, 'FuncCall');
-    const isSpread = namesOf(call?.funcname).at(-1) === 'unnest' && call!.args !== undefined;
-    return isSpread ? call!.args!.map((arg) => ({ FuncCall: { ...call, args: [arg] } })) : [node!];
-  });
-  const only = items.length === 1 ? nodeAs(items[0], 'FuncCall') : undefined;
-  const fromAql = only && bindAqlFunction(only, site);
-  if (fromAql !== undefined) {
-    if (ordinality === true)
-      throw unsupported('WITH ORDINALITY for this function', 'Use row_number().');
-    return relationOf(
-      nodes,
-      { name: columnNameOf(items[0]!)!, columns: fromAql, isScalar: fromAql.length === 1 },
-      alias,
-    );
-  }
-  const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
-  const calls: Expression[] = [];
-  const columns = items.flatMap((node): Column[] => {
-    const { value, columnName, isSet } = bindFunctionItem(node, site);
-    const at = calls.length;
-    if (isSet) calls.push(value.expression);
-    else if (items.length > 1)
-      throw unsupported('a scalar function in ROWS FROM', 'List it as a separate item of FROM.');
-    const held = isSet ? typed(element(variable(row), at), value.type) : context.let(value, nodes);
-    const name =
-      columnName ??
-      (items.length === 1 ? alias?.aliasname : undefined) ??
-      columnNameOf(node) ??
-      '?column?';
-    return (
-      value.type.fields?.map((field, i) => ({
-        name: field.name,
-        get: () => typed(element(held.expression, i), field.type),
-      })) ?? [{ name, get: () => held }]
-    );
-  });
-  const isScalar = columns.length === 1 && ordinality !== true;
-  const number = calls.length === 0 ? literal(1) : element(variable(row), calls.length);
-  if (ordinality === true)
-    columns.push({
-      name: 'ordinality',
-      get: () => typed(number, types.int8, [], { isNullable: false }),
-    });
-  const body: PlanNode[] = [
-    { type: 'function-scan', id: context.id(), variable: inner, calls },
-    context.return(variable(inner)),
-  ];
-  if (calls.length > 0)
-    nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
-  return relationOf(
-    nodes,
-    { name: columnNameOf(items[0]!) ?? '?column?', columns, isScalar },
-    alias,
-  );
-}
-
-function bindFunctionItem(
-  node: pg.Node,
-  site: Site,
-): { value: Typed; isSet: boolean; columnName?: string | undefined } {
-  const call = nodeAs(node, 'FuncCall');
-  if (
-    call !== undefined &&
-    !isAggregateCall(call) &&
-    !site.context.schema.awaitedFunctions.has(namesOf(call.funcname).at(-1)!)
-  ) {
-    const found = resolveCall(
-      unqualified(call.funcname, call.location),
-      bindArguments(call, site),
-      site.context,
-      call.location,
-    );
-    const { kind, columnName } = found.routine;
-    return { value: invokeCall(found, site.context), isSet: kind === 'set', columnName };
-  }
-  return { value: resolved(bind(node, site), site.context), isSet: false };
 }
 
 /** Both sides of a join, and the nodes that test its condition. */

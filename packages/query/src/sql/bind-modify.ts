@@ -8,13 +8,14 @@ import { bindList } from './bind-expression.ts';
 import { bindFrom, relationOf } from './bind-from.ts';
 import { bindTargets } from './bind-select.ts';
 import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
+import { bindWith } from './bind-with.ts';
 import { converted, tryFit } from './coerce.ts';
 import { mustRelation, tableColumns, tableOver, type TableColumn } from './collection-table.ts';
 import {
   bind,
   type BindContext,
   type BoundSelect,
-  type Output,
+  type BoundWrite,
   type Relation,
   type Scope,
   type Site,
@@ -22,7 +23,6 @@ import {
 import { fingerprint } from './grouping.ts';
 import { compare, isDistinct } from './operators.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
-import { bindWith } from './set-operations.ts';
 import { nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
@@ -36,12 +36,7 @@ import {
   type Typed,
 } from './typed.ts';
 import { mustHaveOneLength, ValuesList } from './value-lists.ts';
-
-/** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
-export interface BoundWrite {
-  readonly nodes: PlanNode[];
-  readonly outputs: readonly Output[] | undefined;
-}
+import { scanUnwritten } from './write-queries.ts';
 
 type Assignments = Map<TableColumn, Typed>;
 
@@ -64,7 +59,12 @@ class Target {
   readonly context: BindContext;
   readonly #name: string;
 
-  constructor({ relation, withClause }: pg.DeleteStmt, verb: string, context: BindContext) {
+  constructor(
+    { relation, withClause }: pg.DeleteStmt,
+    verb: string,
+    outer: Scope,
+    context: BindContext,
+  ) {
     const { relname, schemaname, alias, location } = relation!;
     if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
       throw sqlError('42501', `permission denied for table ${relname}`);
@@ -75,7 +75,7 @@ class Target {
       throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
     this.columns = tableColumns(this.collection);
     this.context = context;
-    this.scope = new NameScope(new NameScope());
+    this.scope = new NameScope(outer);
     this.#name = alias?.aliasname ?? relname!;
     context.writes.add(this.collection);
     bindWith(withClause, this.scope, context);
@@ -250,8 +250,16 @@ function isGenerated({ spec }: TableColumn, override?: pg.OverridingKind): boole
   );
 }
 
-export function bindInsert(insert: pg.InsertStmt, context: BindContext): BoundWrite {
-  const target = new Target(insert, 'INSERT', context);
+/** Binds an INSERT, UPDATE or DELETE. */
+export function bindWrite(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite {
+  if ('InsertStmt' in tree) return bindInsert(tree.InsertStmt, outer, context);
+  if ('UpdateStmt' in tree) return bindUpdate(tree.UpdateStmt, outer, context);
+  if ('DeleteStmt' in tree) return bindDelete(tree.DeleteStmt, outer, context);
+  throw unsupported('MERGE', 'Use INSERT … ON CONFLICT.');
+}
+
+function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(insert, 'INSERT', outer, context);
   const listed =
     insert.cols && nodesAs(insert.cols, 'ResTarget').map((each) => target.mustColumn(each));
   const twice = listed?.find((column, i) => listed.indexOf(column) !== i);
@@ -577,7 +585,8 @@ function bindAffected(
   where: pg.Node | undefined,
 ): { row: string; site: Site; others: Names } {
   const [own, row] = target.scan();
-  const all = bindFrom(from, target.scope, target.context, own);
+  const nodes = scanUnwritten(row, target.collection, target.context);
+  const all = bindFrom(from, target.scope, target.context, { ...own, nodes });
   const site = target.site('WHERE', [...all.nodes], all);
   bindCondition(where, site);
   return {
@@ -587,8 +596,8 @@ function bindAffected(
   };
 }
 
-export function bindUpdate(update: pg.UpdateStmt, context: BindContext): BoundWrite {
-  const target = new Target(update, 'UPDATE', context);
+function bindUpdate(update: pg.UpdateStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(update, 'UPDATE', outer, context);
   if (target.collection.model === 'timeseries')
     throw unsupported(
       'UPDATE of a time series',
@@ -604,8 +613,8 @@ export function bindUpdate(update: pg.UpdateStmt, context: BindContext): BoundWr
   return target.returning(update.returningClause, node.new, [...site.nodes!, node], others);
 }
 
-export function bindDelete(remove: pg.DeleteStmt, context: BindContext): BoundWrite {
-  const target = new Target(remove, 'DELETE', context);
+function bindDelete(remove: pg.DeleteStmt, outer: Scope, context: BindContext): BoundWrite {
+  const target = new Target(remove, 'DELETE', outer, context);
   const { row, site, others } = bindAffected(target, remove.usingClause, remove.whereClause);
   const key =
     target.collection.model === 'timeseries' ? variable(row) : member(variable(row), '_key');

@@ -1,6 +1,7 @@
-import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, types, type pg } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, PlanSortKey } from '../plan/node.ts';
+import type { FunctionScanNode } from '../plan/relational.ts';
 import { variablesOf } from '../plan/variables.ts';
 import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
 import { expandStar } from './bind-expression.ts';
@@ -8,6 +9,7 @@ import { bindFrom } from './bind-from.ts';
 import { bindLocking, refuseLocking } from './bind-locking.ts';
 import { bindCondition } from './bind-subquery.ts';
 import { Analytic, windowBinder } from './bind-window.ts';
+import { bindWith } from './bind-with.ts';
 import { mustBe, resolved } from './coerce.ts';
 import {
   bind,
@@ -18,9 +20,10 @@ import {
   type Site,
 } from './context.ts';
 import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from './grouping.ts';
+import { groupingSetsOf } from './grouping-sets.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope, valueOf, type Column } from './scope.ts';
-import { bindSetOperation, bindValues, bindWith } from './set-operations.ts';
+import { bindSetOperation, bindValues } from './set-operations.ts';
 import { columnNameOf, locationOf, namesOf, nodeAs, nodesAs, walk } from './tree.ts';
 import {
   arrayOf,
@@ -35,6 +38,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { fromBody, rowOf } from './value-lists.ts';
 
 /** An item of the select list, or a further expression that ORDER BY or DISTINCT ON needs. */
 interface Target {
@@ -53,8 +57,30 @@ export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindCon
     throw sqlError('42601', 'SELECT ... INTO is not allowed here');
   const scope: Scope = new NameScope(outer);
   bindWith(select.withClause, scope, context);
-  if (select.valuesLists === undefined && select.larg === undefined)
-    return bindPlain(select, scope, context);
+  const before: PlanNode[] = [];
+  const limited = {
+    ...select,
+    limits: bindLimits(select, { context, scope, nodes: before, clause: 'LIMIT' }),
+  };
+  const isPlain = select.valuesLists === undefined && select.larg === undefined;
+  const result = (isPlain ? bindPlain : bindCompound)(limited, scope, context);
+  if (before.length === 0) return result;
+  // A limit is evaluated on the row with which its query starts, so its subqueries must run outside that query.
+  const outputs = result.outputs.map(({ name, value }) => ({
+    name,
+    value: resolved(value, context),
+  }));
+  const body = [...result.nodes, context.return(rowOf(outputs.map(({ value }) => value)))];
+  const derived = fromBody(body, outputs, context);
+  return { ...derived, nodes: [...before, ...derived.nodes] };
+}
+
+/** A query whose LIMIT and OFFSET are bound. */
+interface Select extends pg.SelectStmt {
+  readonly limits: readonly [count: Expression, offset: Expression | undefined] | undefined;
+}
+
+function bindCompound(select: Select, scope: Scope, context: BindContext): BoundSelect {
   refuseLocking(select, select.valuesLists ? 'VALUES' : 'UNION/INTERSECT/EXCEPT');
   const inner = select.valuesLists
     ? bindValues(select.valuesLists, scope, context)
@@ -70,7 +96,7 @@ export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindCon
   );
 }
 
-function bindPlain(select: pg.SelectStmt, scope: Scope, context: BindContext): BoundSelect {
+function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
   const volatileCalls = context.volatileCalls;
   const from = bindFrom(select.fromClause, scope, context);
   scope.names = from;
@@ -92,12 +118,27 @@ function bindPlain(select: pg.SelectStmt, scope: Scope, context: BindContext): B
     return { ...result, isRowByRow: result.isRowByRow && context.volatileCalls === volatileCalls };
   }
   refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');
-  const grouping = new Grouping({ ...input, clause: 'GROUP BY' });
-  for (const item of groupItems(select.groupClause)) {
+  const groupSite = { ...input, clause: 'GROUP BY' };
+  const keys = new Map<string, Typed>();
+  const prints = new Map<pg.Node, string>();
+  const printOf = (item: pg.Node): string => {
+    if (prints.has(item)) return prints.get(item)!;
     const target =
       findTarget(item, targets, scope, 'GROUP BY') ?? expressionTarget(item, '', scope);
-    grouping.add(target.print(), target.bind({ ...input, clause: 'GROUP BY' }));
-  }
+    const print = target.print();
+    if (!keys.has(print)) keys.set(print, target.bind(groupSite));
+    prints.set(item, print);
+    return print;
+  };
+  const sets = groupingSetsOf(select.groupClause).map((set) => new Set(set.map(printOf)));
+  const distinctSets = (): Set<string>[] => [
+    ...new Map(sets.map((set) => [[...set].sort().join(), set])).values(),
+  ];
+  const grouping = new Grouping(
+    groupSite,
+    keys,
+    select.groupDistinct === true ? distinctSets() : sets,
+  );
   scope.grouped = grouping;
   const after: PlanNode[] = [];
   bindCondition(select.havingClause, {
@@ -107,7 +148,7 @@ function bindPlain(select: pg.SelectStmt, scope: Scope, context: BindContext): B
     window: undefined,
   });
   const result = finish(select, targets, { ...site, nodes: after }, false);
-  return { ...result, nodes: [...nodes, grouping.collector.node(), ...result.nodes] };
+  return { ...result, nodes: [...nodes, ...grouping.nodes(), ...result.nodes] };
 }
 
 function isAggregating(
@@ -125,20 +166,6 @@ function isAggregating(
     return !found && !('SubLink' in node);
   });
   return found;
-}
-
-function groupItems(items: readonly pg.Node[] = []): pg.Node[] {
-  return items.flatMap((item) => {
-    if ('RowExpr' in item && item.RowExpr.row_format === 'COERCE_IMPLICIT_CAST')
-      return groupItems(item.RowExpr.args);
-    if (!('GroupingSet' in item)) return [item];
-    if (item.GroupingSet.kind === 'GROUPING_SET_EMPTY') return [];
-    throw unsupported(
-      'ROLLUP, CUBE or GROUPING SETS',
-      'Combine the groupings with UNION ALL.',
-      item.GroupingSet.location,
-    );
-  });
 }
 
 function columnTarget(column: Column, scope: Scope, location?: number): Target {
@@ -233,7 +260,7 @@ function findTarget(
 
 /** Binds the select list, DISTINCT, ORDER BY and LIMIT, which work on the rows that `given.nodes` produce. */
 function finish(
-  select: pg.SelectStmt,
+  select: Select,
   listed: readonly Target[],
   given: Site,
   isRowByRow: boolean,
@@ -277,7 +304,7 @@ function finish(
     throw sqlError('0A000', 'invalid UNION/INTERSECT/EXCEPT ORDER BY clause', {
       detail: 'Only result column names can be used, not expressions or functions.',
     });
-  if (sets.calls.length > 0) nodes.push(...late.splice(0), sets.node());
+  if (sets.nodes.length > 0) nodes.push(...late.splice(0), ...sets.nodes);
   // As with pgvector, a search in the index is approximate, and leaves out the rows without a vector.
   const isSearch =
     order.length === 1 &&
@@ -308,7 +335,7 @@ function finish(
       context.filter(binary('==', analytic.add('row_number', arrayOf([]), context), literal(1))),
     );
   }
-  bindLimit(select, keys, given);
+  addLimit(select, keys, given);
   nodes.push(...late);
   const outputs = listed.map(({ name }, i) => ({ name, value: values[i]! }));
   return {
@@ -345,25 +372,20 @@ function orderKeys(
   );
 }
 
-function bindLimit(
-  { limitCount, limitOffset, limitOption }: pg.SelectStmt,
-  keys: readonly PlanSortKey[],
-  site: Site,
-): void {
-  if ((limitCount ?? limitOffset) === undefined) return;
-  const { context, scope } = site;
-  const nodes = site.nodes!;
-  const outer: Scope = new NameScope(scope.parent);
-  for (const [name, cte] of scope.ctes) outer.ctes.set(name, cte);
+function bindLimits({ limitCount, limitOffset }: pg.SelectStmt, site: Site): Select['limits'] {
+  if ((limitCount ?? limitOffset) === undefined) return undefined;
   const bound = (node: pg.Node | undefined, clause: 'LIMIT' | 'OFFSET'): Expression => {
-    // A limit is evaluated before the first row, so it cannot have nodes of its own.
-    const given =
-      node === undefined
-        ? constant(null, types.int8)
-        : bind(node, { context, scope: outer, nodes: undefined, clause });
-    return form(clause.toLowerCase(), [mustBe(types.int8, given, clause, context).expression]);
+    const given = node === undefined ? constant(null, types.int8) : bind(node, { ...site, clause });
+    return form(clause.toLowerCase(), [mustBe(types.int8, given, clause, site.context).expression]);
   };
-  const [count, offset] = [bound(limitCount, 'LIMIT'), limitOffset && bound(limitOffset, 'OFFSET')];
+  return [bound(limitCount, 'LIMIT'), limitOffset && bound(limitOffset, 'OFFSET')];
+}
+
+function addLimit({ limits, limitOption }: Select, keys: readonly PlanSortKey[], site: Site): void {
+  if (limits === undefined) return;
+  const { context } = site;
+  const nodes = site.nodes!;
+  const [count, offset] = limits;
   if (limitOption !== 'LIMIT_OPTION_WITH_TIES')
     return void nodes.push(context.limit(count, offset));
   const analytic = new Analytic([], keys, context, true);
@@ -372,32 +394,28 @@ function bindLimit(
     ...analytic.nodes,
     context.filter(binary('<=', analytic.add('rank', arrayOf([]), context), end)),
   );
-  if (offset !== undefined) nodes.push(context.limit(bound(undefined, 'LIMIT'), offset));
+  if (offset !== undefined) nodes.push(context.limit(form('limit', [literal(null)]), offset));
 }
 
-/** The set-returning calls of a select list, which produce their rows in step. */
+/** The set-returning calls of a select list. Those of one level of nesting produce their rows in step. */
 class SetCalls {
-  readonly calls: Expression[] = [];
+  readonly nodes: (FunctionScanNode & { readonly calls: Expression[] })[] = [];
   readonly #context: BindContext;
-  #row: string | undefined;
 
   constructor(context: BindContext) {
     this.#context = context;
   }
 
   add({ expression, type }: Typed): Typed {
-    const row = (this.#row ??= this.#context.variable());
-    if (variablesOf(expression).has(row))
-      throw unsupported('nesting set-returning functions', 'List the inner one in FROM.');
-    return typed(element(variable(row), this.calls.push(expression) - 1), type);
-  }
-
-  node(): PlanNode {
-    return {
+    const context = this.#context;
+    const level =
+      this.nodes.findLastIndex((node) => variablesOf(expression).has(node.variable)) + 1;
+    const node = (this.nodes[level] ??= {
       type: 'function-scan',
-      id: this.#context.id(),
-      variable: this.#row!,
-      calls: this.calls,
-    };
+      id: context.id(),
+      variable: context.variable(),
+      calls: [],
+    });
+    return typed(element(variable(node.variable), node.calls.push(expression) - 1), type);
   }
 }

@@ -1,13 +1,15 @@
 import { printExpression } from '@themisdb/aql';
 import type { Value } from '@themisdb/base';
+import { sqlNameOf } from '@themisdb/models';
 import { sqlError, types, type pg, type SqlType } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
 import type { BoundPlan } from '../contract/query-engine.ts';
+import { asAccess } from '../plan/attribute-access.ts';
 import { bindExpression } from './bind-expression.ts';
-import { assigned, bindDelete, bindInsert, bindUpdate, type BoundWrite } from './bind-modify.ts';
+import { assigned, bindWrite } from './bind-modify.ts';
 import { bindSelect } from './bind-select.ts';
 import { mustBe, resolved } from './coerce.ts';
-import { declaredColumn, readAttribute } from './collection-table.ts';
+import { declaredColumn, readAttribute, tableOver } from './collection-table.ts';
 import {
   BindContext,
   clockParameter,
@@ -20,8 +22,9 @@ import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
 import { arrayOf, dependence, form, literal, variable, type Typed } from './typed.ts';
+import { afterWriteQueries } from './write-queries.ts';
 
-const binders = { expression: bindExpression, select: bindSelect };
+const binders = { expression: bindExpression, select: bindSelect, write: bindWrite };
 
 export interface ResultColumn {
   readonly name: string;
@@ -56,14 +59,11 @@ export function bindStatement(
   values?: readonly Value[],
 ): BoundStatement {
   const context = new BindContext(schema, binders, declared, values);
-  const { nodes, outputs: given }: BoundWrite =
-    'InsertStmt' in tree
-      ? bindInsert(tree.InsertStmt, context)
-      : 'UpdateStmt' in tree
-        ? bindUpdate(tree.UpdateStmt, context)
-        : 'DeleteStmt' in tree
-          ? bindDelete(tree.DeleteStmt, context)
-          : bindSelect(nodeAs(tree, 'SelectStmt')!, new NameScope(), context);
+  context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
+  const { nodes, outputs: given } =
+    'SelectStmt' in tree
+      ? bindSelect(tree.SelectStmt, new NameScope(), context)
+      : bindWrite(tree, new NameScope(), context);
   const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
   const root = outputs
     ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]
@@ -84,7 +84,7 @@ export function bindStatement(
   const parameters = [...runtimeParams, ...literals.keys()];
   return {
     plan: {
-      root,
+      root: afterWriteQueries(root, context),
       modifies: writes.size > 0,
       parameters,
       reads: [...reads],
@@ -141,6 +141,29 @@ export type ExpressionUse =
     }
   /** A key of an index, which is null for the rows that do not satisfy `predicate`. */
   | { readonly kind: 'index expression'; readonly predicate?: pg.Node | undefined };
+
+/** The attributes and the analyzer of an index on `to_tsvector(…)`, or undefined for any other expression. */
+export function searchedAttributes(
+  node: pg.Node,
+  collection: CollectionInfo,
+  schema: SqlSchema,
+): { readonly fields: readonly string[]; readonly analyzer: Value } | undefined {
+  const table = tableOver(collection, variable('row'), sqlNameOf(collection), schema);
+  const scope: Scope = new NameScope(undefined, { tables: [table], columns: table.columns });
+  const site = {
+    context: new BindContext(schema, binders),
+    scope,
+    nodes: undefined,
+    clause: 'index expression',
+  };
+  const { searched = [] } = bindExpression(node, site);
+  const paths = searched.map(({ text }) => asAccess(text)?.steps ?? []);
+  const analyzer = searched[0]?.analyzer;
+  const isPlain = paths.every((steps) => steps.length > 0 && !/[.[\]()]/.test(steps.join()));
+  if (analyzer === undefined || !isPlain || searched.some((each) => each.analyzer !== analyzer))
+    return undefined;
+  return { fields: [...new Set(paths.map((steps) => steps.join('.')))], analyzer };
+}
 
 /** A table can have 1,600 columns and as many expressions, so each expression sees only those that it needs. */
 function mentionedColumns(tree: unknown, columns: readonly ColumnSpec[]): readonly ColumnSpec[] {

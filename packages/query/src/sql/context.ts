@@ -67,6 +67,22 @@ export interface BoundSelect {
   readonly isRowByRow: boolean;
 }
 
+/** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
+export interface BoundWrite {
+  readonly nodes: PlanNode[];
+  readonly outputs: readonly Output[] | undefined;
+}
+
+/** A write in WITH. See write-queries.ts. */
+export interface WriteQuery {
+  readonly collection: CollectionInfo;
+  readonly nodes: readonly PlanNode[];
+  /** The array of the rows that it has updated or deleted, unless it only inserts. */
+  readonly oldRows: Expression | undefined;
+  /** The array of the keys of the rows that it has inserted or updated. */
+  readonly newKeys: Expression;
+}
+
 /** A WITH query. It is inlined at each reference, unless it has to be materialized. */
 export interface Cte {
   use(location: number | undefined): BoundSelect;
@@ -96,6 +112,7 @@ export interface Site {
 export interface Binders {
   expression(node: pg.Node, site: Site): Typed;
   select(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect;
+  write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
 }
 
 /** The name of the parameter that holds the time zone and the start of the transaction. */
@@ -123,8 +140,13 @@ export class BindContext {
   readonly literals: Map<string, Value> = new Map();
   readonly reads: Set<CollectionInfo> = new Set();
   readonly writes: Set<CollectionInfo> = new Set();
+  /** The collection that each loop variable ranges over. */
+  readonly scans: Map<string, CollectionInfo> = new Map();
   /** The tables and views that the text of the statement names. */
   readonly named: Set<CollectionInfo> = new Set();
+  readonly writeQueries: WriteQuery[] = [];
+  /** The WITH clause of the statement itself, which is the only one that may write. */
+  topWithClause: pg.WithClause | undefined;
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
   /** Whether the statement has a clause such as FOR UPDATE. */

@@ -1,7 +1,14 @@
+import type { Value } from '@themisdb/base';
 import { sqlError, types, type pg } from '@themisdb/sql';
 import { sqlAggregateName } from '../functions/sql-aggregates.ts';
 import type { Expression } from '../plan/expression.ts';
-import type { NamedExpression, PlanAggregate, PlanNode, PlanSortKey } from '../plan/node.ts';
+import type {
+  CollectNode,
+  NamedExpression,
+  PlanAggregate,
+  PlanNode,
+  PlanSortKey,
+} from '../plan/node.ts';
 import { bindArguments, resolveCall } from './bind-call.ts';
 import { mustBe, resolved } from './coerce.ts';
 import { bind, shared, type BindContext, type Scope, type Site } from './context.ts';
@@ -59,7 +66,7 @@ export function sortKeysOf(
   const descending = sortby_dir === 'SORTBY_DESC' || operator === '>';
   const nullsFirst =
     sortby_nulls === 'SORTBY_NULLS_FIRST' || (descending && sortby_nulls !== 'SORTBY_NULLS_LAST');
-  const { expression } = ownKey(value, 'ordering', context);
+  const expression = value.sortedBy ?? ownKey(value, 'ordering', context).expression;
   const nulls =
     value.isNullable && nullsFirst === descending
       ? [{ expression: isNull(expression), descending }]
@@ -96,7 +103,7 @@ export class Collector {
     return variable(result);
   }
 
-  node(): PlanNode {
+  node(): CollectNode {
     const [groups, aggregates] = [this.#groups, this.#aggregates];
     return {
       type: 'collect',
@@ -212,29 +219,87 @@ export class Grouping implements Grouped {
   readonly #site: Site;
   /** The values that a group has, by their fingerprints. */
   readonly #values = new Map<string, Typed>();
-  readonly #keys = new Set<string>();
-  #hasExpressions = false;
+  readonly #sets: readonly ReadonlySet<string>[];
+  readonly #hasExpressions: boolean;
+  /** With several grouping sets, each input row is repeated for each set. `input` and `output` hold its number. */
+  readonly #set: { readonly input: string; readonly output: Expression } | undefined;
 
-  constructor(site: Site) {
-    this.collector = new Collector(site.context);
+  /**
+   * @param keys The items of GROUP BY, by their fingerprints.
+   * @param sets The fingerprints in each grouping set.
+   */
+  constructor(site: Site, keys: ReadonlyMap<string, Typed>, sets: readonly ReadonlySet<string>[]) {
+    const { context } = site;
+    this.collector = new Collector(context);
     this.#site = site;
+    this.#sets = sets;
+    this.#hasExpressions = [...keys.keys()].some((print) => !print.startsWith('{"ColumnRef"'));
+    if (sets.length > 1) {
+      const input = context.variable();
+      this.#set = {
+        input,
+        output: this.collector.groupBy(typed(variable(input), types.int4)).expression,
+      };
+    }
+    for (const [print, given] of keys) {
+      const value = shared(resolved(given, context), site);
+      this.#values.set(
+        print,
+        this.collector.groupBy(this.#isInAllSets(print) ? value : this.#masked(print, value)),
+      );
+    }
   }
 
-  /** Adds an item of GROUP BY. */
-  add(print: string, value: Typed): void {
-    if (this.#keys.has(print)) return;
-    this.#keys.add(print);
-    this.#hasExpressions ||= !print.startsWith('{"ColumnRef"');
-    this.#values.set(
-      print,
-      this.collector.groupBy(shared(resolved(value, this.#site.context), this.#site)),
+  #isInAllSets(print: string): boolean {
+    return this.#sets.every((set) => set.has(print));
+  }
+
+  /** A key is null in the sets that lack it. */
+  #masked(print: string, value: Typed): Typed {
+    const isInSet = this.#bySet((set) => set.has(print), variable(this.#set!.input));
+    return typed(form('case', [isInSet, value.expression, literal(null)]), value.type, [value], {
+      typmod: value.typmod,
+      location: value.location,
+    });
+  }
+
+  #bySet(compute: (set: ReadonlySet<string>) => Value, number: Expression): Expression {
+    return form('subscript', [
+      this.#site.context.longLiteral(this.#sets.map(compute)),
+      literal(0),
+      number,
+    ]);
+  }
+
+  /** The nodes that form the groups. Call it after all aggregates are bound. */
+  nodes(): PlanNode[] {
+    const node = this.collector.node();
+    if (this.#set === undefined) return [node];
+    const { context } = this.#site;
+    const list = literal(this.#sets.map((_, number) => number));
+    const fixedGroups = this.#sets.flatMap((set, number) =>
+      set.size === 0 ? [node.groups.map((_, i) => (i === 0 ? number : null))] : [],
     );
+    return [
+      { type: 'enumerate', id: context.id(), variable: this.#set.input, list },
+      { ...node, fixedGroups },
+    ];
+  }
+
+  grouping(operands: readonly pg.Node[]): Typed | undefined {
+    const prints = operands.map((node) => fingerprint(node, this.#site.scope));
+    if (!prints.every((print) => this.#sets.some((set) => set.has(print)))) return undefined;
+    const maskOf = (set: ReadonlySet<string>): number =>
+      prints.reduce((mask, print) => 2 * mask + Number(!set.has(print)), 0);
+    return typed(this.#bySet(maskOf, this.#set?.output ?? literal(0)), types.int4, [], {
+      isNullable: false,
+    });
   }
 
   column(column: Column, table: Table | undefined, location: number | undefined): Typed {
     const print = columnFingerprint(column);
     const isDetermined = table?.primaryKey?.every((i) =>
-      this.#keys.has(columnFingerprint(table.columns[i]!)),
+      this.#isInAllSets(columnFingerprint(table.columns[i]!)),
     );
     if (isDetermined === true && !this.#values.has(print))
       this.#values.set(print, this.collector.any(column.get()));

@@ -1,10 +1,12 @@
 // Operators. A comparison is not a routine: it compares sort keys, or the stored values of a column, with the engine's
 // own operators, so that indexes and hash joins serve it.
 
+import { isArray, isObject, type Value } from '@themisdb/base';
 import { arrayTypeOf, resolveOperator, sortKeyId, sqlError, types } from '@themisdb/sql';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { coerce, constantOf, converted, invoke } from './coerce.ts';
 import { shared, type BindContext, type Site } from './context.ts';
+import { bindSearchOperator } from './text-search.ts';
 import {
   arrayOf,
   aqlCall,
@@ -153,6 +155,8 @@ export function applyOperator(
 ): Typed {
   if (left !== undefined && isComparison(name))
     return compare(name, left, right, context, location);
+  const search = left && bindSearchOperator(name, left, right, context);
+  if (search !== undefined) return search;
   const routine = resolveOperator(name, left?.type, right.type, location);
   const given = left === undefined ? [right] : [left, right];
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
@@ -180,16 +184,40 @@ export function applyOperator(
     operands,
     context,
   );
-  const [metric, search] = vectorSearches[name] ?? [];
+  const [metric, nearest] = vectorSearches[name] ?? [];
   const [stored, target] = first.vector === undefined ? [second, first] : [first, second];
   if (
     stored?.vector?.metrics.includes(metric!) === true &&
     target!.dependence < dependence.volatile
   ) {
-    const expression = aqlCall(search!, stored.vector.attribute, target!.expression);
+    const expression = aqlCall(nearest!, stored.vector.attribute, target!.expression);
     return { ...result, nearest: { expression, descending: metric !== 'l2' } };
   }
+  if (name === '@>' && first.path !== undefined && key !== undefined) {
+    const truth = (wanted: boolean): Expression =>
+      wanted
+        ? joined('&&', [...containedValues(first.path!, key), result.expression])
+        : binary('==', result.expression, literal(false));
+    return { ...result, truth };
+  }
   return name === '~~' && typeof key === 'string' ? withPrefixRange(result, first, key) : result;
+}
+
+/** The conditions on single attributes that follow from `path @> document`, for indexes to serve. */
+function containedValues(path: Expression, document: Value, depth: number = 0): Expression[] {
+  const isScalar = (value: Value): boolean => typeof value !== 'object';
+  if (isArray(document))
+    return document
+      .filter(isScalar)
+      .slice(0, 10)
+      .map((item) => binary('IN', literal(item), path));
+  // At the top level, an array also contains each of its scalars.
+  if (!isObject(document))
+    return depth > 0 && document !== null ? [binary('==', path, literal(document))] : [];
+  return Object.entries(document)
+    .filter(([key]) => depth < 5 && !/^[_$]/.test(key))
+    .slice(0, 10)
+    .flatMap(([key, value]) => containedValues(member(path, key), value, depth + 1));
 }
 
 /** The metric and the function of AQL for each distance operator of pgvector. */

@@ -40,6 +40,8 @@ export interface Grouped {
   /** The value of an expression that GROUP BY lists. */
   expression(node: pg.Node): Typed | undefined;
   aggregate(call: pg.FuncCall): Typed;
+  /** The value of GROUPING(), or undefined unless GROUP BY lists all the operands. */
+  grouping(operands: readonly pg.Node[]): Typed | undefined;
 }
 
 export interface FoundColumn {

@@ -36,8 +36,18 @@ export interface Typed {
     { readonly attribute: Expression; readonly metrics: readonly string[] } | undefined;
   /** For a distance that a vector index can serve: the equivalent sort key of AQL. */
   readonly nearest?: { readonly expression: Expression; readonly descending: boolean } | undefined;
+  /** For a tsvector: the texts that it consists of. */
+  readonly searched?: readonly SearchedText[] | undefined;
+  /** For a rank: the unrounded score, by which a text index can order its hits. */
+  readonly sortedBy?: Expression | undefined;
   /** For a column of a table. */
   readonly origin?: { readonly tableOid: number; readonly columnNumber: number } | undefined;
+}
+
+export interface SearchedText {
+  readonly text: Expression;
+  readonly analyzer: Value;
+  readonly boost: number;
 }
 
 export interface StoredForm {

@@ -36,7 +36,11 @@ export function rowOf(values: readonly Typed[], ...more: readonly Expression[]):
 }
 
 /** The arrays that a pipeline returns, as a derived table. */
-function fromBody(body: PlanNode[], like: readonly Output[], context: BindContext): BoundSelect {
+export function fromBody(
+  body: PlanNode[],
+  like: readonly Output[],
+  context: BindContext,
+): BoundSelect {
   const row = context.variable();
   return {
     nodes: [{ type: 'derived', id: context.id(), variable: row, bodies: [body] }],

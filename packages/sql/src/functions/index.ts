@@ -9,9 +9,11 @@ import { defineExtract } from './extract.ts';
 import { defineDateTimeFormats } from './format-datetime.ts';
 import { defineNumberFormats } from './format-number.ts';
 import { defineJson } from './json.ts';
+import { defineJsonRecords } from './json-records.ts';
 import { defineMath } from './math.ts';
 import { definePatterns } from './patterns.ts';
 import { defineStrings } from './strings.ts';
+import { defineTextSearch } from './text-search.ts';
 
 let library: Library | undefined;
 
@@ -33,6 +35,8 @@ export function builtIns(): Library {
     defineDateTimeFormats,
     defineNumberFormats,
     defineJson,
+    defineTextSearch,
+    defineJsonRecords,
   ];
   for (const define of parts) define(library);
   return library;

@@ -42,6 +42,7 @@ import {
   varchar,
   voidType,
 } from './strings.ts';
+import { tsquery, tsvector } from './text-search.ts';
 
 type ElementName =
   | 'bool'
@@ -78,7 +79,8 @@ type ElementName =
   | 'regrole'
   | 'vector'
   | 'record';
-export type TypeName = ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree';
+export type TypeName =
+  ElementName | `_${ElementName}` | 'unknown' | 'void' | 'pg_node_tree' | 'tsquery' | 'tsvector';
 
 const arrayOids: readonly (readonly [SqlType, number])[] = [
   [bool, 1000],
@@ -125,6 +127,8 @@ export const allTypes: readonly SqlType[] = [
   unknown,
   voidType,
   pgNodeTree,
+  tsquery,
+  tsvector,
 ].sort((a, b) => a.oid - b.oid);
 
 const byName = new Map(allTypes.map((type) => [type.name, type]));

@@ -2,7 +2,7 @@
 import { fromDouble, isArray, type Value } from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import type { ColumnStorage, ColumnType, SqlType, StoredColumn } from '../contract.ts';
-import { sqlError } from '../errors.ts';
+import { sqlError, unsupported } from '../errors.ts';
 import {
   comparableWithDoubles,
   decimalFromExact,
@@ -68,6 +68,11 @@ function each(convert: Conversion): Conversion {
 function conversionsOf(type: SqlType, typmod: number): Conversions {
   if (type.category === 'P' || type === types.unknown)
     throw sqlError('42P16', `a column cannot have the pseudo-type ${type.displayName}`);
+  if (type === types.tsvector || type === types.tsquery)
+    throw unsupported(
+      `a column of type ${type.name}`,
+      'Store the text, and index it with USING gin (to_tsvector(…)).',
+    );
   if (type.element !== undefined) {
     const { store, load } = conversionsOf(type.element, typmod);
     return {

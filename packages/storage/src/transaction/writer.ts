@@ -192,6 +192,8 @@ export class TransactionWriter {
   /** See `Transaction.beginStatement`. */
   beginStatement(): WriteStatement {
     const state = this.#state;
+    // The writes of a WITH clause belong to the enclosing statement.
+    if (state.deferred !== undefined) return { finish: () => Promise.resolve(), close() {} };
     state.deferred = [];
     const finish = async (): Promise<void> => {
       const { reads } = state;

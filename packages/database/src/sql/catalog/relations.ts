@@ -1,7 +1,7 @@
 // The catalog of a namespace in PostgreSQL's terms: relations, indexes and constraints, each with an oid.
 
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import { sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
+import { sqlTree, tableColumns, textSearchConfigOf, type TableColumn } from '@themisdb/query';
 import { enumType, quoteIdentifier, quoteLiteral, type SqlType } from '@themisdb/sql';
 import {
   columnIndexes,
@@ -216,6 +216,12 @@ function indexesOf(
           : `${[rest, ...steps.slice(0, -1)].join(' -> ')} ->> ${steps.at(-1)!}`,
     };
   };
+  const searchKeyOf = ({ fields, params }: (typeof indexes)[number]): SqlIndex['keys'][number] => {
+    const texts = fields
+      .map((field) => `coalesce(${indexKeyOf(field).text}, '')`)
+      .join(" || ' ' || ");
+    return { text: `to_tsvector('${textSearchConfigOf(params['analyzer']!)}', ${texts})` };
+  };
   const byKey = {
     name: `${name}_pkey`,
     keys: [indexKeyOf('_key')],
@@ -240,7 +246,7 @@ function indexesOf(
         name: /^(edge_|unique_|foreign_|vector$)/.test(stored.name)
           ? `${name}_${stored.name}`
           : stored.name,
-        keys: stored.fields.map(indexKeyOf),
+        keys: stored.type === 'text' ? [searchKeyOf(stored)] : stored.fields.map(indexKeyOf),
         isUnique: stored.unique,
         isGlobal: stored.global,
         nullsNotDistinct: stored.unique && !stored.sparse,

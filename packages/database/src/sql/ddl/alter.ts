@@ -1,6 +1,6 @@
 import { objectFrom } from '@themisdb/base';
 import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
-import { sqlTree, tableColumns, type RelationName } from '@themisdb/query';
+import { searchedAttributes, sqlTree, tableColumns, type RelationName } from '@themisdb/query';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
 import type { Index } from '../catalog/relations.ts';
@@ -49,10 +49,10 @@ export function targetIndex(
 export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void> {
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table'])!;
-  if (!['btree', 'hash', 'hnsw'].includes(accessMethod!))
+  if (!['btree', 'hash', 'hnsw', 'gin'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
-      'Use hnsw for vectors. Create text and geospatial indexes with themisdb index create, and query them with aql().',
+      'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',
     );
   if (
     idxname !== undefined &&
@@ -61,6 +61,8 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
     return;
   if (accessMethod === 'hnsw')
     return void (await ddl.collections.createIndex(table.name, hnswIndex(create, table, ddl)));
+  if (accessMethod === 'gin')
+    return void (await ddl.collections.createIndex(table.name, ginIndex(create, table, ddl)));
   // A collection that was declared over HTTP stays that way if it can.
   const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return void (await ddl.collections.createIndex(table.name, plain));
@@ -112,6 +114,28 @@ function hnswIndex(
     fields: [column.name],
     params: objectFrom({ dimension: column.typmod, metric: metricOfOperatorClass[operatorClass]! }),
   };
+}
+
+/** Translates `USING gin` to a text index, or to an index on the elements of a JSON array. */
+function ginIndex(create: pg.IndexStmt, table: CollectionInfo, ddl: Ddl): IndexSpec {
+  const [key, ...others] = nodesAs(create.indexParams, 'IndexElem');
+  if (key!.expr !== undefined && others.length === 0 && create.unique !== true) {
+    const text = searchedAttributes(key!.expr, table, ddl.schema);
+    const name = create.idxname ?? ddl.freeName(qualifiedNameOf(table), ['to_tsvector'], 'idx');
+    if (text !== undefined)
+      return {
+        name: collectionNameOf(name),
+        type: 'text',
+        fields: text.fields,
+        params: objectFrom({ analyzer: text.analyzer }),
+      };
+    const plain = plainIndex(create, table, ddl);
+    if (plain !== undefined) return { ...plain, fields: [`${plain.fields[0]}[*]`] };
+  }
+  throw unsupported(
+    'this index of the method gin',
+    "Index to_tsvector(…) of columns, or a JSON array such as (doc->'tags'). For other attributes, use a plain index on (doc->>'name').",
+  );
 }
 
 /** Returns the index on attributes that a statement asks for, if its keys are columns or paths such as `doc->>'city'`. */

@@ -178,3 +178,27 @@ SELECT d FROM specials WHERE d < 0 OR n > 5 ORDER BY r DESC;
 SELECT d FROM specials WHERE d > '-inf' AND d < 'NaN' ORDER BY d;
 SELECT min(d), max(d), sum(r), max(n), min(w) FROM specials;
 SELECT count(*) FROM pg_prepared_xacts;
+-- Grouping sets
+CREATE TABLE sales (id int PRIMARY KEY, region text, price numeric);
+SELECT region, count(*), sum(price) FROM sales GROUP BY GROUPING SETS ((), (region), ());
+INSERT INTO sales VALUES (1, 'n', 1.0), (2, 'n', 1.0), (3, 's', 2.5), (4, NULL, NULL);
+SELECT region, price, grouping(price, region), count(DISTINCT id), max(region) FROM sales GROUP BY CUBE (region, price);
+SELECT id % 2, region, rank() OVER (ORDER BY sum(id)) FROM sales GROUP BY DISTINCT ROLLUP (1, region), ROLLUP (id % 2) HAVING region IS NULL;
+SELECT grouping(id) FROM sales GROUP BY region;
+SELECT * FROM (SELECT region, count(*) FROM sales GROUP BY region UNION ALL SELECT 'n', 7) s WHERE region = 'n';
+-- Subqueries in LIMIT, column definition lists, and nested set-returning functions
+SELECT id, ARRAY(SELECT id FROM sales ORDER BY id LIMIT (SELECT s.id) OFFSET (SELECT min(id) FROM sales)) FROM sales s;
+SELECT * FROM jsonb_to_recordset('[{"a": 1, "b": [1, null], "c": 1.25}, {"d": {"x": "y"}}]') AS t (a int, b int[], c numeric(3, 1), d json);
+SELECT * FROM ROWS FROM (json_to_record('{"a": "2020-01-01"}') AS (a date), generate_series(1, 2), upper('x')) WITH ORDINALITY;
+SELECT generate_series(1, generate_series(1, 3)), unnest(ARRAY[7, 8]);
+-- Writes in WITH
+CREATE TABLE refunds (sale int REFERENCES sales, note text);
+WITH new AS (INSERT INTO sales VALUES (5, 'e', 1), (1, 'x', 0) ON CONFLICT DO NOTHING RETURNING id) SELECT id FROM new UNION ALL SELECT -id FROM sales;
+WITH old AS (SELECT * FROM sales), up AS (UPDATE sales SET id = id + 10, price = 9 WHERE region = 'n' RETURNING *) SELECT * FROM old LEFT JOIN up ON up.id = old.id + 10 WHERE old.id < 4;
+WITH child AS (INSERT INTO refunds VALUES (6, 'a'), (6, 'b') RETURNING sale) INSERT INTO sales SELECT DISTINCT sale FROM child;
+WITH gone AS (DELETE FROM sales WHERE id = 6 RETURNING id) SELECT count(*) FROM gone;
+WITH gone AS (DELETE FROM sales WHERE id = 6 RETURNING id) DELETE FROM refunds WHERE sale IN (SELECT id FROM gone) RETURNING note, (SELECT count(*) FROM sales);
+WITH unread AS (UPDATE sales SET price = 0) SELECT 1 LIMIT 0;
+WITH unread AS (DELETE FROM sales) SELECT * FROM unread;
+SELECT * FROM (WITH gone AS (DELETE FROM sales RETURNING *) SELECT * FROM gone) s;
+SELECT * FROM sales;

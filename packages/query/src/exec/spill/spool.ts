@@ -82,6 +82,19 @@ export class Spool {
     return rows[position - this.#start]!;
   }
 
+  /** Returns a view that keeps its current block, so that reads at several positions do not displace each other. */
+  reader(): Pick<Spool, 'at' | 'load'> {
+    let [rows, start] = [this.#rows, this.#start];
+    return {
+      at: (position) => (position < start ? undefined : rows[position - start]),
+      load: async (position) => {
+        const row = await this.load(position);
+        [rows, start] = [this.#rows, this.#start];
+        return row;
+      },
+    };
+  }
+
   close(): void {
     this.#held.release();
     this.#disk?.file.close();

@@ -17,6 +17,7 @@ import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
 import { orderJoins } from './order-joins.ts';
+import { pushIntoDerived } from './push-into-derived.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
@@ -44,6 +45,7 @@ export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule
     optimizeSubqueries,
     splitFilters,
     moveFiltersUp,
+    pushIntoDerived,
     replaceOrWithIn,
     orderJoins,
     routeByShardKey,

@@ -1,0 +1,233 @@
+import { commonType, sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { PlanNode } from '../plan/node.ts';
+import { isUncorrelated } from '../plan/variables.ts';
+import { coerce, resolved } from './coerce.ts';
+import type { BindContext, BoundSelect, Cte, Scope } from './context.ts';
+import { ownKey } from './operators.ts';
+import { Scope as NameScope } from './scope.ts';
+import { mustMatch } from './set-operations.ts';
+import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
+import { variable } from './typed.ts';
+import { fromArray, outputsOf, rowOf } from './value-lists.ts';
+import { addWriteQuery } from './write-queries.ts';
+
+/** Declares the queries of a WITH clause in `scope`. */
+export function bindWith(
+  clause: pg.WithClause | undefined,
+  scope: Scope,
+  context: BindContext,
+): void {
+  const all = nodesAs(clause?.ctes, 'CommonTableExpr');
+  for (const cte of clause?.recursive === true ? inOrderOfUse(all) : all) {
+    const { ctename, ctequery, location } = cte;
+    const name = ctename!;
+    if (scope.ctes.has(name))
+      throw sqlError('42712', `WITH query name "${name}" specified more than once`, { location });
+    if (cte.search_clause ?? cte.cycle_clause)
+      throw unsupported('SEARCH or CYCLE in WITH', 'Carry the path in an array column.', location);
+    const visible: Scope = new NameScope(scope.parent);
+    for (const [earlier, each] of scope.ctes) visible.ctes.set(earlier, each);
+    const isRecursive = clause!.recursive === true && mentions(ctequery, name) > 0;
+    if ('SelectStmt' in ctequery!)
+      scope.ctes.set(name, declareQuery(cte, isRecursive, visible, context));
+    else if (isRecursive)
+      throw sqlError(
+        '42P19',
+        `recursive query "${name}" must not contain data-modifying statements`,
+        { location },
+      );
+    else if (clause !== context.topWithClause)
+      throw sqlError(
+        '0A000',
+        'WITH clause containing a data-modifying statement must be at the top level',
+        { location },
+      );
+    else scope.ctes.set(name, declareWrite(cte, visible, context));
+  }
+}
+
+/** With RECURSIVE, a query can refer to a later one. */
+function inOrderOfUse(all: readonly pg.CommonTableExpr[]): pg.CommonTableExpr[] {
+  const [left, ordered]: [pg.CommonTableExpr[], pg.CommonTableExpr[]] = [[...all], []];
+  while (left.length > 0) {
+    const next = left.findIndex(({ ctename, ctequery }) =>
+      left.every((other) => other.ctename === ctename || mentions(ctequery, other.ctename!) === 0),
+    );
+    if (next < 0) throw sqlError('0A000', 'mutual recursion between WITH items is not implemented');
+    ordered.push(...left.splice(next, 1));
+  }
+  return ordered;
+}
+
+function declareQuery(
+  cte: pg.CommonTableExpr,
+  isRecursive: boolean,
+  scope: Scope,
+  context: BindContext,
+): Cte {
+  const query = nodeAs(cte.ctequery, 'SelectStmt')!;
+  const bindOnce = (): BoundSelect =>
+    isRecursive
+      ? bindRecursive(cte, query, scope, context)
+      : renamed(context.binders.select(query, scope, context), cte, context);
+  const {
+    volatileCalls,
+    writeQueries: { length: writes },
+  } = context;
+  let unused: BoundSelect | undefined = bindOnce();
+  const isVolatile = context.volatileCalls > volatileCalls;
+  let once: (() => BoundSelect) | undefined;
+  const use = (): BoundSelect => {
+    if (once !== undefined) return once();
+    if (isVolatile && unused === undefined)
+      throw unsupported(
+        'a second reference to a correlated WITH query with volatile functions',
+        'Compute the query in a LATERAL subquery.',
+        cte.location,
+      );
+    // The first binding does not hide the effects of the writes that were declared after it.
+    const select = (context.writeQueries.length === writes ? unused : undefined) ?? bindOnce();
+    unused = undefined;
+    once = isVolatile ? materialized(select, context) : undefined;
+    return once?.() ?? select;
+  };
+  return { use };
+}
+
+function declareWrite(cte: pg.CommonTableExpr, scope: Scope, context: BindContext): Cte {
+  const write = context.binders.write(cte.ctequery!, scope, context);
+  const rows = addWriteQuery(write, context);
+  const { outputs } = renamed(
+    { nodes: [], outputs: write.outputs ?? [], isRowByRow: true },
+    cte,
+    context,
+  );
+  return {
+    use(location) {
+      if (write.outputs !== undefined) return fromArray([], rows, outputs, context);
+      throw sqlError('0A000', `WITH query "${cte.ctename}" does not have a RETURNING clause`, {
+        location,
+      });
+    },
+  };
+}
+
+function mentions(tree: unknown, name: string): number {
+  let count = 0;
+  walk(
+    tree,
+    (node) =>
+      void (count += Number(
+        'RangeVar' in node &&
+          node.RangeVar.schemaname === undefined &&
+          node.RangeVar.relname === name,
+      )),
+  );
+  return count;
+}
+
+function renamed(
+  select: BoundSelect,
+  { ctename, aliascolnames, location }: pg.CommonTableExpr,
+  context: BindContext,
+): BoundSelect {
+  const names = namesOf(aliascolnames);
+  const { length } = select.outputs;
+  if (names.length > length)
+    throw sqlError(
+      '42P10',
+      `WITH query "${ctename}" has ${length} columns available but ${names.length} columns specified`,
+      { location },
+    );
+  return {
+    ...select,
+    outputs: select.outputs.map(({ name, value }, i) => ({
+      name: names[i] ?? name,
+      value: resolved(value, context),
+    })),
+  };
+}
+
+/**
+ * A query with volatile functions runs once. All references have the same node id, and so share its result. Returns
+ * undefined if the query depends on an outer row.
+ */
+function materialized(
+  { nodes, outputs }: BoundSelect,
+  context: BindContext,
+): (() => BoundSelect) | undefined {
+  const body = [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))];
+  const node: PlanNode = {
+    type: 'subquery',
+    id: context.id(),
+    variable: context.variable(),
+    body,
+    when: undefined,
+    once: true,
+    modifies: false,
+  };
+  if (!isUncorrelated(node)) return undefined;
+  return () => fromArray([node], variable(node.variable), outputs, context);
+}
+
+function bindRecursive(
+  cte: pg.CommonTableExpr,
+  query: pg.SelectStmt,
+  outer: Scope,
+  context: BindContext,
+): BoundSelect {
+  const { ctename: name, location } = cte;
+  const invalid = (why: string): Error => sqlError('42P19', why, { location });
+  if (query.op !== 'SETOP_UNION')
+    throw invalid(
+      `recursive query "${name}" does not have the form non-recursive-term UNION [ALL] recursive-term`,
+    );
+  if (mentions(query.larg, name!) > 0)
+    throw invalid(
+      `recursive reference to query "${name}" must not appear within its non-recursive term`,
+    );
+  if (mentions(query.rarg, name!) > 1)
+    throw invalid(`recursive reference to query "${name}" must not appear more than once`);
+  if (query.sortClause ?? query.limitCount ?? query.limitOffset ?? query.lockingClause)
+    throw sqlError(
+      '0A000',
+      'ORDER BY, LIMIT, OFFSET and FOR UPDATE in a recursive query are not implemented',
+      {
+        location,
+      },
+    );
+  const scope: Scope = new NameScope(outer);
+  bindWith(query.withClause, scope, context);
+  const initial = renamed(context.binders.select(query.larg!, scope, context), cte, context);
+  const [row, working] = [context.variable(name), context.variable()];
+  const inner: Scope = new NameScope(scope);
+  inner.ctes.set(name!, { use: () => fromArray([], variable(working), initial.outputs, context) });
+  const step = context.binders.select(query.rarg!, inner, context);
+  mustMatch(initial, step, 'UNION');
+  const stepValues = initial.outputs.map(({ value: { type } }, i) => {
+    const { value } = step.outputs[i]!;
+    const common = commonType([type, value.type], 'UNION', value.location);
+    if (common === type) return coerce(value, type, context);
+    throw sqlError(
+      '42804',
+      `recursive query "${name}" column ${i + 1} has type ${type.displayName} in non-recursive term but type ${common.displayName} overall`,
+      { hint: 'Cast the output of the non-recursive term to the correct type.' },
+    );
+  });
+  const outputs = outputsOf(row, initial.outputs);
+  const key =
+    query.all === true
+      ? undefined
+      : rowOf(outputs.map(({ value }) => ownKey(value, 'equality', context)));
+  const bodies = [
+    [...initial.nodes, context.return(rowOf(initial.outputs.map(({ value }) => value)))],
+    [...step.nodes, context.return(rowOf(stepValues))],
+  ];
+  return {
+    nodes: [
+      { type: 'derived', id: context.id(), variable: row, bodies, recursion: { working, key } },
+    ],
+    outputs,
+    isRowByRow: true,
+  };
+}

@@ -70,7 +70,7 @@ test('each form uses its index', () =>
         [0, 2, 5],
       ].map(([from, to, km]) => ({ _from: `people/p${from}`, _to: `people/p${to}`, km: km! })),
     );
-    await people.createIndex({ type: 'geo', fields: ['at'], name: 'by_place', geoJson: true });
+    await people.createIndex({ type: 'geo', fields: ['at'], name: 'by_place' });
     await database.createGraph({
       name: 'social',
       edgeDefinitions: [{ collection: 'knows', from: ['people'], to: ['people'] }],

@@ -11,15 +11,17 @@ export function mustAggregate(name: string): AggregateFunction {
 }
 
 /** Describes how an accumulator's memory grows with its values. See `AggregateCode`. */
-export function growthOf(name: string): Record<'grows' | 'collects' | 'countsDistinct', boolean> {
+export function growthOf(
+  name: string,
+): Record<'grows' | 'collects' | 'countsDistinct' | 'isPlain', boolean> {
+  const sql = parseSqlAggregate(name);
+  const isPlain = sql?.isPlain === true;
   const collects = /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name);
   const countsDistinct = /^COUNT_(DISTINCT|UNIQUE)$/.test(name);
   return {
     grows:
-      collects ||
-      countsDistinct ||
-      /^(MIN|MAX)$/.test(name) ||
-      parseSqlAggregate(name) !== undefined,
+      collects || countsDistinct || /^(MIN|MAX)$/.test(name) || (sql !== undefined && !isPlain),
+    isPlain,
     collects,
     countsDistinct,
   };

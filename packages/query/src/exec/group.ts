@@ -27,6 +27,8 @@ export interface AggregateCode {
   /** Whether the result is an array of the values. */
   readonly collects: boolean;
   readonly countsDistinct: boolean;
+  /** Whether the accumulator never compares or keeps its inputs. */
+  readonly isPlain: boolean;
 }
 
 /** The running state of one group. */
@@ -53,7 +55,8 @@ export function readInputs(
     const value = aggregates[i]!.value(row, context);
     // In the stage `whole`, the inputs are partial aggregates from the shards. They need no size check,
     // because each shard has already checked the values that it aggregated.
-    inputs[i] = stage === 'whole' ? value : mustBeComparableAtOnce(value, context);
+    inputs[i] =
+      stage === 'whole' || aggregates[i]!.isPlain ? value : mustBeComparableAtOnce(value, context);
   }
   if (into !== undefined) inputs[aggregates.length] = into.value(row, context);
   // For WITH COUNT INTO, each input row from a shard stands for a whole group of rows, and carries

@@ -1,4 +1,4 @@
-import { compareValues, isArray, type Value } from '@themisdb/base';
+import { compareValues, type Value } from '@themisdb/base';
 import { utcContext } from '@themisdb/models';
 import { routineById, type AggregateRoutine, type SqlContext } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
@@ -11,6 +11,8 @@ import type { Accumulator, AggregateFunction } from './aggregates.ts';
 export interface SqlAggregate {
   readonly id: string;
   readonly timeZone?: string;
+  /** Set if the input is the only argument itself, and the aggregate ignores nulls and has a state of fixed size. */
+  readonly isPlain?: boolean;
   /** Set for DISTINCT or ORDER BY. The input is then `[arguments, their sort keys, the keys of ORDER BY]`. */
   readonly order?: { readonly isDistinct: boolean; readonly descending: readonly boolean[] };
 }
@@ -42,6 +44,9 @@ function contextOf(context: EvaluationContext, { timeZone = 'UTC' }: SqlAggregat
   return { ...utcContext, timeZone, charge: (bytes) => context.charge(bytes) };
 }
 
+/** Accumulators do not keep their arguments, so all share this array. */
+const single: Value[] = [null];
+
 class Streaming implements Accumulator {
   readonly #inner: ReturnType<AggregateRoutine['create']>;
   readonly #spec: SqlAggregate;
@@ -54,7 +59,10 @@ class Streaming implements Accumulator {
     return this.#inner.bytes;
   }
   add(value: Value): void {
-    if (isArray(value)) this.#inner.add(value);
+    if (value === null) return;
+    if (this.#spec.isPlain !== true) return this.#inner.add(value as readonly Value[]);
+    single[0] = value;
+    this.#inner.add(single);
   }
   result(context: EvaluationContext): Value {
     return this.#inner.result(contextOf(context, this.#spec));

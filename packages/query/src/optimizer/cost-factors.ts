@@ -30,3 +30,19 @@ export const shares = {
   notNull: 0.95,
   other: 0.5,
 } as const;
+
+/** From this size on, the difference between a lookup and the next record of a scan decides how to join. */
+const largeRowsMin = 10_000;
+
+/**
+ * The cost of a lookup that a join repeats for each outer row. In a large collection, a fetch was measured to take as
+ * long as scanning 14 records, and a seek as long as scanning 70.
+ */
+export function repeatedCost(cost: number, isIndex: boolean, collectionRows: number): number {
+  return collectionRows < largeRowsMin ? cost : 6 * cost + (isIndex ? 50 : 0);
+}
+
+/** The cost of adding a row to a hash table. A large table no longer fits into the processor's caches. */
+export function buildCost(rows: number): number {
+  return rows * (rows < largeRowsMin ? costs.hash : 1.5);
+}

@@ -1,3 +1,4 @@
+import { isObject, type Value } from '@themisdb/base';
 import { asAccess } from '../plan/attribute-access.ts';
 import { isTypedCall, routineOf } from '../expression/typed-call.ts';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
@@ -11,6 +12,8 @@ import type {
   PlanNode,
   ScanNode,
 } from '../plan/node.ts';
+import { variablesOf } from '../plan/variables.ts';
+import { valueKey } from '../runtime/value-key.ts';
 import type { Statistics } from './rule.ts';
 
 /** The assumed length of an unknown array. */
@@ -48,7 +51,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
       return plus(rows * found.rows, rows * found.cost);
     }
     case 'filter':
-      return plus(rows * selectivityOf(node.condition), rows * costs.row);
+      return plus(rows * (node.share ?? selectivityOf(node.condition)), rows * costs.row);
     case 'subquery': {
       const inner = estimatePipeline(node.body, statistics).at(-1)!;
       return plus(rows, inner.cost * (node.once ? 1 : rows));
@@ -109,7 +112,7 @@ function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): 
   for (const filter of node.filters) if (!isImplied(filter, node)) out *= selectivityOf(filter);
   const repeated = node.access.type === 'hash' ? 1 : input.rows;
   const probes = node.access.type === 'hash' ? input.rows * costs.hash : 0;
-  let rows = out * input.rows;
+  let rows = (node.fanOut ?? out) * input.rows;
   let work = one.cost * repeated + probes + rows * costs.row;
   if (node.limit !== undefined) {
     const kept = Math.min(rows, limitOf(node.limit));
@@ -145,7 +148,7 @@ export function estimateAccess(
       let rows = 0;
       let seeks = 0;
       for (const range of access.ranges) {
-        rows += rangeRows(range, statistics);
+        rows += rangeRows(range, node.collection, statistics);
         seeks += rangeCount(range, statistics);
       }
       rows = Math.min(rows, Math.max(count, rows > 0 ? 1 : 0));
@@ -212,20 +215,61 @@ function rangeCount({ equal }: IndexRangePlan, statistics: Statistics): number {
 }
 
 /** Estimates the entries in a range, from the index statistics if the fields are bound by equality. */
-function rangeRows(range: IndexRangePlan, statistics: Statistics): number {
+function rangeRows(
+  range: IndexRangePlan,
+  collection: ScanNode['collection'],
+  statistics: Statistics,
+): number {
   const { entries, selectivity } = statistics.indexStatistics(range.index);
   if (entries === 0) return 0;
   const { fields } = range.index;
   const perKey = Math.max(1, 1 / Math.max(selectivity, 1 / entries));
   const given = range.equal.length;
   // With k of n fields bound, assume that there are (distinct keys)^(k/n) distinct prefixes.
-  const distinct = Math.pow(entries / perKey, given / fields.length);
+  const distinct =
+    sampledPrefixes(range, collection, statistics) ??
+    Math.pow(entries / perKey, given / fields.length);
   let rows = entries / Math.max(1, distinct);
   const bounds = Number(range.lower !== undefined) + Number(range.upper !== undefined);
   if (bounds > Number(range.lower?.value.type === 'Null'))
     rows *=
       bounds === 2 && range.lower!.value.type !== 'Null' ? shares.rangeClosed : shares.rangeOpen;
   return Math.min(entries, Math.max(1, rows) * rangeCount(range, statistics));
+}
+
+const sampledEntitiesMin = 5000;
+const prefixCounts = new WeakMap<readonly Value[], Map<string, number>>();
+
+/** For a join by the first fields of a large index: the number of distinct prefixes, according to a sample. */
+function sampledPrefixes(
+  { index, equal }: IndexRangePlan,
+  collection: ScanNode['collection'],
+  statistics: Statistics,
+): number | undefined {
+  const count = statistics.approximateCount(collection);
+  const isJoin = equal.some(({ value }) =>
+    [...variablesOf(value)].some((name) => !name.startsWith('@')),
+  );
+  // A sample reads all shards, which a query for one shard key value must not do.
+  const isWorthIt =
+    isJoin &&
+    equal.length < index.fields.length &&
+    count >= sampledEntitiesMin &&
+    collection.shardKey === undefined;
+  const isPlain = index.fields.every((field) => !/[([]/.test(field));
+  const sample = isWorthIt && isPlain ? statistics.sample?.(collection) : undefined;
+  if (sample === undefined || sample.length === 0) return undefined;
+  const known = prefixCounts.get(sample) ?? new Map<string, number>();
+  const key = `${index.id} ${equal.length}`;
+  const prefixOf = (entity: Value): Value =>
+    index.paths
+      .slice(0, equal.length)
+      .map(({ steps }) =>
+        steps.reduce<Value>((part, step) => (isObject(part) ? (part[step] ?? null) : null), entity),
+      );
+  if (!known.has(key))
+    prefixCounts.set(sample, known.set(key, distinctFromSample(sample.map(prefixOf), count)));
+  return known.get(key);
 }
 
 function groupsOf(groups: number, rows: number): number {
@@ -273,4 +317,13 @@ export function selectivityOf(condition: Expression): number {
     default:
       return shares.other;
   }
+}
+
+/** The estimator Duj1 of Haas and Stokes, "Estimating the Number of Classes in a Finite Population" (1998). */
+export function distinctFromSample(values: readonly Value[], rows: number): number {
+  const counts = new Map<Value, number>();
+  for (const key of values.map(valueKey)) counts.set(key, (counts.get(key) ?? 0) + 1);
+  const n = values.length;
+  const singles = [...counts.values()].filter((count) => count === 1).length;
+  return (n * counts.size) / (n - singles + (singles * n) / Math.max(n, rows));
 }

@@ -5,8 +5,7 @@ import { asAccess } from '../plan/attribute-access.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { ScanNode } from '../plan/node.ts';
 import { variablesOf } from '../plan/variables.ts';
-import { valueKey } from '../runtime/value-key.ts';
-import { isUniqueOnFields, selectivityOf } from './cost.ts';
+import { distinctFromSample, isUniqueOnFields, listLengthOf, selectivityOf } from './cost.ts';
 import type { RuleContext } from './rule.ts';
 
 /**
@@ -40,7 +39,25 @@ export class Selectivity {
     return results === undefined ? guessed : Math.min(guessed, 0.5 / results.length);
   }
 
+  /** The selectivity of all these conditions on one loop variable, which may be correlated, as two bounds of a range are. */
+  ofAll(conditions: readonly Expression[]): number {
+    const results = conditions.map((condition) => this.#onSample(condition));
+    const sampled = results.filter((each) => each !== undefined);
+    const passing =
+      sampled[0]?.filter((_, i) => sampled.every((each) => truthy(each[i]!))).length ?? 0;
+    const rest = passing === 0 ? conditions : conditions.filter((_, i) => results[i] === undefined);
+    return rest.reduce(
+      (share, each) => share * this.of(each),
+      passing === 0 ? 1 : passing / sampled[0]!.length,
+    );
+  }
+
   #guess(condition: Expression): number {
+    if (condition.type === 'Binary' && condition.operator === 'IN') {
+      const count = this.#distinct(condition.left);
+      const length = listLengthOf(condition.right, this.#context.statistics);
+      if (count !== undefined) return Math.min(1, length / Math.max(1, count));
+    }
     if (
       condition.type !== 'Binary' ||
       condition.operator !== '==' ||
@@ -100,13 +117,4 @@ export class Selectivity {
 function onlyVariableOf(expression: Expression): string | undefined {
   const names = [...variablesOf(expression)].filter((name) => !name.startsWith('@'));
   return names.length === 1 ? names[0] : undefined;
-}
-
-/** The estimator Duj1 of Haas and Stokes, "Estimating the Number of Classes in a Finite Population" (1998). */
-export function distinctFromSample(values: readonly Value[], rows: number): number {
-  const counts = new Map<Value, number>();
-  for (const key of values.map(valueKey)) counts.set(key, (counts.get(key) ?? 0) + 1);
-  const n = values.length;
-  const singles = [...counts.values()].filter((count) => count === 1).length;
-  return (n * counts.size) / (n - singles + (singles * n) / Math.max(n, rows));
 }

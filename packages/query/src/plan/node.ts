@@ -70,6 +70,8 @@ export interface ScanNode extends NodeBase {
    * still rechecked.
    */
   readonly routes?: readonly Route[] | undefined;
+  /** The rows for each input row that pass the scan and the filters after it, if samples have shown that. */
+  readonly fanOut?: number | undefined;
 }
 
 /** An equality or IN condition from which the shard key value of every matching row can be derived. */
@@ -240,6 +242,8 @@ export interface EnumerateNode extends NodeBase {
 export interface FilterNode extends NodeBase {
   readonly type: 'filter';
   readonly condition: Expression;
+  /** Replaces the default selectivity. It is 1 if the `fanOut` of a scan includes this filter. */
+  readonly share?: number | undefined;
 }
 
 export interface LetNode extends NodeBase {

@@ -86,7 +86,9 @@ export class Collector {
 
   /** Groups by a value, and returns it as the group has it. */
   groupBy(value: Typed): Typed {
-    const key = ownKey(value, 'equality', this.#context).expression;
+    // Values that are padded to one length are equal exactly if their keys are.
+    const isPadded = value.type === types.bpchar && value.typmod >= 0;
+    const key = isPadded ? value.expression : ownKey(value, 'equality', this.#context).expression;
     const name = this.#context.variable();
     this.#groups.push({ variable: name, value: key });
     return key === value.expression ? heldBy(variable(name), value) : this.any(value);
@@ -192,8 +194,10 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     ...(isDistinct ? operands.flatMap((each) => sortKeysOf(each, {}, context)) : []),
   ];
   const values = arrayOf(operands.map(({ expression }) => expression));
-  const input =
-    order.length === 0
+  const isPlain = order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name);
+  const input = isPlain
+    ? operands[0]!.expression
+    : order.length === 0
       ? values
       : arrayOf([
           values,
@@ -202,6 +206,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
         ]);
   const spec = {
     id: routine.id,
+    ...(isPlain && { isPlain }),
     ...(routine.volatility !== 'immutable' && { timeZone: context.schema.context.timeZone }),
     ...(order.length > 0 && {
       order: { isDistinct, descending: order.map(({ descending }) => descending) },

@@ -1,6 +1,7 @@
 /** The shapes of state that the aggregates share. */
 import { isArray, isObject, type Value } from '@themisdb/base';
 import type { Accumulator, SqlContext } from '../contract.ts';
+import { add, type Decimal } from '../types/decimal.ts';
 
 export class Count implements Accumulator {
   readonly bytes: number = 32;
@@ -69,6 +70,56 @@ export class Reduce<T extends Value> implements Accumulator {
   #include(state: T, count: number): void {
     this.#state = this.#state === null ? state : this.#reduction.combine(this.#state, state);
     this.#count += count;
+  }
+}
+
+/** Sums decimals of one scale in a double, and carries that into an exact total before it loses digits. */
+export class DecimalSum implements Accumulator {
+  readonly bytes: number = 96;
+  readonly #finish: (sum: Decimal, count: number) => Value;
+  #total: Decimal = 0;
+  #units = 0;
+  #scale = 0;
+  #count = 0;
+
+  constructor(finish: (sum: Decimal, count: number) => Value) {
+    this.#finish = finish;
+  }
+
+  add(args: readonly Value[]): void {
+    const value = args[0] as Decimal | null;
+    if (value === null) return;
+    this.#count++;
+    const units = typeof value === 'object' ? value[0] : value;
+    if (typeof units !== 'number') return void (this.#total = add(this.#total, value));
+    const scale = typeof value === 'object' ? value[1] : 0;
+    if (
+      scale !== this.#scale ||
+      Math.abs(this.#units) + Math.abs(units) > Number.MAX_SAFE_INTEGER
+    ) {
+      this.#total = this.#sum();
+      this.#units = 0;
+      this.#scale = scale;
+    }
+    this.#units += units;
+  }
+
+  result(): Value {
+    return this.#count === 0 ? null : this.#finish(this.#sum(), this.#count);
+  }
+
+  partial(): Value {
+    return [this.#sum(), this.#count];
+  }
+
+  merge(partial: Value): void {
+    const [sum, count] = partial as readonly [Decimal, number];
+    this.#total = add(this.#total, sum);
+    this.#count += count;
+  }
+
+  #sum(): Decimal {
+    return add(this.#total, [this.#units, this.#scale]);
   }
 }
 

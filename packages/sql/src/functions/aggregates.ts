@@ -15,7 +15,7 @@ import {
 import { toFloat, toFloat4, type Float } from '../types/floats.ts';
 import { toInt8 } from '../types/integers.ts';
 import { addIntervals, scaleInterval, type Interval } from '../types/interval.ts';
-import { Collect, Count, Reduce, type Reduction } from './accumulators.ts';
+import { Collect, Count, DecimalSum, Reduce, type Reduction } from './accumulators.ts';
 import { comparatorOf } from './comparison.ts';
 import { squareRoot } from './decimal-math.ts';
 import { addInt8, checkedFloat } from './math.ts';
@@ -36,9 +36,9 @@ function addFloats(a: Float, b: Float): Float {
 function defineSums(library: Library): void {
   for (const type of ['int2', 'int4']) reduce(library, `sum(${type}) → int8`, { combine: addInt8 });
   for (const type of ['int8', 'numeric'])
-    reduce(library, `sum(${type}) → numeric`, { combine: add });
+    library.aggregate(`sum(${type}) → numeric`, () => new DecimalSum((sum) => sum));
   for (const type of ['int2', 'int4', 'int8', 'numeric'])
-    reduce<Decimal>(library, `avg(${type}) → numeric`, { combine: add, finish: divide });
+    library.aggregate(`avg(${type}) → numeric`, () => new DecimalSum(divide));
   reduce<Float>(library, 'sum(float4) → float4', {
     combine: (a, b) => toFloat4(Number(a) + Number(b)),
   });

@@ -1,7 +1,7 @@
 import type { Expression } from '../../plan/expression.ts';
 import { accessChoices } from '../choose-access.ts';
-import { costs } from '../cost-factors.ts';
-import { estimateAccess, estimatePipeline } from '../cost.ts';
+import { buildCost, costs, repeatedCost } from '../cost-factors.ts';
+import { estimateAccess, estimatePipeline, selectivityOf } from '../cost.ts';
 import type { HashAccess, Pipeline, ScanNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Rule, RuleContext } from '../rule.ts';
@@ -110,11 +110,21 @@ function isWorthIt(
   outerRows: number,
   context: RuleContext,
 ): boolean {
-  const now = estimateAccess(scan.access, scan, context.statistics).cost * outerRows;
-  const table = estimateAccess(joined.access, scan, context.statistics);
+  const { statistics } = context;
+  const { access, collection } = scan;
+  const each = estimateAccess(access, scan, statistics).cost;
+  const lookup =
+    access.type === 'full'
+      ? each
+      : repeatedCost(each, access.type === 'index', statistics.approximateCount(collection));
   const built = buildRows(joined, context);
   if (built > tableRowsMax) return false;
-  return table.cost + outerRows * costs.hash < now;
+  const kept = joined.access.buildFilters.reduce(
+    (rows, filter) => rows * selectivityOf(filter),
+    built,
+  );
+  const reading = estimateAccess(joined.access.build, scan, statistics).cost;
+  return reading + buildCost(kept) + outerRows * costs.hash < lookup * outerRows;
 }
 
 function buildRows({ access, scan }: Joined, context: RuleContext): number {

@@ -3,6 +3,7 @@ import type { Rule } from '../rule.ts';
 import { countWordsByIndex } from './count-words-by-index.ts';
 import { collectCount } from './collect-count.ts';
 import { evaluateSubqueriesOnce } from './evaluate-subqueries-once.ts';
+import { factorDisjunctions } from './factor-disjunctions.ts';
 import { foldConstantParts } from './fold-constants.ts';
 import { fuseFilters } from './fuse-filters.ts';
 import { gatherFromShards } from './gather-from-shards.ts';
@@ -44,6 +45,7 @@ export function rulesFor(indexKinds: readonly PlannedIndexKind[]): readonly Rule
     removeUnnecessaryCalculations,
     optimizeSubqueries,
     splitFilters,
+    factorDisjunctions,
     moveFiltersUp,
     pushIntoDerived,
     replaceOrWithIn,

@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { isMovable } from '../../expression/movable.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
+import type { Expression } from '../../plan/expression.ts';
 import type { FilterNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { eachNode } from '../../plan/strategy.ts';
 import {
@@ -10,7 +11,7 @@ import {
   variablesOfNode,
 } from '../../plan/variables.ts';
 import { accessChoices } from '../choose-access.ts';
-import { costs, type Estimate } from '../cost-factors.ts';
+import { buildCost, costs, repeatedCost, type Estimate } from '../cost-factors.ts';
 import { estimateNode } from '../cost.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { Selectivity } from '../selectivity.ts';
@@ -24,6 +25,8 @@ const reorderedCostMin = 500;
 const sampledCostMin = 5000;
 /** Estimates are rough, so the written order is kept unless another is this much cheaper. */
 const gainMin = 1.5;
+/** A correlated subquery has no access paths yet. It will probably use an index or a hash table, at about this cost. */
+const nestedCostMax = 200;
 
 /**
  * Join ordering: arranges consecutive loops over collections and derived tables by estimated cost, and places each
@@ -37,7 +40,8 @@ export const orderJoins: Rule = {
     for (let start = 0, end = 0; start < out.length; start = ++end) {
       while (end < out.length && isReorderable(out[end]!)) end++;
       const nodes = out.slice(start, end);
-      if (nodes.filter(isLoop).length < 2) continue;
+      if (!nodes.some(isLoop) || nodes.filter((node) => isLoop(node) || isNested(node)).length < 2)
+        continue;
       const before = out
         .slice(0, start)
         .reduce((input, node) => estimateNode(node, input, context.statistics), {
@@ -55,6 +59,11 @@ function isLoop({ type }: PlanNode): boolean {
   return type === 'scan' || type === 'derived';
 }
 
+/** Whether a node runs a query for each of its input rows. */
+function isNested(node: PlanNode): boolean {
+  return node.type === 'join' || (node.type === 'subquery' && !isUncorrelated(node));
+}
+
 function isReorderable(node: PlanNode): boolean {
   if (node.type === 'scan' && (node.access.type !== 'full' || node.hint !== undefined))
     return false;
@@ -70,19 +79,25 @@ function isReorderable(node: PlanNode): boolean {
 
 function bestOrder(nodes: Pipeline, inputRows: number, context: RuleContext): Pipeline | undefined {
   if (nodes.filter(({ type }) => type !== 'filter').length > stepsMax) return undefined;
+  const mayReorder = nodes.filter(isLoop).length > 1;
+  const bestOf = (search: OrderSearch): Prefix => (mayReorder ? search.best() : search.written());
   let search = new OrderSearch(nodes, inputRows, context, false);
-  let best = search.best();
-  if (best.cost >= sampledCostMin)
-    best = (search = new OrderSearch(nodes, inputRows, context, true)).best();
+  let best = bestOf(search);
+  const isSampled = best.cost >= sampledCostMin && (mayReorder || best.rows >= reorderedCostMin);
+  if (isSampled) best = bestOf((search = new OrderSearch(nodes, inputRows, context, true)));
   const written = search.written();
-  if (written.cost < reorderedCostMin || written.cost < gainMin * best.cost) return undefined;
-  return best.nodes;
+  const isKept = written.cost < reorderedCostMin || written.cost < gainMin * best.cost;
+  // The later rules choose the algorithms of the joins by the sampled estimates.
+  if (isSampled) return (isKept ? written : best).estimated;
+  return isKept ? undefined : best.nodes;
 }
 
 /** The beginning of an order. `placed` has a bit for each of its steps. */
 interface Prefix extends Estimate {
   readonly placed: bigint;
   readonly nodes: Pipeline;
+  /** The same nodes with their estimates. */
+  readonly estimated: Pipeline;
 }
 
 /** A node, and the steps whose variables it needs. */
@@ -131,13 +146,29 @@ class OrderSearch {
       ),
       new Map(scans.map((scan) => [scan.variable, sampleOf(scan)])),
     );
-    const filters = conditions.map((node) => ({
-      ...dependent(node),
-      share: selectivity.of(node.condition),
-    }));
+    const all = conditions.map(dependent);
+    const filters = all.map((filter) => {
+      const { needs } = filter;
+      // The first filter on a set of steps carries the selectivity of all filters on that set.
+      const alike = all.filter((other) => other.needs === needs).map(({ node }) => node.condition);
+      if (all.find((other) => other.needs === needs) !== filter) return { ...filter, share: 1 };
+      const sizes = this.#alone.flatMap(({ rows }, i) => ((needs >> BigInt(i)) & 1n ? [rows] : []));
+      if (sizes.length === 1) return { ...filter, share: selectivity.ofAll(alike) };
+      const shareOf = (each: readonly Expression[]): number =>
+        each.reduce((share, condition) => share * selectivity.of(condition), 1);
+      // Several equalities usually follow one foreign key, so each row of the larger table has a match.
+      const keys = alike.filter((each) => each.type === 'Binary' && each.operator === '==');
+      const floor = keys.length > 1 ? 1 / Math.max(1, Math.min(...sizes)) : 0;
+      return {
+        ...filter,
+        share:
+          Math.max(floor, shareOf(keys)) *
+          shareOf(alike.filter((each) => !keys.includes(each as (typeof keys)[number]))),
+      };
+    });
     this.#filters = steps.map((_, i) => filters.filter(({ needs }) => (needs >> BigInt(i)) & 1n));
     const first = filters.filter(({ needs }) => needs === 0n).map(({ node }) => node);
-    this.#start = { placed: 0n, nodes: first, rows: inputRows, cost: 0 };
+    this.#start = { placed: 0n, nodes: first, estimated: first, rows: inputRows, cost: 0 };
   }
 
   written(): Prefix {
@@ -172,17 +203,35 @@ class OrderSearch {
     const share = ready.reduce((product, filter) => product * filter.share, 1);
     const rows = Math.min(1e200, Math.max(1, prefix.rows * this.#alone[i]!.rows * share));
     const cost = prefix.cost + this.#costOf(i, filters, prefix.rows) + rows * costs.row;
-    return { placed, nodes: [...prefix.nodes, node, ...filters], rows, cost };
+    const estimated =
+      node.type === 'scan'
+        ? [
+            { ...node, fanOut: rows / prefix.rows },
+            ...filters.map((filter) => ({ ...filter, share: 1 })),
+          ]
+        : [node, ...ready.map((filter) => ({ ...filter.node, share: filter.share }))];
+    return {
+      placed,
+      nodes: [...prefix.nodes, node, ...filters],
+      estimated: [...prefix.estimated, ...estimated],
+      rows,
+      cost,
+    };
   }
 
   #costOf(i: number, filters: readonly FilterNode[], outerRows: number): number {
     const { node } = this.#steps[i]!;
     const alone = this.#alone[i]!;
+    if (isNested(node)) return outerRows * Math.min(alone.cost, nestedCostMax);
+    // A subquery that runs once costs the same in every order.
+    if (node.type === 'subquery') return outerRows * costs.row;
     if (node.type !== 'scan' && (node.type !== 'derived' || !isUncorrelated(node)))
       return estimateNode(node, { rows: outerRows, cost: 0 }, this.#context.statistics).cost;
     const hasKey = filters.some(({ condition }) => keyOf(condition, node.variable) !== undefined);
+    const own = this.#filters[i]!.find(({ needs }) => needs === 1n << BigInt(i));
+    const kept = alone.rows * (own?.share ?? 1);
     const hashed =
-      alone.cost + (hasKey ? alone.rows + outerRows : alone.rows * outerRows) * costs.hash;
+      alone.cost + buildCost(kept) + outerRows * (hasKey ? 1 : alone.rows) * costs.hash;
     if (node.type === 'derived') return outerRows <= 1 ? alone.cost : hashed;
     const name = [node, ...filters].map(({ id }) => id).join();
     let each = this.#accessCosts.get(name);
@@ -192,7 +241,12 @@ class OrderSearch {
         filters.map(({ condition }) => condition),
         this.#context,
       );
-      each = Math.min(alone.cost + costs.seek, ...choices.map(({ cost }) => cost));
+      each = Math.min(
+        alone.cost + costs.seek,
+        ...choices.map(({ cost, access }) =>
+          repeatedCost(cost, access.type === 'index', hasKey ? alone.rows : 0),
+        ),
+      );
       this.#accessCosts.set(name, each);
     }
     return Math.min(each * outerRows, hasKey ? hashed : Infinity);

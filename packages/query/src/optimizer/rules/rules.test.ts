@@ -17,6 +17,8 @@ const examples: Readonly<Record<string, string>> = {
   'optimize-subqueries':
     'FOR d IN docs RETURN FIRST(FOR e IN docs FILTER e.n > d.n SORT e.n RETURN e.t)',
   'split-filters': 'FOR d IN docs FILTER d.n > 1 && d.t == "a" RETURN d.n',
+  'factor-disjunctions':
+    'FOR d IN docs FOR e IN docs FILTER (d.t == e.t && d.n == 1 && e.n == 4) || (d.t == e.t && d.n == 2 && e.n > 5) RETURN [d.n, e.n]',
   'move-filters-up': 'FOR d IN docs FOR i IN 1..2 FILTER d.n == 1 RETURN [d.n, i]',
   'replace-or-with-in': 'FOR d IN docs FILTER d.t == "a" || d.t == "b" RETURN d.n',
   'order-joins':

@@ -16,7 +16,7 @@ import { testClient } from '../../packages/server/src/testing/test-server.ts';
 import { firing, Prometheus, readDeployed, ruleFiles } from './prometheus.ts';
 
 // The thresholds are those of the shipped rules, so the lag takes a minute, and the old backup five.
-const timeoutMs = 1_200_000;
+const timeoutMs = 900_000;
 const dayMs = 86_400_000;
 const root = mkdtempSync(join(tmpdir(), 'themis-alerts-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -82,10 +82,11 @@ test.concurrent(
     );
     const client = testClient(server!.url);
     await client.send('PUT', '/api/admin/backups/schedule', { json: { every_ms: 1000 } });
-    while ((await client.send('GET', '/api/admin/backups')).json.last_ms === undefined)
+    while ((await client.send('GET', '/api/admin/backups/status')).json.last_ms === undefined)
       await sleep(200);
     await cause('BackupFailing BackupTooOld', async () => {
-      execFileSync('sh', ['-c', 'mv "$0" "$0.old" && rm -rf "$0" && touch "$0"', target]);
+      // A running backup may create the folder again.
+      execFileSync('sh', ['-c', 'until [ -f "$0" ]; do rm -rf "$0"; touch "$0"; done', target]);
       await client.send('POST', '/collections', { json: { name: 'c' } });
     });
   },
@@ -130,7 +131,7 @@ test.concurrent(
       const second = await cluster.startUnlisted();
       await operator.order('nodes', operator.placeOf(second));
       operator.post('members', { type: 'add', id: second.id }).catch(() => undefined);
-      await operator.until('rebalance', ({ moves }) => moves?.length > 0);
+      await operator.until('rebalance', ({ replicas }) => replicas.length > 0);
       await cluster.stopNode(second);
     });
   },

@@ -136,6 +136,9 @@ pub enum ErrorCode {
     SchemaViolation,
     /// The schema is invalid or uses an unsupported keyword.
     InvalidSchema,
+    /// A collection cannot be dropped or renamed while an SQL view or a serial column depends on
+    /// it.
+    CollectionInUse,
     /// A foreign key refers to a row that does not exist, or the removed data is still
     /// referenced.
     ForeignKeyViolation,
@@ -407,6 +410,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::InvalidEdge, "INVALID_EDGE", ErrorKind::Invalid, false),
     (ErrorCode::SchemaViolation, "SCHEMA_VIOLATION", ErrorKind::Invalid, false),
     (ErrorCode::InvalidSchema, "INVALID_SCHEMA", ErrorKind::Invalid, false),
+    (ErrorCode::CollectionInUse, "COLLECTION_IN_USE", ErrorKind::Conflict, false),
     (ErrorCode::ForeignKeyViolation, "FOREIGN_KEY_VIOLATION", ErrorKind::Conflict, false),
     (ErrorCode::WriteConflict, "WRITE_CONFLICT", ErrorKind::Conflict, true),
     (ErrorCode::TransactionNotFound, "TRANSACTION_NOT_FOUND", ErrorKind::NotFound, false),

@@ -1,3 +1,4 @@
 export * from './backend.ts';
+export * from './conversation.ts';
 export * from './framing.ts';
 export * from './frontend.ts';

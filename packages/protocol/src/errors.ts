@@ -362,6 +362,12 @@ export const errorCatalog = {
     arango: 1621,
     meaning: 'The schema is invalid or uses an unsupported keyword.',
   },
+  COLLECTION_IN_USE: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'A collection cannot be dropped or renamed while another object of SQL, such as a view, depends on it.',
+  },
   FOREIGN_KEY_VIOLATION: {
     kind: 'conflict',
     status: 409,

@@ -48,6 +48,7 @@ export const sqlstates: Readonly<Record<ErrorCode, string>> = {
   TRANSACTION_ENDED: '25000',
   UNAUTHENTICATED: '28000',
   HOST_NOT_ALLOWED: '28000',
+  COLLECTION_IN_USE: '2BP01',
   ROLE_IN_USE: '2BP01',
   LAST_ADMIN: '2BP01',
   CURSOR_NOT_FOUND: '34000',

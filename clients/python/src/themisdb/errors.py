@@ -390,6 +390,13 @@ class InvalidSchema(InvalidError):
     code = "INVALID_SCHEMA"
 
 
+class CollectionInUse(ConflictError):
+    """A collection cannot be dropped or renamed while an SQL view or a serial column depends on
+    it."""
+
+    code = "COLLECTION_IN_USE"
+
+
 class ForeignKeyViolation(ConflictError):
     """A foreign key refers to a row that does not exist, or the removed data is still
     referenced."""
@@ -1014,6 +1021,7 @@ _classes: tuple[type[ThemisError], ...] = (
     InvalidEdge,
     SchemaViolation,
     InvalidSchema,
+    CollectionInUse,
     ForeignKeyViolation,
     WriteConflict,
     TransactionNotFound,
@@ -1145,6 +1153,7 @@ __all__ = [
     "CapabilityDenied",
     "ChangesTrimmed",
     "CollectionExists",
+    "CollectionInUse",
     "CollectionNotFound",
     "ConfigInvalid",
     "ConflictError",

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
+import { ThemisClient } from '@themisdb/client';
 import { startTestCli, type TestCli } from '../testing/cli.ts';
 
 let cli: TestCli;
@@ -126,4 +127,28 @@ test('exports query results unchanged; a failed export leaves no file', async ()
   const query = 'FOR i IN 1..3000 RETURN i < 2500 ? i : ASSERT(false, "stop")';
   expect((await cli.run(['export', '-q', query, '-o', path])).code).toBe(1);
   expect(readdirSync(cli.folder).filter((name) => name.startsWith('failed'))).toEqual([]);
+});
+
+test('CSV preserves the values of a jsonb column', async () => {
+  const values = [
+    '"12"',
+    '12',
+    '"true"',
+    '""',
+    '"a,\\"b\\""',
+    '"[1]"',
+    '[1]',
+    '{"a": "x"}',
+    'null',
+  ];
+  const rows = [...values.map((value) => `'${value}'`), 'NULL'].map((v, n) => `(${n}, ${v})`);
+  const client = new ThemisClient({ url: cli.url });
+  for (const name of ['jsons', 'jsons_back'])
+    await client.sql(`CREATE TABLE ${name} (n int PRIMARY KEY, v jsonb)`);
+  await client.sql(`INSERT INTO jsons VALUES ${rows.join()}`);
+  await client.close();
+  const path = join(cli.folder, 'jsons_back.csv');
+  expect((await cli.run(['export', 'jsons', '-o', path])).err).toBe(`10 rows in ${path}\n`);
+  expect(await cli.run(['import', path])).toMatchObject({ code: 0 });
+  expect(await documents('jsons_back')).toEqual(await documents('jsons'));
 });

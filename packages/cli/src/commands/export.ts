@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import { themisError } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
+import { declaredTypes, type CellType } from '../input/csv-cells.ts';
 import { formatOfName, type FileFormat } from '../input/records.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { CsvWriter, jsonlWriter, jsonWriter, type RowWriter } from '../output/row-writers.ts';
@@ -51,7 +52,15 @@ Examples:
       const stop = new AbortController();
       const release = onInterrupt(() => stop.abort());
       try {
-        await runExport(cursorOf(client, name, flags.query, stop.signal), format, flags, terminal);
+        const isTyped = format === 'csv' && name !== undefined;
+        const types = declaredTypes(isTyped ? await client.collection(name).info() : {});
+        const cursor = cursorOf(client, name, flags.query, stop.signal);
+        await runExport(
+          cursor,
+          (target) => writerOf(format, target, flags.fields, types),
+          flags,
+          terminal,
+        );
       } catch (error) {
         if (!stop.signal.aborted) throw error;
         terminal.stderr.write('interrupted; nothing was written\n');
@@ -95,14 +104,14 @@ function cursorOf(
 
 async function runExport(
   cursor: QueryCursor,
-  format: FileFormat,
+  openWriter: (target: Target) => RowWriter,
   flags: ExportFlags,
   terminal: Terminal,
 ): Promise<void> {
   const { output, fields, system } = flags;
   const progress = new Progress(progressSink(terminal), 'rows');
   const target = output === undefined ? streamTarget(terminal.stdout) : await fileTarget(output);
-  const writer = writerOf(format, target, fields);
+  const writer = openWriter(target);
   let count = 0;
   try {
     for await (const page of cursor.pages()) {
@@ -128,8 +137,9 @@ function writerOf(
   format: FileFormat,
   target: Target,
   fields: readonly string[] | undefined,
+  types: ReadonlyMap<string, CellType>,
 ): RowWriter {
-  if (format === 'csv') return new CsvWriter(target, fields);
+  if (format === 'csv') return new CsvWriter(target, fields, types);
   return format === 'json' ? jsonWriter(target) : jsonlWriter(target);
 }
 

@@ -1,4 +1,5 @@
 import { stringifyJson } from '@themisdb/protocol';
+import type { CellType } from '../input/csv-cells.ts';
 import { csvCell, csvLine } from './csv.ts';
 import { Spool } from './spool.ts';
 import type { Target } from './target.ts';
@@ -42,11 +43,18 @@ export function jsonWriter(target: Target): RowWriter {
 export class CsvWriter implements RowWriter {
   readonly #target: Target;
   readonly #columns: Map<string, number>;
+  readonly #types: ReadonlyMap<string, CellType>;
   readonly #nested = new Set<string>();
   readonly #spool: Spool | undefined;
   #isBegun = false;
 
-  constructor(target: Target, columns: readonly string[] | undefined) {
+  /** @param types The declared types. A column of JSON is written as JSON, even where it holds a string. */
+  constructor(
+    target: Target,
+    columns: readonly string[] | undefined,
+    types: ReadonlyMap<string, CellType>,
+  ) {
+    this.#types = types;
     this.#target = target;
     this.#columns = new Map(columns?.map((name, i) => [name, i]));
     this.#spool = columns === undefined ? new Spool() : undefined;
@@ -107,8 +115,9 @@ export class CsvWriter implements RowWriter {
         this.#columns.set(name, at);
       }
       const value = attributes[name];
-      if (typeof value === 'object' && value !== null) this.#nested.add(name);
-      cells[at] = csvCell(value);
+      const isJson = this.#types.get(name) === 'json';
+      if (!isJson && typeof value === 'object' && value !== null) this.#nested.add(name);
+      cells[at] = csvCell(isJson && typeof value === 'string' ? JSON.stringify(value) : value);
     }
     return cells;
   }

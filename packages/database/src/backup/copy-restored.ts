@@ -29,6 +29,7 @@ import { indexSpecOf, specOf } from '../collections/declarations.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { withoutDerived } from './backup.ts';
+import { RestoredNames } from './restored-names.ts';
 
 /** The durable record of a copy's progress, by `namespace/name` of the new collection. */
 export interface CopyLedger {
@@ -42,15 +43,16 @@ export interface CopyRequest {
   readonly from: string;
   /** The namespace in the running database. */
   readonly to: string;
-  /** The new name of the collection, if the namespace in the scratch database has only one. */
-  readonly name?: string | undefined;
-  /** Whether the placement of the namespace is restored too. */
-  readonly isWholeNamespace: boolean;
+  /**
+   * The old and the new name, if the scratch database has only one collection and the sequences of its columns.
+   * Otherwise the whole namespace is restored, with its placement.
+   */
+  readonly collection?: { readonly from: string; readonly to: string } | undefined;
   /** Returns the indexes that the copy gets in addition to those that the scratch database has built. */
   readonly unbuiltIndexesOf?: (source: CollectionInfo) => readonly IndexSpec[];
   readonly ledger: CopyLedger;
   readonly signal: AbortSignal;
-  /** Called with the number of documents or points in each batch that was copied. */
+  /** Called with the number of documents or points in each batch that was copied, also by an earlier attempt. */
   readonly onCopied: (count: number) => void;
 }
 
@@ -78,14 +80,22 @@ export async function copyRestored(
   live: OpenDatabase,
   request: CopyRequest,
 ): Promise<void> {
-  const { from, to, ledger } = request;
+  const { from, to, collection, ledger } = request;
   const { store } = live;
   const catalog = scratch.store.catalog();
+  const table = collection && catalog.find(from, collection.from)!;
+  const others = store
+    .catalog()
+    .collections(to)
+    .filter(({ name }) => ledger.get(`${to}/${name}`) === undefined);
+  const names = table && new RestoredNames(table, collection!.to, others);
+  // A table must not appear before its sequences.
   const copies = catalog
     .collections(from)
-    .map((source) => new CollectionCopy({ scratch, live, source, request }));
+    .toSorted((a, b) => Number(isSequence(b)) - Number(isSequence(a)))
+    .map((source) => new CollectionCopy({ scratch, live, source, request, names }));
   mustBeVacant(store.catalog(), { namespace: to, names: copies.map(({ name }) => name) }, ledger);
-  if (request.isWholeNamespace && store.catalog().collections(to).length === 0)
+  if (collection === undefined && store.catalog().collections(to).length === 0)
     await store.setColocated(to, catalog.isColocated(from));
   for (const { name, definition } of catalog.analyzers(from))
     await store.createAnalyzer(to, name, definition);
@@ -100,6 +110,7 @@ interface CollectionCopyDeps {
   readonly live: OpenDatabase;
   readonly source: CollectionInfo;
   readonly request: CopyRequest;
+  readonly names: RestoredNames | undefined;
 }
 
 const batchRows = 2000;
@@ -109,9 +120,9 @@ class CollectionCopy {
   readonly #deps: CollectionCopyDeps;
 
   constructor(deps: CollectionCopyDeps) {
-    const { source, request } = deps;
+    const { source, request, names } = deps;
     this.#deps = deps;
-    this.name = request.name ?? source.name;
+    this.name = (names?.spec(specOf(source)) ?? source).name;
     const isRenamed = this.name !== source.name || request.to !== source.namespace;
     if (isRenamed && source.encryption?.keys === 'client')
       throw themisError('INVALID_FIELD', {
@@ -120,11 +131,12 @@ class CollectionCopy {
   }
 
   async run(): Promise<void> {
-    const { live, source, request } = this.#deps;
+    const { live, source, request, names } = this.#deps;
     const { to: namespace, ledger } = request;
     const key = `${namespace}/${this.name}`;
     const found = this.#find();
-    if (found !== undefined && found.id === ledger.get(key)) return;
+    if (found !== undefined && found.id === ledger.get(key))
+      return this.#report(await this.#size());
     mustBeVacant(live.store.catalog(), { namespace, names: [this.name] }, ledger);
     await ledger.set(key, 0);
     const spec = this.#spec();
@@ -135,7 +147,7 @@ class CollectionCopy {
         indexes: [
           ...source.indexes.map(indexSpecOf),
           ...(request.unbuiltIndexesOf?.(source) ?? []),
-        ],
+        ].map((index) => names?.index(index) ?? index),
         keptColumns: new Map(),
         changedColumns: new Set(),
         rewrites: true,
@@ -169,8 +181,9 @@ class CollectionCopy {
   }
 
   #spec(): CollectionSpec {
-    const { live, source, request } = this.#deps;
-    const spec = { ...specOf(source), name: this.name, foreignKeys: undefined };
+    const { live, source, request, names } = this.#deps;
+    const declared = { ...specOf(source), foreignKeys: undefined };
+    const spec = names?.spec(declared) ?? declared;
     if (!hasServerKeys(spec)) return spec;
     // Data keys and ciphertexts are bound to the name of their collection, so the copy gets new ones.
     const keyring = live.cipher.keyrings.make({ namespace: request.to, name: this.name });
@@ -190,6 +203,27 @@ class CollectionCopy {
     } catch (error) {
       if (!hasCode(error, 'NOT_LEADER', 'NO_LEADER', 'WRITE_CONFLICT', 'UNKNOWN_OUTCOME'))
         throw error;
+    }
+  }
+
+  /** The state of a sequence is not a record of the user. */
+  #report(count: number): void {
+    if (!isSequence(this.#deps.source)) this.#deps.request.onCopied(count);
+  }
+
+  /** Counts the documents or points in the scratch database. */
+  async #size(): Promise<number> {
+    const { scratch, source } = this.#deps;
+    const snapshot = await scratch.store.beginSnapshot({ readOnly: true });
+    try {
+      if (source.model !== 'timeseries') return await snapshot.count(source);
+      let points = 0;
+      for await (const rows of snapshot.scan(source, { batchRows }))
+        for (const { uuid } of rows)
+          for await (const { times } of snapshot.readPoints(source, uuid)) points += times.length;
+      return points;
+    } finally {
+      snapshot.rollback();
     }
   }
 
@@ -215,7 +249,7 @@ class CollectionCopy {
       for (const result of await transaction.insertMany(target, documents))
         if ('error' in result) throw result.error;
     });
-    this.#deps.request.onCopied(rows.length);
+    this.#report(rows.length);
   }
 
   async #copyPoints(
@@ -223,14 +257,14 @@ class CollectionCopy {
     series: StoredRecord,
     target: CollectionInfo,
   ): Promise<void> {
-    const { live, source, request } = this.#deps;
+    const { live, source } = this.#deps;
     const { _key, ...tags } = withoutDerived(series.document());
     for await (const { times, values } of snapshot.readPoints(source, series.uuid)) {
       const points = { tags, times: Array.from(times), values: Array.from(values) };
       await runTransaction(live.store, {}, (transaction) =>
         transaction.putPoints(target, [{ ...points, isVerbatim: true }]),
       );
-      request.onCopied(times.length);
+      this.#report(times.length);
     }
   }
 
@@ -242,6 +276,10 @@ class CollectionCopy {
       if (generated !== undefined) stored[name] = null;
     return hasServerKeys(source) ? scratch.cipher.decrypt(source, row.uuid, stored) : stored;
   }
+}
+
+function isSequence({ sql }: CollectionInfo): boolean {
+  return sql?.sequence !== undefined;
 }
 
 function taken({ namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>): Error {

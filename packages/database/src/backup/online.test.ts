@@ -4,6 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { formatTimestamp } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { restoreBackup, takeBackup } from '../testing/backups.ts';
+import { TestSql } from '../testing/sql.ts';
 import { openTestDatabase, withDatabase, type TestDatabase } from '../testing/test-database.ts';
 import { BackupSnapshot, documentsAsOf } from './backup.ts';
 import { copyRestored, type CopyRequest } from './copy-restored.ts';
@@ -13,6 +14,19 @@ async function all(lines: AsyncIterable<string> | Iterable<string>): Promise<str
   const chunks: string[] = [];
   for await (const chunk of lines) chunks.push(chunk);
   return chunks;
+}
+
+async function* bytesOf(part: readonly string[]): AsyncGenerator<Uint8Array> {
+  yield await Promise.resolve(utf8Encode(part.join('')));
+}
+
+/** Backs up a database, and replays one of its collections into a scratch database. */
+async function replayed(live: TestDatabase, collection: string): Promise<TestDatabase> {
+  const scratch = await openTestDatabase(live.env, { rules: restoreRules });
+  const restore = new Restore(scratch.open, { only: { namespace: 'default', collection } });
+  for (const part of await takeBackup(live)) await restore.read(bytesOf(part));
+  await restore.finish();
+  return scratch;
 }
 
 const sumOf = ({ database }: TestDatabase, name: string): Promise<unknown> =>
@@ -58,9 +72,6 @@ test('writes that a truncation has erased are reported as a gap of that collecti
     const snapshot = await BackupSnapshot.open(open, { after, acceptsGaps: true });
     parts.push(await all(snapshot.whole()));
     snapshot.close();
-    async function* bytesOf(part: readonly string[]): AsyncGenerator<Uint8Array> {
-      yield await Promise.resolve(utf8Encode(part.join('')));
-    }
     for (const [upTo, expected] of [
       [before, [6, 16, 'default/erased']],
       [undefined, [100, 16]],
@@ -88,7 +99,6 @@ test('an interrupted copy shows no partial collection, and resumes without overw
       copyRestored(scratch.open, live.open, {
         from: 'default',
         to: 'default',
-        isWholeNamespace: true,
         ledger: {
           get: (name) => ids.get(name),
           set: (name, id) => Promise.resolve(void ids.set(name, id)),
@@ -109,7 +119,88 @@ test('an interrupted copy shows no partial collection, and resumes without overw
     expect(await sumOf(live, 'second')).toBe(10);
 
     await live.database.collection('second').drop();
-    await copy(signal);
+    let count = 0;
+    await copy(signal, (more) => (count += more));
+    expect(count).toBe(2103);
     expect([await sumOf(live, 'first'), await sumOf(live, 'second')]).toEqual([16, 2_206_050]);
     await scratch.open.close();
   }));
+
+test.each([
+  ['DROP TABLE t', 't', 't_id_seq t_n_seq', 'by_name t_name_key t_pkey'],
+  ['ALTER TABLE t RENAME TO old', 't', 't_id_seq1 t_n_seq1', 'by_name1 t_name_key1 t_pkey1'],
+  ['TRUNCATE t', 'c', 'c_id_seq c_n_seq', 'by_name1 c_name_key c_pkey'],
+])(
+  'after %s, a table is restored with sequences and indexes of its own',
+  (change, to, sequences, indexes) =>
+    withDatabase({ shards: 2 }, async (live) => {
+      const sql = new TestSql(live.open);
+      await sql.rows(
+        'CREATE TABLE t (id serial PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY, name text UNIQUE)',
+        'CREATE INDEX by_name ON t (lower(name))',
+        "INSERT INTO t (name) VALUES ('ada')",
+      );
+      const scratch = await replayed(live, 't');
+      await sql.rows("INSERT INTO t (name) VALUES ('later')", change);
+      const ids = new Map<string, number>();
+      // The second round is an attempt that resumes a finished copy.
+      for (let round = 0; round < 2; round++) {
+        let count = 0;
+        await copyRestored(scratch.open, live.open, {
+          from: 'default',
+          to: 'default',
+          collection: { from: 't', to },
+          ledger: {
+            get: (name) => ids.get(name),
+            set: (name, id) => Promise.resolve(void ids.set(name, id)),
+          },
+          signal: new AbortController().signal,
+          onCopied: (more) => (count += more),
+        });
+        expect(count).toBe(1);
+      }
+      await scratch.open.close();
+      expect([...ids.keys()].join(' ').replaceAll('default/', '')).toBe(`${sequences} ${to}`);
+      const listed = await sql.rows(
+        `SELECT indexname FROM pg_indexes WHERE tablename = '${to}' ORDER BY 1`,
+      );
+      expect(listed.join(' ')).toBe(indexes);
+      expect(
+        await sql.rows(`INSERT INTO ${to} (name) VALUES ('bob') RETURNING id * 10 + n`),
+      ).toEqual(['22']);
+      await expect(sql.rows(`INSERT INTO ${to} (name) VALUES ('ada')`)).rejects.toThrow(listed[1]);
+      await sql.rows(`DROP INDEX ${listed[0]}`, `DROP TABLE ${to}`);
+      expect(
+        (await live.database.collections()).filter(({ name }) => ids.has(`default/${name}`)),
+      ).toEqual([]);
+    }),
+);
+
+test.each([
+  ['s-t', 's.t'],
+  ['s-copy', 's.copy'],
+  ['copy', 'copy'],
+])('a table of another schema is restored as %s with a sequence of its own', (to, table) =>
+  withDatabase({}, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows(
+      'CREATE SCHEMA s',
+      'CREATE TABLE s.t (id serial PRIMARY KEY)',
+      'INSERT INTO s.t DEFAULT VALUES',
+    );
+    const scratch = await replayed(live, 's-t');
+    await sql.rows('DROP TABLE s.t');
+    await copyRestored(scratch.open, live.open, {
+      from: 'default',
+      to: 'default',
+      collection: { from: 's-t', to },
+      ledger: { get: () => undefined, set: () => Promise.resolve() },
+      signal: new AbortController().signal,
+      onCopied() {},
+    });
+    await scratch.open.close();
+    expect(await sql.rows(`INSERT INTO ${table} DEFAULT VALUES RETURNING id`)).toEqual(['2']);
+    await sql.rows(`DROP TABLE ${table}`, 'DROP SCHEMA s');
+    expect(await live.database.collections()).toEqual([]);
+  }),
+);

@@ -40,6 +40,7 @@ import { targetOfKey } from '../lookup/reference.ts';
 import { writeIn } from '../entities/write-entity.ts';
 import { Importer } from '../import/importer.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
+import { sequenceNamesOf } from '../collections/dependents.ts';
 import { countExpired, RestorePoints } from './restore-points.ts';
 import {
   backupFormat,
@@ -64,7 +65,7 @@ const dollar = 0x24;
 export interface RestoreOptions {
   /** The last version to restore; later changes are skipped. */
   readonly upTo?: string | undefined;
-  /** Restores only one namespace, or one collection of it. */
+  /** Restores only one namespace, or one collection of it with the sequences of its columns. */
   readonly only?:
     { readonly namespace: string; readonly collection?: string | undefined } | undefined;
   /** The version of the part whose time series points are wanted. Those of earlier parts are skipped. */
@@ -448,11 +449,12 @@ function selected(head: BackupHead, only: RestoreOptions['only']): BackupHead {
   if (only === undefined) return head;
   const { namespace, collection } = only;
   const isInside = (each: { readonly namespace: string }): boolean => each.namespace === namespace;
+  const inside = head.collections.filter(isInside);
+  const named = inside.filter(({ spec }) => spec.name === (collection ?? spec.name));
+  const wanted = new Set(named.flatMap(({ spec }) => [spec.name, ...sequenceNamesOf(spec)]));
   return {
     ...head,
-    collections: head.collections.filter(
-      (each) => isInside(each) && each.spec.name === (collection ?? each.spec.name),
-    ),
+    collections: inside.filter(({ spec }) => wanted.has(spec.name)),
     graphs: collection === undefined ? head.graphs.filter(isInside) : [],
     analyzers: collection === undefined ? (head.analyzers ?? []).filter(isInside) : [],
     colocated: (head.colocated ?? []).filter((each) => each === namespace),

@@ -19,6 +19,7 @@ import { mustIndex } from '../lookup/must-index.ts';
 import { checkKeyOf } from '../lookup/reference.ts';
 import { Alteration } from './alter-collection.ts';
 import type { CollectionChange } from './collection-change.ts';
+import { mustHaveNoDependents, sequenceNamesOf } from './dependents.ts';
 import { impliedCollection } from './implied-collection.ts';
 
 export interface CreateOptions {
@@ -35,8 +36,14 @@ export interface CreateOptions {
  */
 export class Collections {
   readonly #session: Session;
+  readonly #handlesDependents: boolean;
 
-  constructor(session: Session) {
+  /** @param handlesDependents False for the DDL of SQL, which drops and updates dependent objects itself. */
+  constructor(
+    session: Session,
+    { handlesDependents = true }: { readonly handlesDependents?: boolean } = {},
+  ) {
+    this.#handlesDependents = handlesDependents;
     this.#session = session;
   }
 
@@ -122,11 +129,13 @@ export class Collections {
   /**
    * Changes the declaration atomically. Existing entities are converted and validated, while writers wait.
    *
-   * @throws UNKNOWN_COLUMN, INVALID_FIELD or COLLECTION_EXISTS; SCHEMA_VIOLATION, UNIQUE_VIOLATION or
+   * @throws UNKNOWN_COLUMN, INVALID_FIELD, COLLECTION_EXISTS or COLLECTION_IN_USE; SCHEMA_VIOLATION, UNIQUE_VIOLATION or
    * FOREIGN_KEY_VIOLATION with the key of an offending entity.
    */
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
-    return await new Alteration(this.#beginChange(), this.get(name), change).run();
+    const session = this.#beginChange();
+    if ((change.name ?? name) !== name) this.#mustHaveNoDependents(name);
+    return await new Alteration(session, this.get(name), change).run();
   }
 
   /** Drops all graphs, collections and analyzers of the namespace, atomically. @throws NAMESPACE_NOT_FOUND */
@@ -146,9 +155,16 @@ export class Collections {
     await database.store.setColocated(namespace, isColocated);
   }
 
+  /** Drops a collection, and then the sequences of its columns. @throws COLLECTION_IN_USE, FOREIGN_KEY_VIOLATION */
   async drop(name: string): Promise<void> {
     const collection = await this.#beginErasure(name);
+    this.#mustHaveNoDependents(name);
     await this.#session.schema.dropCollection(collection);
+    for (const owned of this.#handlesDependents ? sequenceNamesOf(collection) : []) {
+      const sequence = this.#store.catalog().find(collection.namespace, owned);
+      if (sequence?.sql?.sequence !== undefined)
+        await this.#session.schema.dropCollection(sequence);
+    }
   }
 
   /** Removes all entities but keeps the indexes. */
@@ -197,6 +213,12 @@ export class Collections {
   get #store(): Store {
     this.#session.database.mustBeOpen();
     return this.#session.database.store;
+  }
+
+  #mustHaveNoDependents(name: string): void {
+    if (!this.#handlesDependents) return;
+    const catalogs = { whole: this.#store.catalog(), visible: this.#session.catalog };
+    mustHaveNoDependents(this.get(name), catalogs);
   }
 
   async #beginErasure(name: string): Promise<CollectionInfo> {

@@ -2,7 +2,6 @@
 
 import { describe, expect, test } from 'vitest';
 import type { Authorizer } from '../access/permission.ts';
-import { copyRestored } from '../backup/copy-restored.ts';
 import { restoreBackup, takeBackup } from '../testing/backups.ts';
 import { TestSql } from '../testing/sql.ts';
 import {
@@ -416,23 +415,27 @@ test('a table with encrypted columns needs the permission encrypted:read', () =>
   );
 });
 
-test('a table that is restored under another name does not restart the sequence of the original', () =>
-  withSql(1, async (sql, live) => {
-    const scratch = await openTestDatabase(live.env);
-    await new TestSql(scratch.open).rows('CREATE TABLE t (id serial PRIMARY KEY)');
-    await scratch.database.collection('t_id_seq').drop();
-    await sql.rows('CREATE TABLE t (id serial PRIMARY KEY)', 'INSERT INTO t DEFAULT VALUES');
-    await copyRestored(scratch.open, live.open, {
-      from: 'default',
-      to: 'default',
-      name: 'copy',
-      isWholeNamespace: false,
-      ledger: { get: () => undefined, set: () => Promise.resolve() },
-      signal: new AbortController().signal,
-      onCopied() {},
+test('views and serial columns protect the collections that they depend on, also outside SQL', () =>
+  withSql(1, async (sql, { database }) => {
+    await sql.rows(...shop);
+    const inUse = (text: string): object => ({
+      code: 'COLLECTION_IN_USE',
+      message: expect.stringContaining(text),
     });
-    await scratch.open.close();
-    const insert = 'INSERT INTO t DEFAULT VALUES RETURNING id';
-    expect(await sql.rows('TRUNCATE copy RESTART IDENTITY', insert)).toEqual(['2']);
-    expect(await sql.rows('DROP TABLE copy', 'TRUNCATE t RESTART IDENTITY', insert)).toEqual(['1']);
+    const orders = database.collection('orders');
+    await expect(orders.drop()).rejects.toMatchObject(inUse('the view totals'));
+    await expect(orders.alter({ name: 'sales' })).rejects.toMatchObject(inUse('the view totals'));
+    await expect(database.collection('customers_id_seq').drop()).rejects.toMatchObject(
+      inUse('the table customers'),
+    );
+    await sql.rows(
+      'CREATE SCHEMA s',
+      "CREATE TYPE mood AS ENUM ('ok')",
+      'CREATE TABLE s.t (id serial, m mood)',
+    );
+    for (const name of ['s-', 'mood'])
+      await expect(database.collection(name).drop()).rejects.toMatchObject(inUse('s-t'));
+    for (const name of ['totals', 'orders', 'customers', 's-t', 's-', 'mood'])
+      await database.collection(name).drop();
+    expect(await database.collections()).toEqual([]);
   }));

@@ -135,6 +135,16 @@ test('very large statements pass through a router', async () => {
   expect(await after(message('?'))).toEqual(['E 08P01', 'closed']);
 });
 
+test('a stopping router closes idle connections, and lets a transaction finish', async () => {
+  const [idle, busy] = [await RawClient.loggedIn(ports[2]), await RawClient.loggedIn(ports[2])];
+  await busy.exchange(query('begin'));
+  const stopped = cluster.nodes.at(-1)!.running!.stop({ graceMs: 3_600_000 });
+  expect(await idle.exchange()).toEqual(['E 57P01', 'closed']);
+  expect(await busy.exchange(query('commit'))).toEqual(['C COMMIT', 'Z I']);
+  expect(await busy.exchange()).toEqual(['E 57P01', 'closed']);
+  await stopped;
+});
+
 test('psql binds SCRAM to the channel, and a client can start with TLS at once', async ({
   skip,
   onTestFinished,

@@ -5,12 +5,13 @@
 import { Duplex, Readable, Writable } from 'node:stream';
 import { isThemisError, type Env } from '@themisdb/base';
 import type { ShardChannel } from '@themisdb/channel';
-import { protocolViolation } from '@themisdb/pgwire';
+import { Conversation, protocolViolation } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import type { ServerConfig } from '../config/server-config.ts';
 import { encodeHead } from '../http/forwarding/forward-codec.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import type { PostgresSocket } from '../http/transport/shared-port.ts';
+import { shuttingDown } from './connection.ts';
 import { factsOf, loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
 
@@ -23,15 +24,29 @@ interface TunnelDeps {
   readonly config: Pick<ServerConfig, 'limits'>;
 }
 
-/** The router's end. Never rejects. */
+/** The router's end. Once `stopping` is aborted, it closes the connection as soon as that is idle. Never rejects. */
 export async function openTunnel(
-  { env, config }: TunnelDeps,
+  { env, config, stopping }: TunnelDeps & { readonly stopping: AbortSignal },
   client: PostgresSocket,
   duplex: ShardChannel['duplex'],
 ): Promise<void> {
   const { socket } = client;
   const wire = new Wire(socket, env.timers, config.limits.receiveTimeoutMs);
   const timer = env.timers.after(loginTimeoutMs, () => socket.destroy());
+  const conversation = new Conversation();
+  const closeIfStopping = (): void => {
+    if (stopping.aborted && conversation.isIdle) wire.close(shuttingDown());
+  };
+  async function* requests(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of socket.iterator({
+      destroyOnReturn: false,
+    }) as AsyncIterable<Uint8Array>) {
+      // A statement must not run after its client was told that the connection has ended.
+      if (wire.isClosed) return;
+      conversation.fromClient(chunk);
+      yield chunk;
+    }
+  }
   try {
     const packet = await readStartup(wire, client).finally(() => timer.cancel());
     if (packet === undefined) return;
@@ -49,14 +64,19 @@ export async function openTunnel(
       { method, url: '', headers: { [bindingHeader]: channelBinding }, principal, address },
       startup,
     );
-    const { chunks } = await duplex('request', head, socket.iterator({ destroyOnReturn: false }), {
+    const { chunks } = await duplex('request', head, requests(), {
       signal: gone.signal,
     });
     // From here on, an error message could fall into the middle of another message.
-    Readable.from(chunks)
+    const responses = Readable.from(chunks)
       .on('error', () => socket.destroy())
-      .on('end', () => wire.close())
-      .pipe(socket, { end: false });
+      .on('end', () => wire.close());
+    responses.pipe(socket, { end: false });
+    responses.on('data', (chunk: Uint8Array) => {
+      conversation.fromServer(chunk);
+      closeIfStopping();
+    });
+    stopping.addEventListener('abort', closeIfStopping, { signal: gone.signal });
   } catch (error) {
     if (!isThemisError(error))
       env.log.write('debug', 'an SQL connection could not be proxied', { error: String(error) });

@@ -65,7 +65,7 @@ export class Ddl {
   constructor(statement: ParsedStatement, running: RunningStatement, run: RunStatement) {
     this.statement = statement;
     this.session = running.scope.session;
-    this.collections = new Collections(this.session);
+    this.collections = new Collections(this.session, { handlesDependents: false });
     this.run = run;
     this.#running = running;
     this.names = contextOf(running).catalog;

@@ -1,8 +1,9 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
-import { collectionNameOf, sqlKindOf } from '@themisdb/models';
+import { sqlKindOf } from '@themisdb/models';
 import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
+import { sequenceNamesOf } from '../../collections/dependents.ts';
 import {
   mentions,
   respelled,
@@ -23,12 +24,6 @@ export function dependedOn(what: string, dependent: CollectionInfo, ddl: Ddl): E
 
 export function viewsOn({ name }: CollectionInfo, ddl: Ddl): CollectionInfo[] {
   return ddl.everyCollection.filter(({ sql }) => sql?.view?.sources.includes(name));
-}
-
-function sequenceNamesOf({ columns = [], sql: table }: Definition): string[] {
-  return columns.flatMap(({ sql }) =>
-    sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
-  );
 }
 
 export function ownedSequences(table: Definition, ddl: Ddl): CollectionInfo[] {

@@ -23,7 +23,7 @@ export async function dropForeignKeys(
   });
 }
 
-/** Drops those sequences that no column owns any more. A restored copy of a table shares the sequence of the original. */
+/** Drops those sequences that no column owns any more. */
 export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
   for (const sequence of sequences)
     if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);

@@ -83,17 +83,19 @@ export function restoreOnline(
       unbuilt,
     } = await replay(deps, { scratch, plan, request });
     const catalog = scratch.store.catalog();
-    if (namespace !== undefined && catalog.collections(namespace).length === 0)
+    const isWanted = ({ name }: CollectionInfo): boolean => name === (collection ?? name);
+    if (namespace !== undefined && !catalog.collections(namespace).some(isWanted))
       throw notInBackup(request, { timeMs: plan.timeMs, droppedMs });
     let count = 0;
     const onCopied = (more: number): void => onProgress('copying', (count += more), replayed);
     for (const from of userNamespaces(catalog)) {
-      const isWholeNamespace = collection === undefined;
-      const names = isWholeNamespace ? { to: as ?? from } : { to: from, name: as };
+      const names =
+        collection === undefined
+          ? { to: as ?? from }
+          : { to: from, collection: { from: collection, to: as ?? collection } };
       await copyRestored(scratch, database, {
         ...names,
         from,
-        isWholeNamespace,
         unbuiltIndexesOf: ({ id }) =>
           unbuilt.filter(({ source }) => source.id === id).map(({ index }) => index),
         ledger,
@@ -155,7 +157,11 @@ async function replay(
       else return true;
       return false;
     },
-    onDrop: (_, version) => (droppedMs = msOf(version)),
+    onDrop(name, version) {
+      // The sequences of a table are dropped after the table.
+      if (collection === undefined || name === `${namespace}/${collection}`)
+        droppedMs = msOf(version);
+    },
     onGap: (name, version) => warnings.push(gapWarning(name, version)),
     onExpired: (name, points) => warnings.push(`${name}: left out ${points} expired points`),
     onForeignKeyOmitted: (name, column) =>

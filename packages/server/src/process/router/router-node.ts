@@ -33,6 +33,8 @@ export interface RouterDeps {
   readonly config: ServerConfig;
   readonly nodes: ClusterNodes;
   readonly certificates: CertificateFolder | undefined;
+  /** Aborted when the router begins to stop. */
+  readonly stopping: AbortSignal;
 }
 
 const refreshMs = 1000;

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { ClusterNodes } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { loadTokenHash } from '@themisdb/sharding';
@@ -33,11 +34,15 @@ export async function startRouter(
     onBug: (error) => log.write('error', 'a call from a node failed', { error: String(error) }),
   });
   await loadTokenHash();
+  const stopping = new AbortController();
+  // Every SQL connection listens.
+  setMaxListeners(0, stopping.signal);
   const router = new RouterNode({
     env,
     config,
     nodes,
     certificates,
+    stopping: stopping.signal,
   });
   const close = async (): Promise<void> => {
     router.close();
@@ -58,8 +63,9 @@ export async function startRouter(
       throw themisError('NOT_IMPLEMENTED', { message: 'a router has no data: reach it over HTTP' });
     },
     reload: (next) => nodes.setNodes(next.cluster.peers),
-    stop: once(({ graceMs = 30_000 }: StopOptions = {}) =>
-      Promise.all(fronts.map((each) => each.close(graceMs))).then(close),
-    ),
+    stop: once(({ graceMs = 30_000 }: StopOptions = {}) => {
+      stopping.abort();
+      return Promise.all(fronts.map((each) => each.close(graceMs))).then(close);
+    }),
   };
 }

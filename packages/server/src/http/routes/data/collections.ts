@@ -249,7 +249,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'Drop a collection with all its entities and indexes.',
     params: name,
     responses: { 204: { description: 'Dropped.' } },
-    errors: [...notFound, 'FOREIGN_KEY_VIOLATION'],
+    errors: [...notFound, 'FOREIGN_KEY_VIOLATION', 'COLLECTION_IN_USE'],
     async handle(ctx, { params }) {
       await collectionsOf(ctx).drop(params['name']!);
       return done;

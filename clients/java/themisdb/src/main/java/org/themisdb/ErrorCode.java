@@ -219,6 +219,12 @@ public enum ErrorCode {
   INVALID_SCHEMA(ErrorKind.INVALID, false),
 
   /**
+   * A collection cannot be dropped or renamed while an SQL view or a serial column depends on
+   * it.
+   */
+  COLLECTION_IN_USE(ErrorKind.CONFLICT, false),
+
+  /**
    * A foreign key refers to a row that does not exist, or the removed data is still
    * referenced.
    */

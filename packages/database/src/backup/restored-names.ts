@@ -1,0 +1,107 @@
+import { collectionNameOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import { nextvalText } from '@themisdb/query';
+import {
+  indexOfSql,
+  type CollectionInfo,
+  type CollectionSpec,
+  type ColumnSpec,
+  type IndexSpec,
+  type SqlDefinition,
+} from '@themisdb/storage';
+
+/**
+ * The names of a table that is restored beside other tables. In SQL, the sequences and indexes of all tables share
+ * one namespace. Those of the copy are therefore named after the copy, and get a number if the name is taken.
+ */
+export class RestoredNames {
+  readonly #table: CollectionInfo;
+  readonly #name: string;
+  readonly #sqlName: string;
+  readonly #schema: string;
+  /** The new SQL names of the table's sequences and indexes, by their old ones. */
+  readonly #parts = new Map<string, string>();
+
+  /** @param others The collections beside which the table is restored. */
+  constructor(table: CollectionInfo, name: string, others: readonly CollectionInfo[]) {
+    this.#table = table;
+    this.#name = name;
+    // A renamed copy stays in the schema of the original only if its name has that prefix.
+    const from = sqlNameOf(table);
+    const schema = sqlSchemaOf(table);
+    const rest = name === table.name ? from : name.slice(collectionNameOf('', schema).length);
+    const stays = collectionNameOf(rest, schema) === name;
+    const to = (this.#sqlName = stays ? rest : name);
+    this.#schema = stays ? schema : 'public';
+    const neighbours = others.filter((each) => sqlSchemaOf(each) === this.#schema);
+    const taken = new Set([
+      to,
+      ...neighbours.flatMap((each) => [sqlNameOf(each), ...indexNamesOf(each)]),
+    ]);
+    const sequences = (table.columns ?? []).flatMap(({ sql }) => sql?.sequence ?? []);
+    for (const part of [...sequences, ...indexNamesOf(table)]) {
+      const stem = part.startsWith(`${from}_`) ? to + part.slice(from.length) : part;
+      let free = stem;
+      for (let n = 1; taken.has(free); n++) free = `${stem}${n}`;
+      taken.add(free);
+      this.#parts.set(part, free);
+    }
+  }
+
+  /** Renames the declaration of the table, or of one of its sequences. */
+  spec(spec: CollectionSpec): CollectionSpec {
+    const { sql, columns } = spec;
+    if (spec.name !== this.#table.name) {
+      const renamed = this.#part(sqlNameOf(spec));
+      const name = collectionNameOf(renamed, this.#schema);
+      return { ...spec, name, sql: { ...sql, ...this.#placed(renamed, name) } };
+    }
+    const rename = <Part extends { readonly name: string }>(part: Part): Part => ({
+      ...part,
+      name: this.#part(part.name),
+    });
+    return {
+      ...spec,
+      name: this.#name,
+      columns: columns?.map((column) => this.#column(column)),
+      sql: sql && {
+        ...sql,
+        ...this.#placed(this.#sqlName, this.#name),
+        indexComments: sql.indexComments?.map(rename),
+        constraintComments: sql.constraintComments?.map(rename),
+        primaryKey: sql.primaryKey && rename(sql.primaryKey),
+        indexes: sql.indexes?.map(rename),
+      },
+    };
+  }
+
+  /** Renames an index of the collection if it implements one that SQL has declared. */
+  index(index: IndexSpec): IndexSpec {
+    const declared = this.#table.sql?.indexes?.find((each) => indexOfSql(each).name === index.name);
+    if (declared === undefined) return index;
+    return { ...index, name: indexOfSql({ ...declared, name: this.#part(declared.name) }).name };
+  }
+
+  #column(column: ColumnSpec): ColumnSpec {
+    const { sql } = column;
+    if (sql?.sequence === undefined) return column;
+    const sequence = this.#part(sql.sequence);
+    const expression = sql.expression?.replaceAll(
+      nextvalText(sql.sequence, sqlSchemaOf(this.#table)),
+      () => nextvalText(sequence, this.#schema),
+    );
+    return { ...column, sql: { ...sql, sequence, expression } };
+  }
+
+  #placed(sqlName: string, name: string): Pick<SqlDefinition, 'name' | 'schema'> {
+    const schema = this.#schema === 'public' ? undefined : this.#schema;
+    return { name: sqlName === name ? undefined : sqlName, schema };
+  }
+
+  #part(name: string): string {
+    return this.#parts.get(name) ?? name;
+  }
+}
+
+function indexNamesOf({ sql }: CollectionInfo): string[] {
+  return (sql?.indexes ?? []).map(({ name }) => name);
+}

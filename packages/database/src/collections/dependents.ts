@@ -1,0 +1,46 @@
+// The dependencies that SQL creates between collections, for the callers that change collections without SQL.
+
+import { collectionNameOf, sqlKindOf } from '@themisdb/models';
+import { themisError } from '@themisdb/protocol';
+import type { Catalog, CollectionInfo } from '@themisdb/storage';
+
+/** Returns the names of the collections that hold the sequences of a table's columns. */
+export function sequenceNamesOf({
+  columns = [],
+  sql: table,
+}: Pick<CollectionInfo, 'columns' | 'sql'>): string[] {
+  return columns.flatMap(({ sql }) =>
+    sql?.sequence === undefined ? [] : collectionNameOf(sql.sequence, table?.schema),
+  );
+}
+
+function dependsOn(other: CollectionInfo, { id, name, sql }: CollectionInfo): boolean {
+  if (other.id === id) return false;
+  if (sql?.isSchema === true) return other.sql?.schema === sql.schema;
+  if (sql?.enum !== undefined)
+    return other.columns?.some((column) => column.sql?.enum?.oid === sql.enum!.oid) === true;
+  if (sql?.sequence !== undefined && sequenceNamesOf(other).includes(name)) return true;
+  return other.sql?.view?.sources.includes(name) === true;
+}
+
+/**
+ * Checks that no view reads a collection, that it is not the sequence or the type of a column, and that it is not a schema
+ * with objects.
+ *
+ * @param visible The caller's catalog. The error names a dependent collection only if this catalog has it.
+ * @throws COLLECTION_IN_USE
+ */
+export function mustHaveNoDependents(
+  collection: CollectionInfo,
+  { whole, visible }: { readonly whole: Catalog; readonly visible: Catalog },
+): void {
+  const { namespace, name } = collection;
+  const other = whole.collections(namespace).find((each) => dependsOn(each, collection));
+  if (other === undefined) return;
+  const kind = sqlKindOf(other);
+  const shown = visible.byId(other.id) === undefined ? `a ${kind}` : `the ${kind} ${other.name}`;
+  throw themisError('COLLECTION_IN_USE', {
+    message: `${name} cannot be dropped or renamed, because ${shown} depends on it; drop that first, or use DROP or ALTER in SQL`,
+    details: { namespace, collection: name },
+  });
+}

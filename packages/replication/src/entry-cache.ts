@@ -67,7 +67,7 @@ export class EntryCache {
     for (let index = first.index; index <= last; index++) this.#bytes -= bytesOf(this.#at(index)!);
     this.#entries.length = this.#head + first.index - this.firstIndex;
     for (const entry of entries) {
-      this.#entries.push(entry);
+      this.#entries.push(compacted(entry));
       this.#bytes += bytesOf(entry);
     }
   }
@@ -117,6 +117,16 @@ export class EntryCache {
   #at(index: number): Entry | undefined {
     return this.#entries[this.#head + index - this.firstIndex];
   }
+}
+
+/**
+ * Copies data that is a small part of its buffer. A received entry is a view of a network buffer, which it would keep
+ * alive with all other traffic in it, and the cache would then hold many times the bytes that it counts.
+ */
+function compacted(entry: Entry): Entry {
+  const { data } = entry;
+  if (data === undefined || data.buffer.byteLength <= 1.25 * data.length) return entry;
+  return { ...entry, data: new Uint8Array(data) };
 }
 
 /** Includes a fixed overhead, so that empty entries count too. */

@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { configDefaults, defineConfig } from 'vitest/config';
 
 // The private `themis-src` export condition makes tests use the packages' sources. `import` and `module` are omitted
@@ -24,6 +25,8 @@ export default defineConfig({
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
     experimental: { fsModuleCache: true },
+    // The servers and commands that tests start share their compiled code.
+    env: { NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled') },
     // The production server uses this flag too, because a database evaluates untrusted input.
     execArgv: ['--disallow-code-generation-from-strings'],
     // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not

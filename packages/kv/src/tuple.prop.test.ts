@@ -1,3 +1,5 @@
+// `expect` is too slow for the inner loops.
+import assert from 'node:assert/strict';
 import {
   compareBytes,
   compareValues,
@@ -108,8 +110,8 @@ describe.each(seeds)('seed %i', (seed) => {
       if (!isNumber(b)) continue;
       const order = a < b ? -1 : a > b ? 1 : 0;
       const bytes = encodeTuple([a]);
-      expect(sign(compareBytes(bytes, encodeTuple([b]))), `${a} and ${b}`).toBe(order);
-      expect(decodeTuple(bytes).values[0]! === a).toBe(true);
+      assert.equal(sign(compareBytes(bytes, encodeTuple([b]))), order, `${a} and ${b}`);
+      assert.ok(decodeTuple(bytes).values[0]! === a);
     }
   });
 
@@ -136,7 +138,7 @@ describe.each(seeds)('seed %i', (seed) => {
       const a = [randomValue(prng, 2), randomValue(prng, 2), randomValue(prng, 2)];
       const b = a.map((value) => (prng.chance(0.6) ? value : neighbour(prng, value)));
       const order = a.map((value, at) => compareValues(value, b[at]!)).find((o) => o !== 0) ?? 0;
-      expect(sign(compareBytes(encodeTuple(a), encodeTuple(b)))).toBe(sign(order));
+      assert.equal(sign(compareBytes(encodeTuple(a), encodeTuple(b))), sign(order));
     }
   });
 
@@ -147,14 +149,12 @@ describe.each(seeds)('seed %i', (seed) => {
       const encoded = encodeTuple(values);
       const padded = new TupleWriter().u8(9).bytes(encoded).bytes(prng.bytes(5)).finish();
       const decoded = decodeTuple(padded, 1, values.length);
-      expect(decoded.end).toBe(1 + encoded.length);
-      expect(decoded.values.every((value, at) => compareValues(value, values[at]!) === 0)).toBe(
-        true,
-      );
-      expect(toHex(encodeTuple(decoded.values))).toBe(toHex(encoded));
+      assert.equal(decoded.end, 1 + encoded.length);
+      assert.ok(decoded.values.every((value, at) => compareValues(value, values[at]!) === 0));
+      assert.equal(toHex(encodeTuple(decoded.values)), toHex(encoded));
       const reader = new TupleReader(encoded);
       for (const _ of values) reader.skip();
-      expect(reader.position).toBe(encoded.length);
+      assert.equal(reader.position, encoded.length);
     }
   });
 
@@ -166,7 +166,7 @@ describe.each(seeds)('seed %i', (seed) => {
       const prefix = encodeTuple([first]);
       const key = encodeTuple([other, randomValue(prng, 2)]);
       const isInside = compareBytes(key, prefix) >= 0 && compareBytes(key, prefixEnd(prefix)!) < 0;
-      expect(isInside).toBe(compareValues(first, other) === 0);
+      assert.equal(isInside, compareValues(first, other) === 0);
     }
   });
 
@@ -178,7 +178,7 @@ describe.each(seeds)('seed %i', (seed) => {
       const prefix = new TupleWriter().stringPrefix(start).finish();
       const key = encodeTuple([text]);
       const isInside = compareBytes(key, prefix) >= 0 && compareBytes(key, prefixEnd(prefix)!) < 0;
-      expect(isInside).toBe(text.startsWith(start));
+      assert.equal(isInside, text.startsWith(start));
     }
   });
 
@@ -192,7 +192,7 @@ describe.each(seeds)('seed %i', (seed) => {
         try {
           read(cut);
         } catch (error) {
-          expect(error).toMatchObject({ code: 'DATA_CORRUPT' });
+          assert.equal((error as { code?: string }).code, 'DATA_CORRUPT');
         }
       }
     }

@@ -70,6 +70,7 @@ export function decodeTuple(
 }
 
 const slabBytes = 8192;
+const firstSlabBytes = 256;
 
 const float = new Float64Array(1);
 const floatWords = new Uint32Array(float.buffer);
@@ -304,7 +305,9 @@ export class TupleWriter {
   #grow(count: number): void {
     const length = this.length;
     const needed = length + count;
-    const next = new Uint8Array(needed <= slabBytes / 4 ? slabBytes : 2 * needed);
+    // Many writers build only one key, so the first slab is small.
+    const slab = this.#bytes.length === 0 ? Math.max(2 * needed, firstSlabBytes) : slabBytes;
+    const next = new Uint8Array(needed <= slabBytes / 4 ? slab : 2 * needed);
     next.set(this.#bytes.subarray(this.#start, this.#at));
     this.#bytes = next;
     this.#start = 0;

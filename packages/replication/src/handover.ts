@@ -29,7 +29,9 @@ export class LeadershipTransfer {
     this.#offer(target);
     const endMs = env.clock.monotonicMs() + 2 * timing.electionMs;
     while (state.leading !== undefined) {
-      if (env.clock.monotonicMs() > endMs)
+      // When a whole cluster is stopped, the successor goes away too, and each shard would wait in turn.
+      const isGone = toNode === undefined && !group.isActive(target);
+      if (isGone || env.clock.monotonicMs() > endMs)
         throw refused(`node ${group.nodeOf(target)} did not take over`);
       await env.timers.sleep(timing.tickMs / 4);
       mustRun();

@@ -8,7 +8,6 @@ const others = { registers: 0, lists: 0, bank: 0, keyed: 0, packs: 0 };
 
 test.each([1, 3])(
   'indexes of every kind and time series hold under faults, on %i shards',
-  { timeout: 300_000 },
   async (shards) => {
     const tally = new Tally();
     for (let seed = 1; seed <= 5; seed++)

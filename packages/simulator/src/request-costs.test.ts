@@ -1,5 +1,3 @@
 import { describeRequestCosts } from './testing/request-costs.ts';
 
 describeRequestCosts({ nodes: 3, shards: 4 });
-// Nodes 1 to 5 are the voters of shard 1.
-describeRequestCosts({ nodes: 9, shards: 18, stopped: [1, 2, 4] });

@@ -186,11 +186,10 @@ function backPressure(check: Check): void {
     let written = 0;
     const part = filled(65_536);
     // The operating system buffers some megabytes before it refuses more.
-    for (let i = 0; i < 400; i++) {
-      const goOn = near.connection.write(part);
+    for (let i = 0; i < 400 && near.connection.bufferedBytes <= 4_000_000; i++) {
+      near.connection.write(part);
       written += part.length;
-      if (!goOn) await fixture.settle();
-      if (near.connection.bufferedBytes > 4_000_000) break;
+      if (i % 16 === 15) await fixture.settle();
     }
     expect(near.connection.bufferedBytes).toBeGreaterThan(0);
     expect(near.connection.write(filled(1))).toBe(false);

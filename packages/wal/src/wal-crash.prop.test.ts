@@ -1,3 +1,5 @@
+// `expect` is too slow for the inner loops.
+import assert from 'node:assert/strict';
 import type { Prng } from '@themisdb/base';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
@@ -84,9 +86,9 @@ class Life {
     for await (const batch of this.#wal.replay(group, this.#prng.below(700))) {
       if (this.stopped) return;
       for (const record of batch) {
-        expect(record.index).toBeGreaterThan(last);
+        assert.ok(record.index > last);
         last = record.index;
-        expect(this.issued.get(`${group}/${last}`)).toContain(recordText(record));
+        assert.ok(this.issued.get(`${group}/${last}`)?.has(recordText(record)));
       }
     }
   }

@@ -1,3 +1,5 @@
+// `expect` is too slow for the inner loops.
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,7 +38,7 @@ test('many appenders on the real disk: order, group commit, segments, reopening'
   const again = await open();
   for (let group = 0; group < 20; group++) {
     const expected = Array.from({ length: 100 }, (_, i) => record(group, i + 1, 1, 320));
-    expect(await collect(again, group)).toEqual(expected);
+    assert.deepEqual(await collect(again, group), expected);
   }
   await again.close();
 });
@@ -87,9 +89,9 @@ async function check(wal: Wal, { appended, truncated }: Acknowledged): Promise<v
     const found = await collect(wal, group);
     expect(found.length).toBe(bounds.last - bounds.first + 1);
     for (const [i, { index, payload }] of found.entries()) {
-      expect(index).toBe(bounds.first + i);
-      expect(payload.length).toBe((index * 37) % 700);
-      expect(payload.every((byte) => byte === ((group * 31 + index) & 0xff))).toBe(true);
+      assert.equal(index, bounds.first + i);
+      assert.equal(payload.length, (index * 37) % 700);
+      assert.ok(payload.every((byte) => byte === ((group * 31 + index) & 0xff)));
     }
   }
 }

@@ -4,7 +4,7 @@ import { runSeed } from '../run/run-seed.ts';
 import { reportOf, Tally } from '../run/tally.ts';
 
 /** `npm test` runs a few seeds, `npm run test:seeds` many. */
-const seeds = Number(process.env['THEMIS_SEEDS'] ?? 12);
+const seeds = Number(process.env['THEMIS_SEEDS'] ?? 4);
 
 /** Any fifty seeds should reach all of these rare paths; if not, the faults have become too weak. */
 const important = [

@@ -2,6 +2,7 @@
 // `node bench/compare-builds.mjs OLD_CHECKOUT NEW_CHECKOUT [request ...]` runs one server from each built checkout, and
 // sends them short bursts in turn. Drift in the machine's speed then affects both alike. OLD_FLAGS and NEW_FLAGS in the
 // environment give the servers additional flags, so that the same build can be compared with and without a setting.
+// ROUNDS sets the number of bursts, 24 by default.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../packages/testing/dist/server-process.js';
 
 const [oldCheckout, newCheckout, ...wanted] = process.argv.slice(2);
-const [warmUps, rounds, rows] = [20, 24, 100_000];
+const [warmUps, rounds, rows] = [20, Number(process.env.ROUNDS ?? 24), 100_000];
 
 /** The CPU time of all threads of a process, in nanoseconds. */
 function cpuOf(pid) {
@@ -115,8 +116,14 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(bursts)) {
     if (round >= 0) ratios.push(used[1] / used[0]);
   }
   ratios.sort((a, b) => a - b);
-  const [low, median, high] = [1, 2, 3].map((quarter) => ratios[(rounds * quarter) / 4].toFixed(2));
-  console.log(`${name.padEnd(14)} new / old: ${median} (quartiles ${low} and ${high})`);
+  const at = (rank) => ratios[Math.min(rounds - 1, Math.max(0, Math.round(rank)))].toFixed(3);
+  // The ranks within √n of the middle enclose the true median with a probability of 95 %.
+  const [low, median, high] = [-1, 0, 1].map((side) =>
+    at((rounds - 1) / 2 + side * Math.sqrt(rounds)),
+  );
+  console.log(
+    `${name.padEnd(14)} new / old: ${median} (95 % confidence interval ${low} to ${high})`,
+  );
 }
 for (const { server, client, folder } of builds) {
   await client.close();

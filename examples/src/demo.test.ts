@@ -413,6 +413,18 @@ describe('the demonstration', () => {
     expect(rows).toEqual(expected[name]!());
   });
 
+  test('a join on a unique column is not estimated to multiply the rows', async () => {
+    const query = `FOR f IN flights FILTER f.destination == "SFO" AND f.delay > 100
+      FOR a IN airports FILTER a.iata == f.origin COLLECT s = a.state WITH COUNT INTO n RETURN { s, n }`;
+    const { nodes } = (await client.explain(query)) as {
+      nodes: { text: string; estimatedRows: number }[];
+    };
+    const [scanned, joined] = ['flights', 'airports'].map(
+      (name) => nodes.find(({ text }) => text.includes(` IN ${name} `))!.estimatedRows,
+    );
+    expect(joined).toBeLessThanOrEqual(scanned!);
+  });
+
   test('the query in the README returns the rows shown there', async () => {
     const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
     const [, query, shown] = /```aql\n([^]*?)```\s+```json\n([^]*?)\n```/.exec(readme)!;

@@ -21,9 +21,12 @@ themisdb backup run
 themisdb backup schedule --off
 stop
 
-themisdb start --config themis.yaml --data new
+themisdb secure
+themisdb start --config themis.yaml --data new --certs themis/node1
+export THEMIS_CERTS=themis/admin
 run 5
 prints last aql 'FOR o IN orders RETURN o'
+unset THEMIS_CERTS
 stop
 
 run 6 /backups backups 2026-12-17T18:41:00Z "$before"

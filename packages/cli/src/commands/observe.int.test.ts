@@ -64,6 +64,21 @@ test('a slow query is found afterwards, and the advised command repairs it', asy
   );
 });
 
+test('a slow SQL statement gets advice, which reveals no key of a JSON value', async () => {
+  await client.sql('CREATE TABLE trips (id int PRIMARY KEY, driver int, extra jsonb)');
+  await client.sql('INSERT INTO trips SELECT n, n % 100 FROM generate_series(1, 1200) n');
+  await cli.run(['statements', '--reset']);
+  const select = 'SELECT id FROM trips WHERE Driver = 7';
+  await client.sql(select);
+  await client.sql("SELECT id FROM trips WHERE extra ->> 'SECRET' = 'a'");
+  const { out } = await cli.run(['statements']);
+  expect(out.match(/create-index .*|SECRET/g)).toEqual(['create-index trips driver']);
+  await cli.run(['create-index', 'trips', 'driver']);
+  await client.sql(select);
+  expect((await cli.run(['slow-queries', '--limit', '1'])).out).toContain('12 read, 12 returned');
+  await client.sql('DROP TABLE trips');
+});
+
 test('an index is reported as unused until a statement uses it, unless it enforces a constraint', async () => {
   await client.createCollection({ name: 'crew' });
   for (const json of [
@@ -84,6 +99,9 @@ test('sizes lists collections, shards and nodes', async () => {
   const { code, out } = await cli.run(['sizes']);
   expect(code).toBe(0);
   expect(out).toMatch(/default\/flights +2,000 +[\d.]+kB[^]*shard-001 +2,000[^]*node +replicas/);
+  expect((await cli.run(['topology', '--sizes'])).out).toMatch(
+    /^ +shard .*\n +shard-001 +2,000[^]*disk free/,
+  );
   expect((await cli.run(['sizes', '-n', 'other'])).out).not.toContain('flights');
 });
 

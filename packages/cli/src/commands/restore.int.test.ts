@@ -1,8 +1,8 @@
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestCli, type Run, type TestCli } from '../testing/cli.ts';
 
 // These tests schedule backups, lose data by mistake, and restore it into the running server.
@@ -94,12 +94,36 @@ test('a dropped collection is restored with the writes that preceded the drop', 
   expect((await run('restore --all')).err).toContain('only into an empty cluster');
 });
 
-test('doctor and the metrics report failing backups until the target works again', async () => {
-  const metrics = async (): Promise<string> => (await fetch(`${cli.url}/metrics`)).text();
+test('a restore with a wrong root key, or of an altered or missing file, creates nothing', async () => {
   await run('backup schedule --off');
   await expect
     .poll(async () => (await run('backup status')).out, patiently)
     .not.toContain('running');
+  expect((await run('backup run --full')).code).toBe(0);
+  const keys = join(folder, 'other-keys');
+  writeFileSync(keys, `${Buffer.alloc(32, 8).toString('base64')}\n`, { mode: 0o600 });
+  const other = await startTestCli({ 'backup-target': target, 'encryption-keys': keys });
+  onTestFinished(() => other.stop());
+  const restore = async (): Promise<string> =>
+    (await other.run(['restore', '--collection', 'people'])).err;
+  expect(await restore()).toContain('ENCRYPTION_KEY_MISSING');
+
+  const chain = join(target, readdirSync(target).sort().at(-1)!);
+  const file = join(
+    chain,
+    readdirSync(chain).find((name) => name.includes('-shard-'))!,
+  );
+  const whole = readFileSync(file);
+  writeFileSync(file, whole.toReversed());
+  expect(await restore()).toMatch(/BACKUP_CORRUPT.*checksum/);
+  rmSync(file);
+  expect(await restore()).toMatch(/BACKUP_CORRUPT.*missing/);
+  writeFileSync(file, whole);
+  expect(await (await fetch(`${other.url}/collections`)).text()).not.toContain('people');
+});
+
+test('doctor and the metrics report failing backups until the target works again', async () => {
+  const metrics = async (): Promise<string> => (await fetch(`${cli.url}/metrics`)).text();
   renameSync(target, `${target}.away`);
   writeFileSync(target, '');
   expect((await run('backup schedule')).err).toContain('BACKUP_TARGET_FAILED');

@@ -35,7 +35,8 @@ Exits with 1 if a node does not respond or a shard could not be measured.`,
     );
 };
 
-function sizesText({ collections, shards, nodes }: SizesBody): string {
+/** Formats the tables of collections, indexes, shards and nodes, and leaves out the empty ones. */
+export function sizesText({ collections, shards, nodes }: SizesBody): string {
   const indexes = collections.flatMap((collection) =>
     collection.indexes.map(({ name, bytes, memory_bytes }) => [
       `${collection.namespace}/${collection.name}`,

@@ -1,5 +1,6 @@
 import { connect as connectTls } from 'node:tls';
-import { connect, tlsOf, urlOf } from '../connection.ts';
+import type { SizesBody } from '@themisdb/protocol';
+import { connect, tlsOf, urlOf, withClient } from '../connection.ts';
 import {
   leadsOf,
   topologyTable,
@@ -10,11 +11,13 @@ import { alignColumns } from '../render/columns.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
+import { sizesText } from './sizes.ts';
 
 interface Flags {
   readonly url?: string;
   readonly lag: boolean;
   readonly shards: boolean;
+  readonly sizes: boolean;
 }
 
 const dayMs = 86_400_000;
@@ -24,7 +27,13 @@ export const setupTopology: Setup = (command, terminal) => {
   withUrl(command)
     .option('--lag', "show each node's replication lag instead of its certificate", false)
     .option('--shards', "show each shard's share of the token ring and its replicas", false)
+    .option('--sizes', 'show the size of each shard and node, and the free disk space', false)
     .action(async (flags: Flags) => {
+      if (flags.sizes)
+        return withClient(flags, terminal, async (client) => {
+          const sizes = await client.request<SizesBody>('GET', '/api/admin/sizes');
+          terminal.stdout.write(sizesText({ ...sizes, collections: [] }));
+        });
       const urls = urlOf(flags, terminal).split(',');
       const topology = await topologyFrom(urls, terminal);
       if (flags.shards) return void terminal.stdout.write(shardsTable(topology));

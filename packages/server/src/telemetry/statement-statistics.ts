@@ -128,7 +128,9 @@ export class StatementStatistics {
     if (isSlow || isStale) {
       const { plan, advice } = query.summarize();
       totals.plan = plan;
-      totals.advice = advice.filter((each) => isNamedIn(totals.statement, each));
+      totals.advice = advice.filter((each) =>
+        isNamedIn(totals.statement, each, request.sql !== undefined),
+      );
       entry.summarizedMs = nowMs;
       entry.catalogVersion = query.catalogVersion;
     }
@@ -250,10 +252,12 @@ function covers(wanted: string, namespace: string): boolean {
   return wanted === allNamespaces || wanted === namespace;
 }
 
-/** In `d[@name]` and `d["name"]` the attribute is a value, which advice must not reveal. */
-function isNamedIn(statement: string, { type, fields }: QueryAdvice): boolean {
+/** In `d[@name]`, `d["name"]` and `d ->> 'name'` the attribute is a value, which advice must not reveal. */
+function isNamedIn(statement: string, { type, fields }: QueryAdvice, isSql: boolean): boolean {
   if (type !== 'create-index') return true;
-  const names = new Set(statement.match(/(?<=\.)\w+|(?<=\.`)[^`]+/g));
+  const found = statement.match(isSql ? /[\p{L}\d_]+/gu : /(?<=\.)\w+|(?<=\.`)[^`]+/g) ?? [];
+  // SQL folds unquoted names to lower case.
+  const names = new Set(isSql ? found.flatMap((name) => [name, name.toLowerCase()]) : found);
   return fields.every((field) =>
     field
       .replace('[*]', '')

@@ -134,7 +134,7 @@ test.skipIf(s3 === undefined)(
     await reads.reached;
     await crash(cluster, await cluster.leader());
     reads.release();
-    expect(await ended(cluster, restore)).toMatchObject({ state: 'done' });
+    expect(await ended(cluster, restore)).toMatchObject({ state: 'done', result: { count: 2000 } });
     // If an election restarted the backup, it was taken after the update.
     const [before, after] = [
       [2000, 2_001_000],

@@ -101,9 +101,10 @@ test('the nodes form a cluster with the certificates that the chart requests', a
   await vi.waitFor(
     async () => {
       const topology = await containers.complete(laptop, { mounts, variables, args: ['topology'] });
-      expect(topology).toContain('leader');
-      expect(topology.match(/(leader|follower) +https:/g)).toHaveLength(3);
+      expect(topology.match(/shard-\d+/g)).toHaveLength(6);
+      expect(topology.match(/https:\S+ +\d+ days/g)).toHaveLength(3);
+      expect(topology).not.toContain('not reachable');
     },
-    { timeout: 180_000, interval: 1000 },
+    { timeout: 180_000, interval: 3000 },
   );
 });

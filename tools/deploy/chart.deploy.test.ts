@@ -7,7 +7,7 @@ import { Kubelet } from './kubelet.ts';
 // Follows docs/how-to/kubernetes.md. The tests build on each other.
 const chart = 'deploy/helm/themisdb';
 const urls = [1, 2, 3].map((n) => `https://shop-${n}.shop-peers.db.svc.cluster.local:8080`);
-const patiently = { timeout: 300_000, interval: 500 };
+const patiently = { timeout: 300_000, interval: 2000 };
 
 let containers: Containers;
 let plane: ControlPlane;
@@ -39,7 +39,7 @@ const writerScript = `
   let [written, isOver] = [0, false];
   process.on('SIGTERM', () => (isOver = true));
   console.log('writing');
-  for (; !isOver; await sleep(20)) await client.collection('events').put('e' + written++, {});
+  for (; !isOver; await sleep(100)) await client.collection('events').put('e' + written++, {});
   const [found] = await client.query('RETURN COUNT(FOR e IN events RETURN 1)').all();
   console.log(JSON.stringify({ written, found }));
   await client.close();`;
@@ -138,6 +138,7 @@ step('a node that has lost its volume is rebuilt', async () => {
 });
 
 step('a router serves reads and writes, but no administration', async () => {
+  const runs = kubelet.runsOf('shop-1').length;
   await upgrade('--set=routers.replicas=1', ...waiting);
   const host = kubelet.runsOf('shop-router-1001')[0]!.host!;
   const atRouter = (...args: readonly string[]): Promise<string> =>
@@ -146,7 +147,7 @@ step('a router serves reads and writes, but no administration', async () => {
     await atRouter('shell', '--json', '-e', 'UPDATE "e0" WITH { n: 7 } IN events RETURN NEW.n'),
   ).toBe('7\n');
   await expect(atRouter('user', 'list')).rejects.toThrow('PERMISSION_DENIED');
-  expect(kubelet.runsOf('shop-1')).toHaveLength(2);
+  expect(kubelet.runsOf('shop-1')).toHaveLength(runs);
 });
 
 step('no request has failed, and no write is lost', async () => {

@@ -391,8 +391,8 @@ class InvalidSchema(InvalidError):
 
 
 class CollectionInUse(ConflictError):
-    """A collection cannot be dropped or renamed while an SQL view or a serial column depends on
-    it."""
+    """A collection cannot be dropped or renamed while another object of SQL, such as a view,
+    depends on it."""
 
     code = "COLLECTION_IN_USE"
 

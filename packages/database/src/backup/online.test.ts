@@ -170,9 +170,9 @@ test.each([
       ).toEqual(['22']);
       await expect(sql.rows(`INSERT INTO ${to} (name) VALUES ('ada')`)).rejects.toThrow(listed[1]);
       await sql.rows(`DROP INDEX ${listed[0]}`, `DROP TABLE ${to}`);
-      expect(
-        (await live.database.collections()).filter(({ name }) => ids.has(`default/${name}`)),
-      ).toEqual([]);
+      expect(live.database.collections().filter(({ name }) => ids.has(`default/${name}`))).toEqual(
+        [],
+      );
     }),
 );
 
@@ -201,6 +201,6 @@ test.each([
     await scratch.open.close();
     expect(await sql.rows(`INSERT INTO ${table} DEFAULT VALUES RETURNING id`)).toEqual(['2']);
     await sql.rows(`DROP TABLE ${table}`, 'DROP SCHEMA s');
-    expect(await live.database.collections()).toEqual([]);
+    expect(live.database.collections()).toEqual([]);
   }),
 );

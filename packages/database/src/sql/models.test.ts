@@ -437,5 +437,5 @@ test('views and serial columns protect the collections that they depend on, also
       await expect(database.collection(name).drop()).rejects.toMatchObject(inUse('s-t'));
     for (const name of ['totals', 'orders', 'customers', 's-t', 's-', 'mood'])
       await database.collection(name).drop();
-    expect(await database.collections()).toEqual([]);
+    expect(database.collections()).toEqual([]);
   }));

@@ -219,8 +219,8 @@ public enum ErrorCode {
   INVALID_SCHEMA(ErrorKind.INVALID, false),
 
   /**
-   * A collection cannot be dropped or renamed while an SQL view or a serial column depends on
-   * it.
+   * A collection cannot be dropped or renamed while another object of SQL, such as a view,
+   * depends on it.
    */
   COLLECTION_IN_USE(ErrorKind.CONFLICT, false),
 

@@ -40,7 +40,11 @@ spec:
           volumeMounts:
             - { name: config, mountPath: /config, readOnly: true }
             - { name: certs, mountPath: /certs, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
       volumes: {{- include "themisdb.volumes" . | nindent 8 }}
+        # A router has no data folder, but it refuses to start without a writable temporary folder.
+        - name: tmp
+          emptyDir: { sizeLimit: 16Mi }
 ---
 apiVersion: v1
 kind: Service

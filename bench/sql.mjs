@@ -1,7 +1,7 @@
-// Compares `pgbench -S` on ThemisDB and on PostgreSQL, and the server's CPU time for the same queries in SQL and in AQL.
+// Compares pgbench and COPY on ThemisDB and on PostgreSQL, and the server's CPU time for the same queries in SQL and in AQL.
 // `npm run build && node bench/sql.mjs [seconds per run]` needs PostgreSQL with pgbench.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,6 +10,7 @@ import { startPostgres } from './dist/postgres.js';
 
 const seconds = Number(process.argv[2] ?? 5);
 const rounds = 3;
+const copiedRows = 200_000;
 const schema = `
   CREATE TABLE pgbench_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
   CREATE TABLE pgbench_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
@@ -53,20 +54,26 @@ async function medians(contenders) {
   return results.map((each) => median(each.slice(1)));
 }
 
-async function pgbench(url, mode) {
-  const output = await run(
-    'pgbench',
-    '-n',
-    '-S',
-    '-c',
-    '16',
-    '-M',
-    mode,
-    '-T',
-    String(seconds),
-    url,
-  );
+async function pgbench(url, flags) {
+  const output = await run('pgbench', ...`-n -c 16 -T ${seconds} ${flags}`.split(' '), url);
+  if (!output.includes('failed transactions: 0 ')) throw new Error(output);
   return Number(/tps = ([\d.]+)/.exec(output)[1]);
+}
+
+/** Returns rows per second. */
+async function copy(url, file) {
+  const table = 'CREATE TABLE copied (id int PRIMARY KEY, n int, label text)';
+  await run('psql', '-X', url, '-c', 'DROP TABLE IF EXISTS copied', '-c', table);
+  const startMs = performance.now();
+  await run('psql', '-Xv', 'ON_ERROR_STOP=1', url, '-c', `\\copy copied FROM ${file}`);
+  return (1000 * copiedRows) / (performance.now() - startMs);
+}
+
+async function compare(name, urls, measure) {
+  const [ours, theirs] = await medians(urls.map((url) => () => measure(url)));
+  console.log(
+    `${name}: ${ours.toFixed(0)}/s, PostgreSQL ${theirs.toFixed(0)}/s, ratio ${(ours / theirs).toFixed(2)}`,
+  );
 }
 
 async function cpuMicroseconds(server, path, bodyOf, count) {
@@ -105,12 +112,8 @@ try {
   ];
   for (const url of urls)
     await run('psql', '-Xv', 'ON_ERROR_STOP=1', url, ...statements.flatMap((text) => ['-c', text]));
-  for (const mode of ['simple', 'prepared']) {
-    const [ours, theirs] = await medians(urls.map((url) => () => pgbench(url, mode)));
-    console.log(
-      `pgbench -S, ${mode}: ${ours.toFixed(0)}/s, PostgreSQL ${theirs.toFixed(0)}/s, ratio ${(ours / theirs).toFixed(2)}`,
-    );
-  }
+  for (const flags of ['-S -M simple', '-S -M prepared'])
+    await compare(`pgbench ${flags}`, urls, (url) => pgbench(url, flags));
   for (const [name, [sql, aql, count]] of Object.entries(pairs)) {
     const [inSql, inAql] = await medians([
       () => cpuMicroseconds(server, '/query/sql', (n) => ({ query: sql, params: [n] }), count),
@@ -120,6 +123,13 @@ try {
       `${name}: SQL ${inSql.toFixed(0)} µs, AQL ${inAql.toFixed(0)} µs, ratio ${(inSql / inAql).toFixed(2)}`,
     );
   }
+  for (const url of urls) await run('pgbench', '-i', url);
+  for (const flags of ['-M simple', '-M prepared', '-N -M prepared'])
+    await compare(`pgbench ${flags}`, urls, (url) => pgbench(url, flags));
+  const file = join(folder, 'rows.tsv');
+  const line = (_, n) => `${n}\t${n % 97}\tlabel ${n}\n`;
+  writeFileSync(file, Array.from({ length: copiedRows }, line).join(''));
+  await compare('COPY', urls, (url) => copy(url, file));
 } finally {
   await Promise.all([server.stop(), postgres?.stop()]);
   rmSync(folder, { recursive: true });

@@ -102,7 +102,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.schema = new SchemaTransaction(deps, {
       transaction: this,
       state: this.transactionState,
-      lockTable: (id, policy) => this.#holder.lockTable(id, 'update', { ...this.#wait, policy }),
+      lockTable: async (id, policy) => {
+        const { mark } = this.#holder;
+        await this.#holder.lockTable(id, 'update', { ...this.#wait, policy });
+        return this.#holder.mark > mark;
+      },
       lockKey: async (key, mode) => {
         this.#essential.add(1);
         await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#wait);
@@ -395,7 +399,12 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     if (this.#written.size === 0 && !this.schema.hasChanges) return;
     for (const [id, version] of this.#expectedVersions()) {
       const { info } = next.committedCatalog.entry(id) ?? {};
-      if (info !== undefined && info.schemaVersion > version) throw schemaChanged(info.name);
+      if (info === undefined || info.schemaVersion <= version) continue;
+      if (!this.schema.hasChanged(id)) throw schemaChanged(info.name);
+      throw themisError('WRITE_CONFLICT', {
+        message: `the transaction lost its lock on "${info.name}", because a leader changed or the table was changed outside SQL; run it again`,
+        details: { locks: 'lost' },
+      });
     }
   }
 

@@ -272,7 +272,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Streams the result values in the batches that the operators produce. */
-  #values(execution: Execution): AsyncGenerator<Value[], void> {
+  #values(execution: Execution): AsyncIterableIterator<Value[]> {
     const { program, params } = this.#prepared;
     const row = program.layout.emptyRow();
     for (const { name, register } of program.parameters) row[register] = params[name]!;

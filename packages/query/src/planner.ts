@@ -110,14 +110,16 @@ export class Planner {
     const catalog = this.#catalogOf(request);
     const variants = this.#cache.get(forCatalog(this.#keyOf(request), catalog));
     if (variants === undefined) return undefined;
-    const params = engineParams(request.params);
-    const hit = variants.find((entry) => this.#fits(entry, catalog, params));
+    const params = engineParams(request);
+    const hit = variants.find((entry) =>
+      this.#fits(entry, catalog, params, request.sql !== undefined),
+    );
     return hit && { ...hit, params: allParams(params, hit, request), cached: true };
   }
 
   /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */
   *prepare(request: StepRequest): Generator<void, Prepared, void> {
-    const params = engineParams(request.params);
+    const params = engineParams(request);
     const catalog = this.#catalogOf(request);
     const tree =
       request.sql === undefined ? yield* this.#trees.read(request.text) : { ...noClauses };
@@ -211,11 +213,13 @@ export class Planner {
     };
   }
 
-  #fits(entry: CachedPlan, catalog: Catalog, params: Params): boolean {
+  #fits(entry: CachedPlan, catalog: Catalog, params: Params, isSql: boolean): boolean {
     if (entry.catalogVersion !== catalog.version) return false;
     if (entry.shards !== this.statistics.shards) return false;
-    for (const name of Object.keys(params))
-      if (!entry.types.has(name) && !entry.structural.has(name)) return false;
+    // The text of an SQL statement determines the names of its parameters.
+    if (!isSql)
+      for (const name of Object.keys(params))
+        if (!entry.types.has(name) && !entry.structural.has(name)) return false;
     for (const [name, rank] of entry.types) {
       const value = params[name];
       if (value === undefined || typeRank(value) !== rank) return false;
@@ -327,9 +331,10 @@ function isSimilar(now: number, before: number): boolean {
 
 const noParams: Params = {};
 
-function engineParams(params: QueryRequest['params']): Params {
+function engineParams({ params, sql }: QueryRequest): Params {
   if (params === undefined) return noParams;
-  return engineValue(params) as Params;
+  // `statementParams` has converted those of an SQL statement.
+  return sql === undefined ? (engineValue(params) as Params) : params;
 }
 
 function stepKey(step: BatchStep | undefined): string {

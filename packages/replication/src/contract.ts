@@ -153,11 +153,14 @@ export interface Replica {
   }): Promise<void>;
   /**
    * Transfers leadership to node `to`, or by default to the most up-to-date voter. Resolves when this
-   * replica is no longer the leader.
+   * replica is no longer the leader. SQL transactions that hold locks get some time to finish first (see
+   * `StateMachine.afterLocks`).
    *
    * @throws MEMBER_CHANGE_REFUSED if no replica takes over within two election timeouts.
    */
   transferLeadership(to?: number): Promise<void>;
+  /** Like `transferLeadership`, but resolves with false instead of making a transaction lose its locks. */
+  offerLeadership(to: number): Promise<boolean>;
   /**
    * Calls `listener` after each change of role, term, leader or membership. Returns a function that
    * unsubscribes.

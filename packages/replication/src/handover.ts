@@ -1,3 +1,4 @@
+import { isThemisError } from '@themisdb/base';
 import { confStateOf } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import { changeRefused } from './errors.ts';
@@ -13,24 +14,31 @@ export class LeadershipTransfer {
     this.#reads = reads;
   }
 
-  /**
-   * Resolves when this replica is no longer the leader.
-   * @throws MEMBER_CHANGE_REFUSED if no replica takes over in time.
-   */
-  async transfer(toNode: number | undefined): Promise<void> {
-    const { env, timing, state, group, nodeId, mustRun } = this.#context;
+  /** See `Replica.transferLeadership`. */
+  async transfer(toNode: number | undefined, isOptional: boolean): Promise<boolean> {
+    const { state, group, nodeId, machine, mustRun } = this.#context;
     mustRun();
-    if (state.leading === undefined || toNode === nodeId) return;
+    if (state.leading === undefined || toNode === nodeId) return true;
     const target = toNode === undefined ? this.#bestSuccessor() : group.replicaOn(toNode);
     if (target === undefined)
       throw refused(
         toNode === undefined ? 'no other voter is reachable' : `node ${toNode} is not a member`,
       );
+    return await machine.afterLocks(
+      () => this.#transferTo(target, toNode === undefined),
+      isOptional,
+    );
+  }
+
+  async #transferTo(target: number, needsActiveTarget = false): Promise<void> {
+    const { env, timing, state, group, mustRun } = this.#context;
+    mustRun();
+    if (state.leading === undefined) return;
     this.#offer(target);
     const endMs = env.clock.monotonicMs() + 2 * timing.electionMs;
     while (state.leading !== undefined) {
       // When a whole cluster is stopped, the successor goes away too, and each shard would wait in turn.
-      const isGone = toNode === undefined && !group.isActive(target);
+      const isGone = needsActiveTarget && !group.isActive(target);
       if (isGone || env.clock.monotonicMs() > endMs)
         throw refused(`node ${group.nodeOf(target)} did not take over`);
       await env.timers.sleep(timing.tickMs / 4);
@@ -44,14 +52,19 @@ export class LeadershipTransfer {
    * silent. Their activity is therefore judged as of `sinceMs`, the start of the stall.
    */
   afterStall(sinceMs: number): void {
-    const { env, state, group, shard } = this.#context;
+    const { env, state, group, shard, machine, fail } = this.#context;
     const successor = state.leading === undefined ? undefined : this.#bestSuccessor(sinceMs);
     if (successor === undefined) return;
-    env.log.write('warn', 'the event loop stalled; transferring leadership', {
-      shard,
-      to: group.nodeOf(successor),
+    const transfer = (): Promise<void> => {
+      env.log.write('warn', 'the event loop stalled; transferring leadership', {
+        shard,
+        to: group.nodeOf(successor),
+      });
+      return this.#transferTo(successor);
+    };
+    machine.afterLocks(transfer, true).catch((error: unknown) => {
+      if (!isThemisError(error)) fail(error);
     });
-    this.#offer(successor);
   }
 
   /**

@@ -228,8 +228,12 @@ export class RaftReplica implements Replica {
     return forceQuorum(this.#context, options);
   }
 
-  transferLeadership(to?: number): Promise<void> {
-    return this.#handover.transfer(to);
+  async transferLeadership(to?: number): Promise<void> {
+    await this.#handover.transfer(to, false);
+  }
+
+  offerLeadership(to: number): Promise<boolean> {
+    return this.#handover.transfer(to, true);
   }
 
   onRoleChange(listener: (status: ReplicaStatus) => void): () => void {

@@ -66,6 +66,10 @@ export class ShardMachine implements StateMachine {
     return this.#context.pipeline.apply(entries);
   }
 
+  afterLocks(work: () => Promise<unknown>, isOptional: boolean): Promise<boolean> {
+    return this.#participant.afterLocks(work, isOptional);
+  }
+
   fail(cause: unknown): void {
     this.#context.pipeline.fail(cause);
   }

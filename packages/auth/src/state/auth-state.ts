@@ -31,9 +31,11 @@ export interface AuthStateOptions {
 const pollMs = 250;
 /**
  * The minimum interval between two calls of `catchUp`. Any unknown credential triggers such a call, so
- * this interval limits the load that an attacker can cause.
+ * this interval limits the load that an attacker can cause. Every SQL login may have to wait this long.
  */
-const catchUpMs = 100;
+const catchUpMs = 4;
+/** How long a server without users serves a request with a credential before it looks for a first user again. */
+const openForMs = 100;
 /**
  * For a permission, the data permissions that a request using it has implicitly relied on. For example,
  * a running query has already read rows, and an open transaction has buffered writes. Those accesses are
@@ -94,7 +96,7 @@ export class AuthState {
   }
 
   get hasJustCaughtUp(): boolean {
-    return this.#sinceCaughtUpMs < catchUpMs;
+    return this.#sinceCaughtUpMs < openForMs;
   }
 
   /**
@@ -136,7 +138,8 @@ export class AuthState {
     if (this.#nextCatchUp !== undefined) return this.#nextCatchUp;
     const next = this.#lastCatchUp.then(async () => {
       const { env, database } = this.#options;
-      if (this.hasJustCaughtUp) await env.timers.sleep(catchUpMs - this.#sinceCaughtUpMs);
+      const waitMs = catchUpMs - this.#sinceCaughtUpMs;
+      if (waitMs > 0) await env.timers.sleep(waitMs);
       // This catch-up may miss changes committed from now on, so later callers need a new one.
       this.#nextCatchUp = undefined;
       await database.store.syncCatalog();

@@ -140,12 +140,12 @@ export class LeaderSpread {
     const { env, shards, isReady } = this.#options;
     if (!(await isReady(to))) return false;
     if (this.#isStopped) return true;
-    env.log.write('info', 'transferring leadership to a node that leads fewer shards', {
+    const leadership = shards.get(shard)!;
+    if (!(await leadership.replica.offerLeadership(to))) return false;
+    env.log.write('info', 'transferred leadership to a node that leads fewer shards', {
       shard,
       to,
     });
-    const leadership = shards.get(shard)!;
-    await leadership.replica.transferLeadership(to);
     // No transfer is offered while a shard's leader is unknown, so the round would otherwise end here.
     for (let waitedMs = 0; leadership.leader === undefined && waitedMs < electionMsMax;) {
       await env.timers.sleep(pollMs);

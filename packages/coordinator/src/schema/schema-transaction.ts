@@ -20,8 +20,10 @@ import {
   bufferedRecordsOf,
   entriesOfStep,
   indexBufferedRecords,
+  KeySpace,
   schemaChanged,
   SchemaChanges,
+  tableKey,
   type CatalogEntry,
   type CatalogView,
   type Clearing,
@@ -53,7 +55,8 @@ export interface SchemaTransactionDeps {
 export interface SchemaHost {
   readonly transaction: Transaction;
   readonly state: TransactionState;
-  lockTable(id: number, policy?: WaitPolicy): Promise<void>;
+  /** Resolves with false if the transaction already had the lock. */
+  lockTable(id: number, policy?: WaitPolicy): Promise<boolean>;
   /** Locks a key on shard 1 until the commit, and returns the grant. */
   lockKey(key: KeyText, mode: LockMode): Promise<number>;
   /** Locks the statement's writes so far, and validates its reads. */
@@ -86,6 +89,7 @@ export function stagingKey(collectionId: number): KeyText {
  *
  * - A changed table is locked on all shards, and a new name on shard 1. These locks only make others wait: the
  *   commit checks the versions of the definitions, and that the names are free.
+ * - An object on which a new definition depends is locked on shard 1, in a mode that excludes only its change.
  * - Ids come from the leader of shard 1. They are valid for as long as the transaction's locks there.
  * - Work that is too large for the write buffer is **staged**. A copy of a table is committed as a `hidden`
  *   collection, and a new index of an existing table as `building`. The table itself is then `locked`, which excludes
@@ -105,6 +109,8 @@ export class SchemaTransaction implements TransactionSchema {
   readonly #staged = new Map<number, Pick<Change, 'original'> & { readonly version: number }>();
   /** The hidden collection that a bulk load is filling. */
   #loading: number | undefined;
+  /** The locked tables for which a statement has been repeated on a catalog that is newer than the lock. */
+  readonly #rechecked = new Set<number>();
   #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
   #editorMade: SchemaChanges | undefined;
 
@@ -212,6 +218,16 @@ export class SchemaTransaction implements TransactionSchema {
   /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
   async truncateCollection(collection: CollectionInfo): Promise<void> {
     await this.#replace(collection, await this.#cloneOf(collection), 'truncate');
+  }
+
+  async dependOn(collections: readonly CollectionInfo[]): Promise<void> {
+    const ids = collections.map(({ id }) => id).filter((id) => !this.hasChanged(id));
+    if (ids.length === 0) return;
+    const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
+    for (const id of ids) await this.#host.lockKey(tableKey(new KeySpace(1), id), 'key share');
+    await this.#deps.syncCatalog();
+    const current = ids.flatMap((id) => this.#deps.catalog().byId(id) ?? []);
+    if (current.length < ids.length || differ(seen, current)) throw restart('schema');
   }
 
   async refresh(): Promise<void> {
@@ -378,8 +394,9 @@ export class SchemaTransaction implements TransactionSchema {
     const known = this.#changes.get(id) ?? this.#staged.get(id);
     if (known?.original !== undefined) return known.original;
     const original = known === undefined ? seen.entry(id) : undefined;
-    if (original !== undefined) await this.#host.lockTable(id);
-    else if (
+    if (original !== undefined) {
+      if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
+    } else if (
       isDropped ||
       info.state === 'hidden' ||
       this.catalog().find(namespace, name)?.id === id
@@ -392,6 +409,10 @@ export class SchemaTransaction implements TransactionSchema {
         ? catalog.find(namespace, name)?.id
         : catalog.entry(id)?.info.schemaVersion;
     if (stateIn(this.#deps.catalog()) !== stateIn(seen)) throw restart('schema');
+    if (original === undefined || this.#rechecked.has(id)) return original;
+    // A dependent object, such as a view, may have been committed before the lock was granted.
+    this.#rechecked.add(id);
+    if (differ(seen, this.#deps.catalog().collections(namespace))) throw restart('schema');
     return original;
   }
 
@@ -459,6 +480,13 @@ export class SchemaTransaction implements TransactionSchema {
     }
     await indexBufferedRecords(state, index, buffered);
   }
+}
+
+/** Whether one of the collections is missing from a catalog, or has another definition there. */
+function differ(catalog: CatalogView, collections: readonly CollectionInfo[]): boolean {
+  return collections.some(
+    ({ id, schemaVersion }) => catalog.entry(id)?.info.schemaVersion !== schemaVersion,
+  );
 }
 
 function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] {

@@ -107,7 +107,7 @@ export class Alteration {
     const defaults = this.#plan.spec.columns?.map((column) => column.default ?? null) ?? [];
     const addedBytes = stringifyJson(defaults).length;
     try {
-      for await (const rows of inSmallBatches(transaction.scan(collection), addedBytes)) {
+      for await (const rows of inSmallBatches(transaction.scan(collection), { addedBytes })) {
         await visit(transaction, rows);
         await database.env.timers.yield();
         database.mustBeOpen();

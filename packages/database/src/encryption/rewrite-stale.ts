@@ -24,7 +24,9 @@ export async function rewriteStale(
   const snapshot = await store.beginSnapshot({ readOnly: true });
   let isDone = true;
   try {
-    for await (const records of inSmallBatches(snapshot.scan(collection, { batchRows }))) {
+    for await (const records of inSmallBatches(snapshot.scan(collection, { batchRows }), {
+      rowsMax: batchRows,
+    })) {
       const stale = records.filter((record) => cipher.isStale(collection, record.document()));
       do {
         if (isStopped()) return false;

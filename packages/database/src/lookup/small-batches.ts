@@ -3,21 +3,22 @@ import type { StoredRecord } from '@themisdb/storage';
 const batchBytesMax = 1024 * 1024;
 
 /**
- * Splits the batches of a scan into pieces of about 1 MB, for callers that decode or copy a batch at once.
+ * Regroups the records of a scan into batches of about 1 MB, for callers that decode or copy a batch at once. A scan
+ * of many shards returns batches of a few records, each of which would cost such a caller a transaction.
  *
  * @param addedBytes The number of bytes that the caller adds to each record.
  */
 export async function* inSmallBatches(
   batches: AsyncIterable<readonly StoredRecord[]>,
-  addedBytes = 0,
+  { addedBytes = 0, rowsMax = 2000 }: { addedBytes?: number; rowsMax?: number } = {},
 ): AsyncGenerator<readonly StoredRecord[]> {
-  for await (const batch of batches) {
-    let [from, bytes] = [0, 0];
-    for (const [i, record] of batch.entries()) {
+  let [records, bytes] = [[] as StoredRecord[], 0];
+  for await (const batch of batches)
+    for (const record of batch) {
       bytes += record.byteLength + addedBytes;
-      if (bytes < batchBytesMax && i < batch.length - 1) continue;
-      yield batch.slice(from, i + 1);
-      [from, bytes] = [i + 1, 0];
+      if (records.push(record) < rowsMax && bytes < batchBytesMax) continue;
+      yield records;
+      [records, bytes] = [[], 0];
     }
-  }
+  if (records.length > 0) yield records;
 }

@@ -45,7 +45,7 @@ export type TransactionUser = Pick<
 export interface OpenTransaction {
   readonly id: string;
   readonly owner: Owner;
-  transaction: Pick<Transaction, 'readOnly' | 'readTimestamp' | 'writes'>;
+  transaction: Pick<Transaction, 'readOnly' | 'readTimestamp' | 'state' | 'writes'>;
   readonly idleMs: number;
   state: 'open' | EndedState;
   /** Set when the commit begins; the outcome is unknown until `state` changes. */
@@ -338,7 +338,7 @@ export class OpenTransactions {
     if (entry.hasConflicted)
       this.#conflicted.set(entry.id, live, { size: Math.ceil(entry.memory.peak) + 1 });
     const { readOnly, readTimestamp, writes } = live;
-    entry.transaction = { readOnly, readTimestamp, writes };
+    entry.transaction = { readOnly, readTimestamp, writes, state: live.state };
     entry.live = undefined;
     entry.committer = undefined;
     entry.slot.close();

@@ -60,7 +60,7 @@ async function onPostgres(steps: readonly string[]): Promise<string> {
   };
   const monitor = await connect();
   await monitor.query(
-    "SET client_min_messages = error; DO $$ DECLARE r record; BEGIN FOR r IN SELECT tablename FROM pg_tables WHERE schemaname = 'public' LOOP EXECUTE 'DROP TABLE IF EXISTS ' || r.tablename || ' CASCADE'; END LOOP; END $$",
+    'SET client_min_messages = error; DROP SCHEMA IF EXISTS public, other CASCADE; CREATE SCHEMA public',
   );
   const clients = new Map<string, { client: pg.Client; pid: string; tag: string }>();
   for (const name of names) {

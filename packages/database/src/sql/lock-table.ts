@@ -34,6 +34,7 @@ export async function lockTables(
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
     const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
     if (mode === undefined) continue;
+    if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
     mustBeAllowed(caller, 'entity:write', database.isAllowed, table.name);
     if (locks === undefined)
       throw unsupported(

@@ -109,6 +109,37 @@ test('a transaction whose locked row has moved fails with 40001, and others are 
     expect(await c.must('SELECT sum(n) FROM t')).toBe('2');
   }));
 
+test('a move lets short transactions finish first', () =>
+  withAccounts({ shards: 2 }, async ({ a, b, c, store, env }) => {
+    let [isDone, count] = [false, 0];
+    const streams = [a, b, c].map(async (each) => {
+      for (; !isDone; count++) {
+        await each.must('BEGIN; UPDATE t SET n = n + 1');
+        await env.timers.sleep(20);
+        await each.must('COMMIT');
+      }
+    });
+    await env.timers.sleep(30);
+    for await (const _ of store.moveRange({
+      range: store.shardMap.rangesOf(1)[0]!,
+      from: 1,
+      to: 2,
+    }));
+    isDone = true;
+    await Promise.all(streams);
+    expect(await a.must('SELECT DISTINCT n FROM t')).toBe(String(count));
+  }));
+
+test('an uncommitted column protects its enum type', () =>
+  withAccounts({ shards: 2 }, async ({ a, b, env }) => {
+    await a.must("CREATE TYPE mood AS ENUM ('ok')");
+    await a.must('BEGIN; CREATE TABLE u (m mood)');
+    const dropping = b.query('DROP TYPE mood');
+    await env.timers.sleep(1000);
+    await a.must('COMMIT');
+    expect(await dropping).toBe('ERROR 2BP01');
+  }));
+
 describe.each([1, 3])('on %i shards', (shards) => {
   test('AQL and HTTP writers wait for locks, and do not starve beside a stream of transactions', () =>
     withAccounts({ shards }, async ({ a, b, c, database, env }) => {

@@ -190,20 +190,6 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.session = new Session(database, this.#caller);
     this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
     this.catalog = sqlCatalogOf(this);
-    this.block = new TransactionBlock({
-      session: this.session,
-      settings: parameters,
-      beforeErasure:
-        database.beforeErasure &&
-        (() =>
-          options.changeSchema({
-            text: 'CHECKPOINT',
-            timeZone: 'UTC',
-            searchPath: '',
-            temporarySchema: this.temporarySchema,
-            signal: database.closing,
-          })),
-    });
     this.advisoryLocks = new SessionAdvisoryLocks(() => {
       if (!mayUse(database.env, 'locks'))
         throw sqlError(
@@ -218,6 +204,21 @@ export class SqlSession implements SqlScope, CommandTarget {
           ),
         ),
       );
+    });
+    this.block = new TransactionBlock({
+      session: this.session,
+      settings: parameters,
+      advisoryLocks: this.advisoryLocks,
+      beforeErasure:
+        database.beforeErasure &&
+        (() =>
+          options.changeSchema({
+            text: 'CHECKPOINT',
+            timeZone: 'UTC',
+            searchPath: '',
+            temporarySchema: this.temporarySchema,
+            signal: database.closing,
+          })),
     });
     this.context = {
       get timeZone() {

@@ -42,6 +42,7 @@ import {
   type RunningStatement,
 } from './catalog/session-catalog.ts';
 import { Ddl, isOn, optionsOf, type RunStatement } from './ddl/ddl-context.ts';
+import { withDependenciesLocked } from './ddl/dependencies.ts';
 import { objectWord, schemaChangeOf } from './ddl/run-ddl.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 
@@ -106,10 +107,10 @@ export async function prepareStatement(
   const { tree } = statement;
   const change = schemaChangeOf(tree);
   if (change !== undefined)
-    return withoutRows(
-      'ddl',
-      async (options) => (await change.run(ddlOf(scope, statement, options))) ?? change.tag,
-    );
+    return withoutRows('ddl', async (options) => {
+      const ddl = ddlOf(scope, statement, options);
+      return (await withDependenciesLocked(ddl, () => change.run(ddl))) ?? change.tag;
+    });
   if ('ExplainStmt' in tree)
     return prepareExplain(scope, statement, tree.ExplainStmt, parameterTypes, transaction);
   if (queryTags[sqlTree.typeOfNode(tree)] === undefined) return prepareUtility(scope, tree);

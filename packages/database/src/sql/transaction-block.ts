@@ -5,7 +5,8 @@ import { mustBeAllowed } from '../access/permission.ts';
 import type { OpenTransaction } from '../session/open-transactions.ts';
 import type { Session } from '../session/session.ts';
 import { beginTransaction } from '../transactions/transactions.ts';
-import { sequencesOf } from './catalog/sequences.ts';
+import type { SessionAdvisoryLocks } from './catalog/advisory-locks.ts';
+import { markSequences, sequencesOf } from './catalog/sequences.ts';
 import { durationMs, lockWaitOf, type SettingValues, type SqlSettings } from './settings.ts';
 
 interface NamedSavepoint {
@@ -13,6 +14,8 @@ interface NamedSavepoint {
   /** Undefined until the next statement uses the transaction. */
   writes: Savepoint | undefined;
   readonly settings: SettingValues;
+  /** Restore the advisory locks and the sequences. */
+  readonly undos: readonly ((() => void) | undefined)[];
 }
 
 const savepointsMax = 10_000;
@@ -20,6 +23,7 @@ const savepointsMax = 10_000;
 export interface TransactionBlockDeps {
   readonly session: Session;
   readonly settings: SqlSettings;
+  readonly advisoryLocks?: SessionAdvisoryLocks;
   /** Awaited before a commit that deletes a table. See `DatabaseOptions.beforeErasure`. */
   readonly beforeErasure: (() => Promise<unknown>) | undefined;
 }
@@ -193,16 +197,25 @@ export class TransactionBlock {
       });
   }
 
-  /** After an error, only a savepoint can save the transaction. */
+  /** After an error, only a savepoint can save the transaction. The locks since the last one are released at once. */
   fail(): void {
     this.state = 'failed';
-    if (this.#savepoints.length === 0) this.rollback();
+    const last = this.#savepoints.at(-1);
+    if (last !== undefined) return this.#undo(last);
+    this.rollback();
+    this.#deps.advisoryLocks?.releaseAll('transaction');
+  }
+
+  #undo({ writes, undos }: NamedSavepoint): void {
+    if (this.#open?.state === 'open' && this.#open.transaction.state === 'open') writes?.rollback();
+    for (const undo of undos) undo?.();
   }
 
   addSavepoint(name: string): void {
     if (this.#savepoints.length >= savepointsMax)
       throw sqlError('54000', `a transaction can have at most ${savepointsMax} savepoints`);
-    this.#savepoints.push({ name, writes: undefined, settings: this.#settings.values });
+    const undos = [this.#deps.advisoryLocks?.mark(), markSequences(this.#session)];
+    this.#savepoints.push({ name, writes: undefined, settings: this.#settings.values, undos });
   }
 
   release(name: string): void {
@@ -211,14 +224,15 @@ export class TransactionBlock {
 
   rollbackTo(name: string): void {
     const index = this.#indexOf(name);
-    const { writes, settings } = this.#savepoints[index]!;
-    if (this.#open !== undefined && this.#open.state !== 'open')
+    const savepoint = this.#savepoints[index]!;
+    const open = this.#open;
+    if (open !== undefined && (open.state !== 'open' || open.transaction.state !== 'open'))
       throw sqlError('40001', 'the transaction has ended, so its savepoints are gone', {
         hint: 'Roll it back and run it again.',
       });
     this.#releaseFrom(index + 1);
-    writes?.rollback();
-    this.#settings.values = settings;
+    this.#undo(savepoint);
+    this.#settings.values = savepoint.settings;
     this.state = 'explicit';
   }
 

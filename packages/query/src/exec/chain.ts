@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 
 import type { Batches, Operator, Origin, Row, Run } from './operator.ts';
 
@@ -16,7 +16,7 @@ export function openChain(chain: Chain, row: Row, run: Run): Batches {
 
 /** Runs a chain of operators on a batch of input rows, and takes ownership of them. */
 export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin): Batches {
-  let stream: Batches = new SingleBatch(rows);
+  let stream: Batches = new SingleBatch(() => Promise.resolve({ done: false, value: rows }));
   for (const operator of chain.operators) {
     stream = operator.open(stream, run, origin);
     if (run.profiler !== undefined) stream = run.profiler.measure(operator.nodeId, stream);
@@ -25,32 +25,48 @@ export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin)
 }
 
 /** The values that a chain returns for one row. */
-export async function* openResults(
-  chain: Chain,
-  row: Row,
-  run: Run,
-): AsyncGenerator<Value[], void> {
+export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIterator<Value[]> {
+  return run.profiler === undefined && chain.operators.every(({ mapRow }) => mapRow !== undefined)
+    ? new SingleBatch(() => singleResult(chain, row, run))
+    : streamResults(chain, row, run);
+}
+
+async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<Value[], void> {
   const { result } = chain;
   for await (const batch of openChain(chain, row, run))
     if (result !== undefined) yield batch.map((inner) => inner[result]!);
 }
 
-const ended = Promise.resolve({ done: true, value: undefined } as const);
+async function singleResult(
+  { operators, result }: Chain,
+  first: Row,
+  run: Run,
+): Promise<IteratorResult<Value[]>> {
+  let row: Row | undefined = first;
+  for (let i = 0; i < operators.length && row !== undefined; i++) {
+    const mapped: Awaitable<Row | undefined> = operators[i]!.mapRow!(row, run);
+    row = mapped instanceof Promise ? await mapped : mapped;
+    if (run.pausable.mustPause) await run.pause();
+  }
+  if (run.checkpoint()) await run.pause();
+  return row === undefined || result === undefined ? end : { done: false, value: [row[result]!] };
+}
 
-/**
- * The input stream of every query and subquery. It is hand-written because a generator would allocate several promises.
- */
-class SingleBatch implements Batches {
-  #next: Promise<IteratorResult<Row[]>>;
+const end = { done: true, value: undefined } as const;
+const ended = Promise.resolve(end);
 
-  constructor(rows: Row[]) {
-    this.#next = Promise.resolve({ done: false, value: rows });
+/** A stream of at most one batch. It is hand-written because a generator would allocate several promises. */
+class SingleBatch<Item> implements AsyncIterableIterator<Item[]> {
+  #produce: (() => Promise<IteratorResult<Item[]>>) | undefined;
+
+  constructor(produce: () => Promise<IteratorResult<Item[]>>) {
+    this.#produce = produce;
   }
 
-  next(): Promise<IteratorResult<Row[]>> {
-    const next = this.#next;
-    this.#next = ended;
-    return next;
+  next(): Promise<IteratorResult<Item[]>> {
+    const produce = this.#produce;
+    this.#produce = undefined;
+    return produce?.() ?? ended;
   }
 
   [Symbol.asyncIterator](): this {

@@ -4,7 +4,15 @@ import type { Batches, Operator, Run } from './operator.ts';
 
 /** LET: puts a value computed from the row into a register. */
 export function makeLet(nodeId: number, register: number, value: Evaluate): Operator {
-  return { nodeId, open: (input, run) => computeRows(input, register, value, run) };
+  return {
+    nodeId,
+    open: (input, run) => computeRows(input, register, value, run),
+    mapRow: (row, run) =>
+      run.evaluate((context) => {
+        row[register] = value(row, context);
+        return row;
+      }),
+  };
 }
 
 async function* computeRows(input: Batches, register: number, value: Evaluate, run: Run): Batches {

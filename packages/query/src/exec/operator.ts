@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';
@@ -32,6 +32,11 @@ export interface Operator {
   /** The id of the plan node this operator runs, for statistics. */
   readonly nodeId: number;
   open(input: Batches, run: Run, origin: Origin): Batches;
+  /**
+   * Present if the operator emits at most one row for each input row. Processes a single row without the cost of
+   * streams, which dominates a lookup by key.
+   */
+  readonly mapRow?: ((row: Row, run: Run) => Awaitable<Row | undefined>) | undefined;
 }
 
 /**

@@ -20,26 +20,50 @@ export interface PrimaryScanDeps {
 
 /** Scans by primary key. The keys of a whole batch of outer rows are fetched in one read. */
 export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator {
-  return { nodeId, open: (input, run) => lookUpRows(input, deps, run) };
+  return {
+    nodeId,
+    open: (input, run) => lookUpRows(input, deps, run),
+    mapRow: deps.many ? undefined : (row, run) => lookUpRow(row, deps, run),
+  };
+}
+
+async function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Promise<Row | undefined> {
+  const key = run.evaluate((context) => deps.value(row, context));
+  const uuid = uuidOf(deps, key instanceof Promise ? await key : key);
+  const record = uuid && (await run.transaction.get(deps.collection, uuid));
+  if (!record) return undefined;
+  run.counters.scannedIndex++;
+  return run.evaluate((context) => filled(row, record, deps, run, context));
+}
+
+/** Reads a record into a row. Returns undefined if the row fails the scan's filter. */
+function filled(
+  row: Row,
+  record: StoredRecord,
+  { reader, test }: PrimaryScanDeps,
+  run: Run,
+  context: EvaluationContext,
+): Row | undefined {
+  reader.early(record, row);
+  if (test !== undefined && !test(row, context)) {
+    run.counters.filtered++;
+    return undefined;
+  }
+  reader.late(record, row);
+  return row;
 }
 
 async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Batches {
-  const { collection, reader, test } = deps;
+  const { collection } = deps;
   for await (const batch of input) {
     const wanted = await mapRows(batch, run, (row, context) => uuidsOf(deps, row, context));
     for (const { outers, uuids } of questions(batch, wanted, run.batchRows)) {
       const records = await fetchRecords(uuids, collection, run);
-      const rows = await mapRows(records, run, (record, context, i) => {
-        if (record === undefined) return undefined;
-        const row = outers[i]!.slice();
-        reader.early(record, row);
-        if (test !== undefined && !test(row, context)) {
-          run.counters.filtered++;
-          return undefined;
-        }
-        reader.late(record, row);
-        return row;
-      });
+      const rows = await mapRows(
+        records,
+        run,
+        (record, context, i) => record && filled(outers[i]!.slice(), record, deps, run, context),
+      );
       if (run.checkpoint()) await run.pause();
       const out = rows.filter((row) => row !== undefined);
       if (out.length > 0) yield out;

@@ -19,7 +19,7 @@ export interface CachedRunDeps {
   readonly memoryLimit: number;
 }
 
-type Batches = AsyncGenerator<Value[], void>;
+type Batches = AsyncIterableIterator<Value[]>;
 
 const bookkeepingBytes = 500;
 
@@ -123,7 +123,7 @@ export class CachedRun {
       held.release();
       yield* computed;
     } finally {
-      await computed.return();
+      await computed.return?.();
     }
   }
 

@@ -96,6 +96,8 @@ function bindNode(node: pg.Node, site: Site): Typed {
   const location = locationOf(node);
   if ('SetToDefault' in node)
     throw sqlError('42601', 'DEFAULT is not allowed in this context', { location });
+  if ('CurrentOfExpr' in node)
+    throw unsupported('WHERE CURRENT OF', 'Identify the row by its primary key.');
   throw unsupported(
     `the expression ${typeOfNode(node)}`,
     'See the differences from PostgreSQL in the documentation.',

@@ -1,9 +1,10 @@
 import { printExpression } from '@themisdb/aql';
-import type { Value } from '@themisdb/base';
+import { makeObject, type Value } from '@themisdb/base';
 import { sqlNameOf } from '@themisdb/models';
 import { sqlError, types, type pg, type SqlType } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/storage';
 import type { BoundPlan } from '../contract/query-engine.ts';
+import { engineValue } from '../params.ts';
 import { asAccess } from '../plan/attribute-access.ts';
 import { bindExpression } from './bind-expression.ts';
 import { assigned, bindWrite } from './bind-modify.ts';
@@ -115,9 +116,10 @@ export function statementParams(
   values: readonly Value[],
   { timeZone, nowMs }: SqlSchema['context'],
 ): Record<string, Value> {
-  const params: Record<string, Value> = { [clockParameter]: [timeZone, nowMs] };
-  if (values.length > separateParametersMax) return { ...params, [parameterArray]: values };
-  for (let i = 0; i < values.length; i++) params[i + 1] = values[i]!;
+  const params = makeObject();
+  params[clockParameter] = [timeZone, nowMs];
+  if (values.length > separateParametersMax) params[parameterArray] = engineValue(values);
+  else for (let i = 0; i < values.length; i++) params[i + 1] = engineValue(values[i]!);
   return params;
 }
 

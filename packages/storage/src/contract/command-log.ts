@@ -78,6 +78,13 @@ export interface StateMachine {
    * applied again at the next start; STORE_FAILED.
    */
   apply(entries: readonly LogEntry[]): Promise<void>;
+  /**
+   * Runs `work`, which makes SQL transactions lose their locks, once the present holders have ended. New holders are
+   * held back until the work is done. If locks are still held after two seconds, optional work is left out, and other
+   * work runs regardless. Without locks, `work` is called synchronously.
+   * @returns Whether the work has run.
+   */
+  afterLocks(work: () => Promise<unknown>, isOptional: boolean): Promise<boolean>;
   /** Stops the store after an error that may have left memory and disk inconsistent. */
   fail(cause: unknown): void;
   /** Estimates the size of the shard on disk. */

@@ -74,6 +74,8 @@ export interface TransactionSchema extends SchemaEditor {
   readonly erasesData: boolean;
   /** Whether the transaction has created or changed the collection. */
   hasChanged(collectionId: number): boolean;
+  /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
+  dependOn(collections: readonly CollectionInfo[]): Promise<void>;
   /** Makes the rows visible that `Migration.prepare` has written to its target in other transactions. */
   refresh(): Promise<void>;
   /** Lets the following statements insert more rows into a table than a transaction can buffer. */

@@ -40,6 +40,8 @@ export async function acquireLocks(
     for (const key of keys) mustOwnKey(owned, key);
   };
   mustOwnKeys();
+  const heldBack = locks.length === 0 ? undefined : table.holdBack(holder);
+  if (heldBack !== undefined) return heldBack.then(() => result('waiting'));
 
   const endMs = env.clock.monotonicMs() + lockPollMs;
   const leftMs = (): number => endMs - env.clock.monotonicMs();

@@ -9,6 +9,10 @@ import type { LockRequest } from './shard.ts';
 /** The locks of a holder expire if it has sent no request for this long, because its node may have crashed. */
 export const lockLeaseMs = 8000;
 
+/** The longest time for which a drain waits for the holders to end. */
+const drainMs = 2000;
+const drainPollMs = 5;
+
 /** A transaction or session that holds or awaits locks on this shard. */
 export interface Holder {
   readonly id: string;
@@ -18,6 +22,7 @@ export interface Holder {
   readonly held: Map<KeyText, LockModes>;
   /** The number of its newest request. */
   sequence: number;
+  readonly sinceMs: number;
   expiresMs: number;
   awaited: { readonly key: KeyText; readonly modes: LockModes } | undefined;
   wake: (() => void) | undefined;
@@ -42,6 +47,7 @@ export class LockTable {
   readonly #queues = new Map<KeyText, Holder[]>();
   #lastGrant: number | undefined;
   #sweep: TimerHandle | undefined;
+  #drains = 0;
 
   constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, keys: KeySpace) {
     this.#env = env;
@@ -74,6 +80,7 @@ export class LockTable {
         grant: this.#lastGrant,
         held: new Map(),
         sequence: 0,
+        sinceMs: clock.monotonicMs(),
         expiresMs: 0,
         ...waits,
       };
@@ -151,6 +158,31 @@ export class LockTable {
     this.#grants.delete(holder.grant);
     this.stopWaiting(holder);
     for (const key of holder.held.keys()) this.unlock(holder, key, ~0);
+  }
+
+  /** Implements `StateMachine.afterLocks`. */
+  async afterLocks(work: () => Promise<unknown>, isOptional: boolean): Promise<boolean> {
+    const { clock, timers } = this.#env;
+    const startMs = clock.monotonicMs();
+    const isOld = ({ held, sinceMs }: Holder): boolean =>
+      held.size > 0 && sinceMs < startMs - drainMs;
+    if (isOptional && [...this.#holders.values()].some(isOld)) return false;
+    const isInUse = (): boolean => this.#owners.size + this.#queues.size > 0;
+    this.#drains++;
+    try {
+      while (isInUse() && clock.monotonicMs() < startMs + drainMs) await timers.sleep(drainPollMs);
+      if (isOptional && isInUse()) return false;
+      await work();
+      return true;
+    } finally {
+      this.#drains--;
+    }
+  }
+
+  /** Delays a holder without locks during a drain. Returns undefined if it may proceed at once. */
+  holdBack(holder: Holder): Promise<void> | undefined {
+    const isNew = holder.held.size === 0 && holder.awaited === undefined;
+    return this.#drains > 0 && isNew ? this.#env.timers.sleep(4 * drainPollMs) : undefined;
   }
 
   /** Ends the holders that have locked a matching key. */

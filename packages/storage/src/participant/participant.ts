@@ -53,7 +53,7 @@ import type {
   WaitReport,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
-import { headOfTransfer, rangeSplitOffBy } from './transfer.ts';
+import { headOfTransfer, rangeGivenBy, rangeSplitOffBy } from './transfer.ts';
 import { writesAnything, type ShardWriteSet } from './write-set.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
@@ -133,6 +133,11 @@ export class Participant implements Shard {
   /** See `ShardSplits.ownedBytes`. */
   ownedBytes(): Promise<number> {
     return this.#context.splits.ownedBytes();
+  }
+
+  /** See `StateMachine.afterLocks`. */
+  afterLocks(work: () => Promise<unknown>, isOptional: boolean): Promise<boolean> {
+    return this.#context.locks.afterLocks(work, isOptional);
   }
 
   /** Discards the state that only a leader may rely on. */
@@ -305,9 +310,18 @@ export class Participant implements Shard {
   async prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
     for (const collection of this.#changing?.keys() ?? [])
       if (writeSet.schema.has(collection)) throw schemaChanged();
-    const { prepared } = this.#context;
     const submit = (): Promise<Timestamp> =>
       this.#submit(writeSet, prepareProposal(this.#context, { id, primaryShard }, writeSet));
+    if (rangeGivenBy(writeSet) === undefined || this.#context.locks.isEmpty)
+      return await this.#prepare(writeSet, submit);
+    // Locks do not move with their rows, so let their holders finish first.
+    let preparing: Promise<Timestamp> | undefined;
+    await this.afterLocks(() => (preparing = this.#prepare(writeSet, submit)), false);
+    return await preparing!;
+  }
+
+  async #prepare(writeSet: ShardWriteSet, submit: () => Promise<Timestamp>): Promise<Timestamp> {
+    const { prepared } = this.#context;
     if (rangeSplitOffBy(writeSet) !== undefined) {
       // A split locks half of the shard, so a steady stream of transactions would starve it.
       const preparing = this.#ended(prepared.all, lockWaitMsMax).then(submit, submit);

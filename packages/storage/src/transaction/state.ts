@@ -41,24 +41,14 @@ export class TransactionState {
   lockedKey: KeyText | undefined;
   /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
-  /** Keys that must not have changed at commit, whatever the isolation. */
-  readonly guards: Set<KeyText> = new Set<KeyText>();
   readonly cell: VersionCell;
   readonly priorityLock: PriorityHolder | undefined;
   readonly waitFor: WaitFor;
-  /** Change of the number of entities, by collection. */
-  readonly counts: Map<number, number> = new Map<number, number>();
   /**
    * The ring token of this transaction's idempotency record. The first generated `_key` is chosen to fall on
    * the same shard, to avoid a two-phase commit. The field is cleared once that key is generated.
    */
   preferredToken: bigint | undefined;
-  readonly idempotencyRecords: Map<string, IdempotencyRecord> = new Map<
-    string,
-    IdempotencyRecord
-  >();
-  /** Idempotency keys that are known to have no record in the snapshot. */
-  readonly unusedKeys: Set<string> = new Set<string>();
   /** The result of the last small multi-get, cached for the writes that usually follow. */
   lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
@@ -68,6 +58,11 @@ export class TransactionState {
   writes = 0;
   /** See `Transaction.chargeTo`. */
   memory: Lease | undefined;
+  // These are allocated on first use, because most transactions only read.
+  #guards: Set<KeyText> | undefined;
+  #counts: Map<number, number> | undefined;
+  #idempotencyRecords: Map<string, IdempotencyRecord> | undefined;
+  #unusedKeys: Set<string> | undefined;
 
   constructor(context: TransactionContext, options: TransactionOptions) {
     this.context = context;
@@ -82,6 +77,25 @@ export class TransactionState {
     this.cell = { version: provisionalVersion(context) };
     this.view = context.views.hold(options);
     if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
+  }
+
+  /** Keys that must not have changed at commit, whatever the isolation. */
+  get guards(): Set<KeyText> {
+    return (this.#guards ??= new Set());
+  }
+
+  /** The change in the number of entities, by collection. */
+  get counts(): Map<number, number> {
+    return (this.#counts ??= new Map());
+  }
+
+  get idempotencyRecords(): Map<string, IdempotencyRecord> {
+    return (this.#idempotencyRecords ??= new Map());
+  }
+
+  /** Idempotency keys that are known to have no record in the snapshot. */
+  get unusedKeys(): Set<string> {
+    return (this.#unusedKeys ??= new Set());
   }
 
   /**

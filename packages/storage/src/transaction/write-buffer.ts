@@ -248,17 +248,22 @@ interface Undo<T> {
 export class PendingMap<T extends { readonly text: KeyText }> {
   /** Items that are in neither map yet. Their keys are known to be distinct from all others. */
   #fresh: T[] = [];
-  readonly #byText = new Map<KeyText, T>();
+  #map: Map<KeyText, T> | undefined;
   #sorted: SortedTexts<T> | undefined;
   #undo: Undo<T>[] = [];
   #marks = 0;
 
   get isEmpty(): boolean {
-    return this.#fresh.length === 0 && this.#byText.size === 0;
+    return this.size === 0;
   }
 
   get size(): number {
-    return this.#fresh.length + this.#byText.size;
+    return this.#fresh.length + (this.#map?.size ?? 0);
+  }
+
+  /** Allocated on first use, because most transactions only read. */
+  get #byText(): Map<KeyText, T> {
+    return (this.#map ??= new Map());
   }
 
   get(text: KeyText): T | undefined {

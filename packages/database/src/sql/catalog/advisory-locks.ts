@@ -52,6 +52,15 @@ export class SessionAdvisoryLocks {
     this.#releaseUnused();
   }
 
+  /** Returns the function that releases the transaction's locks from now on, for a savepoint. */
+  mark(): () => void {
+    const counts = new Map([...this.#held].map(([key, { transaction }]) => [key, transaction]));
+    return () => {
+      for (const [key, held] of this.#held) held.transaction = counts.get(key) ?? 0;
+      this.#releaseUnused();
+    };
+  }
+
   #releaseUnused(): void {
     for (const [key, { name, mode, session, transaction }] of this.#held) {
       if (session + transaction > 0) continue;

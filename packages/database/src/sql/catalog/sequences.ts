@@ -1,8 +1,9 @@
 // Sequences. The state of each is the only entity of its collection, and is written outside the caller's transaction.
 // A process leases a block of values at a time. Blocks grow with demand, so that a quiet sequence has no gaps.
 
-import { objectFrom, Serial, type Numeric, type Value } from '@themisdb/base';
+import { hasCode, objectFrom, Serial, type Numeric, type Value } from '@themisdb/base';
 import { sqlNameOf } from '@themisdb/models';
+import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
@@ -32,10 +33,15 @@ interface Lease {
   checkedMs: number;
 }
 
+interface PrivateState extends State {
+  /** Identifies the restart from which the values stem, if any. */
+  readonly restart?: object | undefined;
+}
+
 const instances = new WeakMap<OpenDatabase, Sequences>();
 
 /** By transaction, the states of the sequences that it has created, altered or restarted. */
-const privateStates = new WeakMap<Transaction, Map<number, State>>();
+const privateStates = new WeakMap<Transaction, Map<number, PrivateState>>();
 
 export interface SessionSequences {
   /** @throws 2200H at the end of a sequence that does not cycle. */
@@ -61,16 +67,16 @@ export function sequencesOf({
   const isPrivate = ({ id }: CollectionInfo): boolean =>
     states !== undefined && (states.has(id) || transaction!.schema!.hasChanged(id));
   const restart = (sequence: CollectionInfo, next: bigint): Promise<void> =>
-    Promise.resolve(void states!.set(sequence.id, { next, epoch: 0 }));
+    Promise.resolve(void states!.set(sequence.id, { next, epoch: 0, restart: {} }));
   return {
     async next(sequence) {
-      if (!isPrivate(sequence)) return await shared.next(sequence);
+      if (!isPrivate(sequence)) return await shared.next(sequence).catch(asConflictIfGone);
       const { first, after } = draw(
         sequence,
         states!.get(sequence.id) ?? (await read(transaction!, sequence)),
         1n,
       );
-      states!.set(sequence.id, after);
+      states!.set(sequence.id, { ...states!.get(sequence.id), ...after });
       return asInteger(first);
     },
     set: (sequence, next) =>
@@ -85,6 +91,32 @@ export function sequencesOf({
       return () => written.forEach(({ sequence }) => shared.endLease(sequence.id));
     },
   };
+}
+
+/** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, drawn values stay used. */
+export function markSequences(session: Session): () => void {
+  const statesNow = (): Map<number, PrivateState> | undefined =>
+    session.schemaTransaction && privateStates.get(session.schemaTransaction);
+  const marked = new Map(statesNow());
+  return () => {
+    const states = statesNow();
+    for (const [id, { restart }] of states ?? []) {
+      const earlier = marked.get(id);
+      if (earlier !== undefined) {
+        if (restart !== earlier.restart) states!.set(id, earlier);
+      } else if (restart !== undefined || !session.schemaTransaction!.schema!.hasChanged(id))
+        states!.delete(id);
+    }
+  };
+}
+
+/** A sequence that was renamed or dropped meanwhile makes the statement run again, on the new catalog. */
+function asConflictIfGone(error: unknown): never {
+  if (!hasCode(error, 'COLLECTION_NOT_FOUND')) throw error;
+  throw themisError('WRITE_CONFLICT', {
+    message: 'a sequence was changed during the transaction; run it again',
+    details: { stale: 'catalog' },
+  });
 }
 
 export function asInteger(value: bigint): Numeric {

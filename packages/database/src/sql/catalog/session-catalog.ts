@@ -50,6 +50,12 @@ export interface RunningStatement {
 /** The parts of a session that determine the meaning of names. */
 export type NameScope = Pick<SqlScope, 'session' | 'setting' | 'temporarySchema'>;
 
+/** The search path of each session, which all its statements share. */
+const lastPaths = new WeakMap<
+  NameScope,
+  { readonly whole: Catalog; readonly setting: string; readonly path: SearchPath }
+>();
+
 /** The catalog as one statement of a session sees it. Routines receive it as `context.catalog`. */
 export class SessionCatalog implements SqlCatalog {
   readonly session: Session;
@@ -57,8 +63,6 @@ export class SessionCatalog implements SqlCatalog {
   readonly statement: RunningStatement | undefined;
   readonly #scope: NameScope;
   #relations: { readonly whole: Catalog; readonly value: Relations } | undefined;
-  #path:
-    { readonly whole: Catalog; readonly setting: string; readonly value: SearchPath } | undefined;
 
   constructor(scope: NameScope, statement?: RunningStatement) {
     this.session = scope.session;
@@ -84,15 +88,12 @@ export class SessionCatalog implements SqlCatalog {
   get path(): SearchPath {
     const { whole } = this;
     const setting = this.#scope.setting('search_path') ?? defaultSearchPath;
-    if (this.#path?.whole !== whole || this.#path.setting !== setting) {
-      const owner = { userName: this.userName, temporarySchema: this.#scope.temporarySchema };
-      this.#path = {
-        whole,
-        setting,
-        value: searchPathOf(setting, owner, whole, this.session.namespace),
-      };
-    }
-    return this.#path.value;
+    const last = lastPaths.get(this.#scope);
+    if (last?.whole === whole && last.setting === setting) return last.path;
+    const owner = { userName: this.userName, temporarySchema: this.#scope.temporarySchema };
+    const path = searchPathOf(setting, owner, whole, this.session.namespace);
+    lastPaths.set(this.#scope, { whole, setting, path });
+    return path;
   }
 
   /** Whether an unqualified name means the same as in a stored text. */

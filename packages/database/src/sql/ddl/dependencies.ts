@@ -1,11 +1,12 @@
 // Finds the objects that depend on another one, including those that the caller may not see.
 
-import { sqlKindOf } from '@themisdb/models';
+import { collectionNameOf, sqlKindOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlError } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { sequenceNamesOf } from '../../collections/dependents.ts';
 import {
   mentions,
+  referencesIn,
   respelled,
   storedName,
   withTexts,
@@ -67,6 +68,33 @@ export function usersOf(object: CollectionInfo, ddl: Ddl): CollectionInfo[] {
     });
     return isUser;
   });
+}
+
+/** Runs a schema change, and then locks the objects on which its new definitions depend. */
+export async function withDependenciesLocked<Result>(
+  ddl: Ddl,
+  change: () => Promise<Result>,
+): Promise<Result> {
+  const schema = ddl.session.schemaTransaction?.schema;
+  if (schema === undefined) return await change();
+  const before = new Set(ddl.everyCollection);
+  const result = await change();
+  const all = ddl.everyCollection;
+  const [names, typeOids] = [new Set<string>(), new Set<number | undefined>()];
+  for (const user of all.filter((each) => !before.has(each) && schema.hasChanged(each.id))) {
+    names.add(collectionNameOf('', sqlSchemaOf(user)));
+    for (const source of user.sql?.view?.sources ?? []) names.add(source);
+    for (const { sql } of user.columns ?? []) typeOids.add(sql?.enum?.oid);
+    withTexts(user, (statement) => {
+      for (const each of referencesIn(ddl.names.parse(statement)))
+        names.add(collectionNameOf(each.name, each.schema));
+      return statement;
+    });
+  }
+  await schema.dependOn(
+    all.filter(({ name, sql }) => names.has(name) || (sql?.enum && typeOids.has(sql.enum.oid))),
+  );
+  return result;
 }
 
 /** Rewrites the stored texts of a table or view for the new name of an object. */

@@ -49,7 +49,7 @@ from_conda /opt/themisdb-postgis initdb postgis
 from_conda /opt/themisdb-seaweedfs weed seaweedfs
 from_conda /opt/themisdb-helm helm kubernetes-helm
 # The Python clients of SQL.
-from_conda /opt/themisdb-sql-clients python 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg
+from_conda /opt/themisdb-sql-clients alembic 'psycopg=3' 'sqlalchemy=2.0' 'pandas=2' asyncpg alembic
 if [ "${1:-}" = --deploy ]; then
   from_conda /opt/themisdb-deploy kube-apiserver kubernetes-server kubernetes-client docker-compose
   wanted+=('buildah buildah building the image' 'debootstrap debootstrap its base image')

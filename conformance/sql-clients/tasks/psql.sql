@@ -46,3 +46,20 @@ COPY (SELECT note, tags FROM copied ORDER BY id) TO STDOUT (FORMAT csv, HEADER, 
 \copy copied (id) FROM PROGRAM 'seq 100 2600; echo 1'
 \copy copied (id) FROM PROGRAM 'seq 100 2600'
 \copy copied (id, note) TO PROGRAM 'sort -n | cksum'
+COPY copied (id, note) FROM STDIN (FORMAT csv, FORCE_NOT_NULL (note));
+20,
+21,""
+\.
+COPY copied (id, note) FROM STDIN (FORMAT csv, FORCE_NULL (note));
+22,""
+\.
+COPY (SELECT id, note FROM copied WHERE id BETWEEN 20 AND 22 ORDER BY id) TO STDOUT (FORMAT csv, HEADER, FORCE_QUOTE *);
+\copy (SELECT * FROM books ORDER BY id) TO PROGRAM 'cksum' (FORMAT binary)
+\copy (SELECT WHERE false) TO PROGRAM 'cksum' (FORMAT binary)
+\i dump.sql
+\dn+ shop
+\dT+ shop.*
+\dt shop.*
+\d shop."Order Lines"
+\ds shop.*
+\copy (SELECT * FROM everything ORDER BY b) TO PROGRAM 'cksum' (FORMAT binary)

@@ -53,3 +53,13 @@ with psycopg.connect(sys.argv[1]) as connection:
             copy.write_row((f"line\n{n}", None))
     with cursor.copy("COPY (SELECT name, born FROM authors ORDER BY name) TO STDOUT") as copy:
         print(list(copy.rows()))
+
+    with cursor.copy("COPY books (author, title, price, added, tags) FROM STDIN (FORMAT binary)") as copy:
+        copy.set_types(["int4", "text", "numeric", "timestamptz", "text[]"])
+        for n in range(2500):
+            added = datetime.datetime(2024, 1, 1, microsecond=n, tzinfo=datetime.UTC)
+            copy.write_row((1, f"binary {n}", decimal.Decimal(n) / 8, added, [str(n), None] if n % 2 else None))
+    query = "COPY (SELECT price, added, tags FROM books WHERE title LIKE 'binary 249_' ORDER BY 1) TO STDOUT (FORMAT binary)"
+    with cursor.copy(query) as copy:
+        copy.set_types(["numeric", "timestamptz", "text[]"])
+        print(list(copy.rows()))

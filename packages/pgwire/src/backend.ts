@@ -148,17 +148,18 @@ export class MessageWriter {
   }
 
   /** Starts a COPY in the text or CSV format. */
-  copyResponse(direction: 'in' | 'out', columns: number): void {
+  copyResponse(direction: 'in' | 'out', columns: number, isBinary: boolean): void {
     this.#begin(direction === 'in' ? 'G' : 'H');
-    this.#out.u8(0);
+    this.#out.u8(Number(isBinary));
     this.#int16(columns);
-    for (let i = 0; i < columns; i++) this.#int16(0);
+    for (let i = 0; i < columns; i++) this.#int16(Number(isBinary));
     this.#end();
   }
 
-  copyData(line: string): void {
+  copyData(row: string | Uint8Array): void {
     this.#begin('d');
-    this.#text(line);
+    if (typeof row === 'string') this.#text(row);
+    else this.#out.raw(row);
     this.#end();
   }
 

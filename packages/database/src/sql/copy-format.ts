@@ -1,17 +1,25 @@
 // The text and CSV formats of COPY. Source: PostgreSQL's manual, "COPY", section "File Formats".
 
 import { ByteWriter } from '@themisdb/base';
-import { decodeText, sqlError, unsupported } from '@themisdb/sql';
+import { sqlTree } from '@themisdb/query';
+import { decodeText, sqlError, unsupported, type pg } from '@themisdb/sql';
 import { isOn } from './ddl/ddl-context.ts';
 
 export interface CopyFormat {
   readonly isCsv: boolean;
+  /** The binary format has none of the other options. See copy-binary.ts. */
+  readonly isBinary: boolean;
   readonly hasHeader: boolean;
   readonly delimiter: string;
   readonly null: string;
   readonly quote: string;
   readonly escape: string;
+  /** The positions of the columns in each FORCE option. */
+  readonly forced: Readonly<Partial<Record<ForceOption, ReadonlySet<number>>>>;
 }
+
+const forceOptions = ['force_quote', 'force_not_null', 'force_null'] as const;
+type ForceOption = (typeof forceOptions)[number];
 
 export type Fields = (string | null)[];
 
@@ -20,22 +28,28 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
   const format = options.get('format') ?? 'text';
   for (const [name, value] of options) {
     const isUnsupported =
-      /^(binary$|force_)/.test(name === 'format' ? value : name) ||
-      (name === 'header' && value === 'match') ||
-      (name === 'encoding' && !/^utf-?8$/i.test(value));
+      (name === 'header' && value === 'match') || (name === 'encoding' && !/^utf-?8$/i.test(value));
     if (isUnsupported)
       throw unsupported(
         `COPY with ${name} ${value}`.trim(),
-        'Use the format text or csv in UTF-8, without this option.',
+        'Send the data in UTF-8, without this option.',
       );
-    if (!/^(format|header|delimiter|null|quote|escape|encoding|freeze)$/.test(name))
+    if (
+      !/^(format|header|delimiter|null|quote|escape|encoding|freeze|force_(quote|not_null|null))$/.test(
+        name,
+      )
+    )
       throw sqlError('42601', `option "${name}" not recognized`);
-    if (/^(quote|escape)$/.test(name) && format !== 'csv')
+    if (format === 'binary' && /^(delimiter|null)$/.test(name))
+      throw sqlError('42601', `cannot specify ${name.toUpperCase()} in BINARY mode`);
+    if (format === 'binary' && name === 'header' && isOn(value))
+      throw sqlError('0A000', 'cannot specify HEADER in BINARY mode');
+    if (/^(quote|escape|force_.*)$/.test(name) && format !== 'csv')
       throw sqlError('0A000', `COPY ${name} available only in CSV mode`);
     if (/^(delimiter|quote|escape)$/.test(name) && !/^[^\n\r\x80-\uffff]$/.test(value))
       throw sqlError('0A000', `COPY ${name} must be a single one-byte character`);
   }
-  if (format !== 'text' && format !== 'csv')
+  if (format !== 'text' && format !== 'csv' && format !== 'binary')
     throw sqlError('22023', `COPY format "${format}" not recognized`);
   const isCsv = format === 'csv';
   const [delimiter, quote] = [
@@ -47,12 +61,41 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
     throw sqlError('22023', `COPY delimiter cannot be "${delimiter}"`);
   return {
     isCsv,
+    isBinary: format === 'binary',
+    forced: {},
     hasHeader: isOn(options.get('header')),
     delimiter,
     null: nullText,
     quote,
     escape: options.get('escape') ?? quote,
   };
+}
+
+/** Adds the FORCE options of a statement to its format. @throws 0A000, 42P10 */
+export function withForcedColumns(
+  format: CopyFormat,
+  { options, is_from: isFrom = false }: pg.CopyStmt,
+  columns: readonly { readonly name: string }[],
+): CopyFormat {
+  const forced: Partial<Record<ForceOption, Set<number>>> = {};
+  for (const { defname, arg } of sqlTree.nodesAs(options, 'DefElem')) {
+    const option = forceOptions.find((each) => each === defname);
+    if (option === undefined) continue;
+    if (isFrom === (option === 'force_quote'))
+      throw sqlError(
+        '0A000',
+        `COPY ${option.replaceAll('_', ' ')} only available using COPY ${isFrom ? 'TO' : 'FROM'}`,
+      );
+    if (arg === undefined || !('List' in arg || 'A_Star' in arg))
+      throw sqlError('22023', `argument to option "${option}" must be a list of column names`);
+    const positions = sqlTree.namesOf(sqlTree.itemsOf(arg)).map((name) => {
+      const position = columns.findIndex((column) => column.name === name);
+      if (position >= 0) return position;
+      throw sqlError('42P10', `${option.toUpperCase()} column "${name}" not referenced by COPY`);
+    });
+    forced[option] = new Set('A_Star' in arg ? columns.keys() : positions);
+  }
+  return { ...format, forced };
 }
 
 const escapes: Readonly<Record<string, string>> = {
@@ -72,6 +115,7 @@ export function lineWriter({
   null: nullText,
   quote,
   escape,
+  forced,
 }: CopyFormat): (fields: Fields) => string {
   const anyOf = (characters: string): RegExp =>
     new RegExp(
@@ -82,17 +126,21 @@ export function lineWriter({
     isCsv ? `${delimiter}${quote}\n\r` : `${delimiter}\\${[...letters.keys()].join('')}`,
   );
   const quoted = anyOf(quote + escape);
-  const write = (text: string, isAlone: boolean): string => {
+  const write = (text: string, position: number, isAlone: boolean): string => {
     if (!isCsv)
       return text.replace(special, (character) => `\\${letters.get(character) ?? character}`);
-    const isPlain = text.search(special) < 0 && text !== nullText && !(isAlone && text === '\\.');
+    const isPlain =
+      forced.force_quote?.has(position) !== true &&
+      text.search(special) < 0 &&
+      text !== nullText &&
+      !(isAlone && text === '\\.');
     return isPlain ? text : quote + text.replace(quoted, (character) => escape + character) + quote;
   };
   return (fields) =>
-    `${fields.map((text) => (text === null ? nullText : write(text, fields.length === 1))).join(delimiter)}\n`;
+    `${fields.map((text, i) => (text === null ? nullText : write(text, i, fields.length === 1))).join(delimiter)}\n`;
 }
 
-const recordBytesMax = 16 * 2 ** 20;
+export const recordBytesMax: number = 16 * 2 ** 20;
 
 /** Splits chunks of any size into records. */
 export class RecordReader {
@@ -169,7 +217,7 @@ export class RecordReader {
   }
 
   #scanCsv(line: string): boolean {
-    const { delimiter, null: nullText, quote, escape } = this.#format;
+    const { delimiter, null: nullText, quote, escape, forced } = this.#format;
     for (let i = 0; ; i++) {
       const character = line[i];
       if (this.#state === 'quoted') {
@@ -182,7 +230,12 @@ export class RecordReader {
       }
       const isLast = character === undefined || (character === '\r' && i === line.length - 1);
       if (isLast || character === delimiter) {
-        this.#fields.push(this.#state === 'plain' && this.#field === nullText ? null : this.#field);
+        const position = this.#fields.length;
+        const mayBeNull =
+          this.#state === 'plain'
+            ? forced.force_not_null?.has(position) !== true
+            : forced.force_null?.has(position) === true;
+        this.#fields.push(mayBeNull && this.#field === nullText ? null : this.#field);
         [this.#field, this.#state] = ['', 'plain'];
         if (isLast) return true;
       } else if (character === quote) this.#state = 'quoted';

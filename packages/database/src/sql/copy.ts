@@ -16,10 +16,12 @@ import {
 } from '@themisdb/sql';
 import type { SqlScope } from './catalog/scope.ts';
 import type { SessionCatalog } from './catalog/session-catalog.ts';
+import { binaryHeader, BinaryReader, binaryRow, binaryTrailer } from './copy-binary.ts';
 import {
   copyFormatOf,
   lineWriter,
   RecordReader,
+  withForcedColumns,
   type CopyFormat,
   type Fields,
 } from './copy-format.ts';
@@ -29,8 +31,12 @@ import type { TransactionBlock } from './transaction-block.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
-  receive(columns: number): AsyncIterable<Uint8Array>;
-  send(columns: number, batches: AsyncIterable<readonly string[]>): Promise<void>;
+  receive(columns: number, isBinary: boolean): AsyncIterable<Uint8Array>;
+  send(
+    columns: number,
+    isBinary: boolean,
+    batches: AsyncIterable<readonly (string | Uint8Array)[]>,
+  ): Promise<void>;
 }
 
 /** The parts of a session that COPY needs. */
@@ -51,6 +57,8 @@ export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
   fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined>;
 }
 
+type FormatFor = (columns: readonly { readonly name: string }[]) => CopyFormat;
+
 const batchRowsMax = 1_000;
 const batchBytesMax = 2 ** 20;
 
@@ -67,12 +75,13 @@ export async function copy(
     throw unsupported('COPY with a file or program of the server', "Use psql's \\copy.");
   if (whereClause !== undefined)
     throw unsupported('WHERE in COPY FROM', 'Filter the rows in the client.');
-  const format = copyFormatOf(optionsOf(statement.options));
+  const plain = copyFormatOf(optionsOf(statement.options));
+  const formatFor: FormatFor = (columns) => withForcedColumns(plain, statement, columns);
   if (query !== undefined)
     return copyTo(
       target,
       await target.prepareParsed(source, { ...parsed, tree: query }, []),
-      format,
+      formatFor,
       signal,
     );
   const { session } = target;
@@ -99,7 +108,13 @@ export async function copy(
     columns.map(({ name }) => quoteIdentifier(name)).join(', '),
   ];
   if (isFrom !== true)
-    return copyTo(target, await target.prepare(`SELECT ${list} FROM ${table}`, []), format, signal);
+    return copyTo(
+      target,
+      await target.prepare(`SELECT ${list} FROM ${table}`, []),
+      formatFor,
+      signal,
+    );
+  const format = formatFor(columns);
   if (columns.length === 0)
     throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
   const values = columns
@@ -142,15 +157,23 @@ async function* batchesOf(
 async function copyTo(
   target: CopyTarget,
   select: SessionStatement,
-  format: CopyFormat,
+  formatFor: FormatFor,
   signal: Abortable,
 ): Promise<string> {
   const { columns } = select.prepared;
   if (columns === undefined) throw sqlError('0A000', 'COPY query must have a RETURNING clause');
+  const format = formatFor(columns);
   const lineOf = lineWriter(format);
   let count = 0;
+  // Clients expect the header in the same message as the first row, or as the trailer.
+  async function* binaryRows(): AsyncGenerator<Uint8Array[], void> {
+    for await (const rows of batchesOf(target, select, [], signal))
+      yield rows.map((row) => binaryRow(row, columns!, count++ === 0 ? binaryHeader : undefined));
+    yield [count === 0 ? Uint8Array.of(...binaryHeader, ...binaryTrailer) : binaryTrailer];
+  }
   async function* lines(): AsyncGenerator<string[], void> {
-    if (format.hasHeader) yield [lineOf(columns!.map(({ name }) => name))];
+    if (format.hasHeader)
+      yield [lineWriter({ ...format, forced: {} })(columns!.map(({ name }) => name))];
     for await (const rows of batchesOf(target, select, [], signal)) {
       count += rows.length;
       yield rows.map((row) =>
@@ -162,7 +185,11 @@ async function copyTo(
       );
     }
   }
-  await target.copyChannel!.send(columns.length, lines());
+  await target.copyChannel!.send(
+    columns.length,
+    format.isBinary,
+    format.isBinary ? binaryRows() : lines(),
+  );
   return `COPY ${count}`;
 }
 
@@ -180,7 +207,9 @@ async function copyFrom(
   format: CopyFormat,
   signal: Abortable,
 ): Promise<string> {
-  const reader = new RecordReader(format);
+  const reader = format.isBinary
+    ? new BinaryReader(columns, target.context)
+    : new RecordReader(format);
   const batch: { readonly fields: Fields; readonly line: number }[] = [];
   let [count, bytes, isHeader] = [0, 0, format.hasHeader];
   const at = (error: unknown, place: string): unknown => {
@@ -236,7 +265,8 @@ async function copyFrom(
     if (bytes >= batchBytesMax || chunk === undefined) await flush();
   };
   try {
-    for await (const chunk of target.copyChannel!.receive(columns.length)) await take(chunk);
+    for await (const chunk of target.copyChannel!.receive(columns.length, format.isBinary))
+      await take(chunk);
     await take(undefined);
   } finally {
     load.end();

@@ -35,6 +35,7 @@ import { mustBeAllowed } from '../access/permission.ts';
 import { holderOf } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { bindingSchema, contextOf, type StatementContext } from './catalog/binding-schema.ts';
+import { builtInExtensions } from './catalog/extensions.ts';
 import type { SqlScope } from './catalog/scope.ts';
 import {
   SessionCatalog,
@@ -409,9 +410,6 @@ async function prepareExplain(
       ),
   };
 }
-
-/** Their functions are available as far as ThemisDB has them, whether or not the extension was created. */
-const builtInExtensions = ['vector', 'pgcrypto', 'uuid-ossp', 'plpgsql'];
 
 /** The statements that are refused, by a pattern for the type of their node, each with its way out. */
 const refusals: readonly (readonly [RegExp, string, string])[] = [

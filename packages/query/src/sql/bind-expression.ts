@@ -504,6 +504,17 @@ function bindSubscript(value: Typed, { is_slice, lidx, uidx }: pg.A_Indices, sit
   const { type } = value;
   if (type === types.jsonb && is_slice !== true)
     return applyOperator('->', value, resolved(bindExpression(uidx!, site), context), context);
+  // A name is an array of characters that counts from 0.
+  if (type === types.name && is_slice !== true) {
+    const one = constant(1, types.int4);
+    const position = applyOperator('+', bindExpression(uidx!, site), one, context);
+    return cast(
+      callFunction('substr', [value, position, one], site),
+      { type: types.char, typmod: -1 },
+      context,
+      undefined,
+    );
+  }
   if (type.element === undefined)
     throw sqlError(
       '42804',

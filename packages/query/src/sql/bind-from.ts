@@ -223,11 +223,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   if (collection.sql?.view !== undefined)
     return fromSelect(bindView(collection, context), name, alias, context);
   if (collection.sql?.sequence !== undefined)
-    throw unsupported(
-      'selecting from a sequence',
-      'Use nextval(), currval() or the view pg_sequences.',
-      location,
-    );
+    return fromSelect(bindSequence(collection, context), name, alias, context);
   context.reads.add(collection);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
@@ -235,6 +231,14 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
     tableOver(collection, variable(row), name, context.schema),
     alias,
   );
+}
+
+/** A sequence is a relation with one row. */
+function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSelect {
+  const { schema, binders } = context;
+  const text = `SELECT state[1] AS last_value, 0::int8 AS log_cnt, state[2] = 1 AS is_called
+    FROM (SELECT sequence_state(${schema.oidOf(sequence)}) AS state OFFSET 0) AS sequence`;
+  return binders.select(nodeAs(schema.parse(text), 'SelectStmt')!, new NameScope(), context);
 }
 
 const viewDepthMax = 50;
@@ -285,9 +289,11 @@ function fromSystemTable(
     name,
     get: () => typed(element(variable(row), i), type),
   }));
+  const tableOid = (): Typed =>
+    constant(context.schema.context.catalog.oidOf('regclass', name)!, types.oid);
   const table = {
     name: relname!,
-    columns,
+    columns: [...columns, { name: 'tableoid', isHidden: true, get: tableOid }],
     primaryKey: fields[0]!.name === 'oid' ? [0] : undefined,
   };
   return relationOf(

@@ -37,7 +37,7 @@ export interface SqlSchema {
   readonly onEnumLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
   /** For the conversion of literals. */
   readonly context: SqlContext;
-  /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table. */
+  /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table, and `sequence_state(oid)`. */
   readonly functions: readonly RoutineDefinition[];
   /** The names of those functions that return a promise. */
   readonly awaitedFunctions: ReadonlySet<string>;

@@ -74,8 +74,8 @@ export class Connection {
       complete: (tag) => (tag === '' ? out.empty('EmptyQueryResponse') : out.commandComplete(tag)),
     };
     session.copyChannel = {
-      receive: (columns) => this.#receiveCopy(columns),
-      send: (columns, lines) => this.#sendCopy(columns, lines),
+      receive: (...given) => this.#receiveCopy(...given),
+      send: (...given) => this.#sendCopy(...given),
     };
     wire.onGone = () => session.cancel(sqlError('57014', 'the client has closed the connection'));
   }
@@ -252,9 +252,9 @@ export class Connection {
     return undefined;
   }
 
-  async *#receiveCopy(columns: number): AsyncGenerator<Uint8Array, void> {
+  async *#receiveCopy(columns: number, asBinary: boolean): AsyncGenerator<Uint8Array, void> {
     const wire = this.#wire;
-    wire.out.copyResponse('in', columns);
+    wire.out.copyResponse('in', columns, asBinary);
     await wire.flush();
     for (let frame = await wire.read(); frame?.type !== 'c'; frame = await wire.read()) {
       if (frame === undefined) throw sqlError('57014', 'the client has closed the connection');
@@ -271,9 +271,13 @@ export class Connection {
     }
   }
 
-  async #sendCopy(columns: number, batches: AsyncIterable<readonly string[]>): Promise<void> {
+  async #sendCopy(
+    columns: number,
+    asBinary: boolean,
+    batches: AsyncIterable<readonly (string | Uint8Array)[]>,
+  ): Promise<void> {
     const wire = this.#wire;
-    wire.out.copyResponse('out', columns);
+    wire.out.copyResponse('out', columns, asBinary);
     for await (const lines of batches)
       for (const line of lines) {
         wire.out.copyData(line);

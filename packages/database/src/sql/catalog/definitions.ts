@@ -1,10 +1,13 @@
 // The definitions of objects as SQL text. Names are qualified unless the session's search path finds them.
 
-import type { TableColumn } from '@themisdb/query';
+import { isThemisError } from '@themisdb/base';
+import { sqlTree, type TableColumn } from '@themisdb/query';
 import { qualifiedName, quoteIdentifier, quoteLiteral } from '@themisdb/sql';
 import { columnPairsOf, type SqlIndexKey } from '@themisdb/storage';
+import { metricOfOperatorClass } from './extensions.ts';
 import type { Constraint, Index, Relation } from './relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
+import { expressionPrefix } from './stored-text.ts';
 
 function listOf(names: readonly string[]): string {
   return names.map(quoteIdentifier).join(', ');
@@ -42,14 +45,18 @@ export function indexKeyText({ column, text }: SqlIndexKey, catalog: SessionCata
 }
 
 export function indexDefinition(
-  { name, table, keys, isUnique, method, predicate, nullsNotDistinct, isGlobal }: Index,
+  { name, table, keys, isUnique, method, predicate, nullsNotDistinct, isGlobal, stored }: Index,
   isQualified: boolean,
   catalog: SessionCatalog,
 ): string {
+  const operatorClass = Object.keys(metricOfOperatorClass).find(
+    (each) => method === 'hnsw' && metricOfOperatorClass[each] === stored!.params['metric'],
+  );
   const listed = keys.map((key) => {
     const { isDescending = false, nullsFirst = isDescending } = key;
     return (
       indexKeyText(key, catalog) +
+      (operatorClass === undefined ? '' : ` ${catalog.extensionPrefix}${operatorClass}`) +
       (isDescending ? ' DESC' : '') +
       (nullsFirst === isDescending ? '' : nullsFirst ? ' NULLS FIRST' : ' NULLS LAST')
     );
@@ -60,16 +67,56 @@ export function indexDefinition(
     `USING ${method} (${listed.join(', ')})`,
     ...(nullsNotDistinct === true ? ['NULLS NOT DISTINCT'] : []),
     ...(isGlobal === true ? ["WITH (global='true')"] : []),
-    ...(predicate === undefined ? [] : [`WHERE ${catalog.shownExpression(predicate)}`]),
+    ...(predicate === undefined
+      ? []
+      : [`WHERE ${expressionDefinition(predicate, !isQualified, catalog)}`]),
   ].join(' ');
+}
+
+/** An expression as `pg_get_expr` shows it. pg_dump relies on the parentheses around an operator. */
+export function expressionDefinition(
+  stored: string,
+  isPretty: boolean,
+  catalog: SessionCatalog,
+): string {
+  const text = catalog.shownExpression(stored);
+  return !isPretty && hasOperator(text, catalog) ? `(${text})` : text;
+}
+
+function hasOperator(text: string, { parse }: SessionCatalog): boolean {
+  try {
+    const [first, second] = sqlTree.nodesAs(
+      sqlTree.nodeAs(parse(expressionPrefix + text), 'SelectStmt')?.targetList,
+      'ResTarget',
+    );
+    if (first === undefined || second !== undefined) return false;
+    const call = sqlTree.nodeAs(first.val, 'FuncCall');
+    if (call !== undefined)
+      return (
+        call.funcformat === 'COERCE_SQL_SYNTAX' &&
+        /^(timezone|overlaps)$/.test(sqlTree.namesOf(call.funcname).at(-1)!)
+      );
+    return /^(A_Expr|BoolExpr|NullTest|BooleanTest|CollateClause)$/.test(
+      sqlTree.typeOfNode(first.val!),
+    );
+  } catch (error) {
+    // The expressions of a collection that was declared over HTTP are in AQL.
+    if (isThemisError(error)) return false;
+    throw error;
+  }
 }
 
 export function viewDefinition(
   view: Relation | undefined,
   catalog: SessionCatalog,
 ): string | undefined {
-  const text = view?.collection.sql?.view?.text;
-  return text && ` ${catalog.shownStatement(text)};`;
+  const definition = view?.collection.sql?.view;
+  if (definition === undefined) return undefined;
+  const text = catalog.shownStatement(definition.text);
+  const names = view!.columns.map(({ name }) => name);
+  if (names.every((name, i) => name === definition.outputs[i])) return ` ${text};`;
+  // pg_dump leaves out the column list of CREATE VIEW.
+  return ` SELECT ${listOf(names)} FROM (${text}) ${quoteIdentifier(view!.name)} (${listOf(names)});`;
 }
 
 /** The default or the generation expression of a column, as a stored text. */

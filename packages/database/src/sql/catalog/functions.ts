@@ -20,6 +20,7 @@ import type { CollectionInfo, LockMode, WaitPolicy } from '@themisdb/storage';
 import { mustBeAllowed, type Permission } from '../../access/permission.ts';
 import {
   constraintDefinition,
+  expressionDefinition,
   indexDefinition,
   indexKeyText,
   viewDefinition,
@@ -30,8 +31,9 @@ import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { informationSchemaRows } from './information-schema.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { pgCatalogRows } from './pg-catalog.ts';
+import type { Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
-import { sequencesOf } from './sequences.ts';
+import { asInteger, sequencesOf } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { systemTables } from './system-tables.ts';
 
@@ -264,8 +266,8 @@ define(
   '(oid) → bool',
   () => true,
 );
-define('pg_get_expr', '(pg_node_tree, oid, bool?) → text', ([text], catalog) =>
-  catalog.shownExpression(text as string),
+define('pg_get_expr', '(pg_node_tree, oid, bool?) → text', ([text, , isPretty], catalog) =>
+  expressionDefinition(text as string, isPretty === true, catalog),
 );
 define<[number, number?, boolean?]>(
   'pg_get_indexdef',
@@ -358,6 +360,16 @@ define(
   '(oid) → text',
   () => null,
 );
+// Null stands for the default privileges.
+define('acldefault', '(char, oid) → aclitem[]', () => null);
+define<[readonly string[]]>(
+  'pg_options_to_table',
+  '(text[]) → setof (option_name text, option_value text)',
+  ([options]) =>
+    options
+      .map((option) => /^([^=]*)(?:=(.*))?$/s.exec(option ?? '')!)
+      .map(([, name, value]) => [name!, value ?? null]),
+);
 define('pg_tablespace_location', '(oid) → text', () => '');
 define('pg_relation_is_publishable', '(regclass) → bool', () => false);
 define('pg_partition_ancestors', '(regclass) → setof (relid regclass)', () => []);
@@ -447,12 +459,17 @@ function drawnIn(catalog: SessionCatalog): Drawn {
   return drawn.get(scopeOf(catalog))!;
 }
 
-/** A sequence that belongs to a table needs the permission to write that table. */
-function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionInfo {
-  const { relations, session, statement } = catalog;
+function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
   const relation = relations.relation(oid);
   if (relation === undefined) throw sqlError('42P01', `relation with OID ${oid} does not exist`);
   if (relation.kind !== 'S') throw sqlError('42809', `"${relation.name}" is not a sequence`);
+  return relation;
+}
+
+/** A sequence that belongs to a table needs the permission to write that table. */
+function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionInfo {
+  const { relations, session, statement } = catalog;
+  const relation = mustSequence(oid, catalog);
   if (
     statement!.transaction?.readOnly === true ||
     statement!.scope.setting('transaction_read_only') === 'on'
@@ -476,20 +493,24 @@ defineAwaited<[number, Numeric, boolean?]>(
   '(regclass, int8, bool?) → int8',
   async ([oid, value, isCalled = true], catalog) => {
     const sequence = mustWritableSequence(oid, catalog);
-    const { min, max, increment } = sequence.sql!.sequence!;
+    const { min, max } = sequence.sql!.sequence!;
     if (value < BigInt(min) || value > BigInt(max))
       throw sqlError(
         '22003',
         `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
       );
-    await sequencesOf(catalog.session).set(
-      sequence,
-      BigInt(value) + (isCalled ? BigInt(increment) : 0n),
-    );
+    await sequencesOf(catalog.session).set(sequence, BigInt(value), isCalled);
     if (isCalled) drawnIn(catalog).byName.set(sequence.name, value);
     return value;
   },
 );
+// The row of a sequence: its last value, and 1 if that value was used.
+defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
+  const { last, isCalled } = await sequencesOf(catalog.session).state(
+    mustSequence(oid, catalog).collection,
+  );
+  return [asInteger(last), Number(isCalled)];
+});
 define<[number]>(
   'currval',
   '(regclass) → int8',

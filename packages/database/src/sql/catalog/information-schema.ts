@@ -4,7 +4,7 @@ import { isTemporary } from '@themisdb/models';
 import type { TableColumn } from '@themisdb/query';
 import { enumOf, typeByName, types, type SqlType } from '@themisdb/sql';
 import { columnPairsOf } from '@themisdb/storage';
-import { defaultText, viewDefinition } from './definitions.ts';
+import { defaultText, expressionDefinition, viewDefinition } from './definitions.ts';
 import type { Constraint, Relation } from './relations.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import type { QualifiedName } from './stored-text.ts';
@@ -53,7 +53,7 @@ function columnFacts(column: TableColumn, schema: string, catalog: SessionCatalo
     is_nullable: yesOrNo(!isNotNull),
     data_type: type.category === 'A' ? 'ARRAY' : type.enum ? 'USER-DEFINED' : type.displayName,
     [spec?.generated === undefined ? 'column_default' : 'generation_expression']:
-      expression && catalog.shownExpression(expression),
+      expression && expressionDefinition(expression, false, catalog),
     character_maximum_length: length,
     character_octet_length: type.category === 'S' ? 4 * (length ?? 2 ** 28) : null,
     ...numericFacts(type, typmod),

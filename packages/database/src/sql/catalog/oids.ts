@@ -13,6 +13,7 @@ const builtInSchemas: ReadonlyMap<string, number> = new Map([
 const firstOid = 16_384;
 const blockOids = 512;
 export const constraintsAt = 200;
+export const rowTypeAt = 511;
 /** The oids of schemas and types follow from their names. They lie above all blocks, and below 2³¹. */
 const firstHashedOid = 2_050_000_000;
 

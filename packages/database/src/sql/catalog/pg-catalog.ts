@@ -5,7 +5,8 @@ import { isTemporary } from '@themisdb/models';
 import { allTypes, builtInRoutines, typeByName, types, type SqlType } from '@themisdb/sql';
 import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themisdb/storage';
 import { defaultText, indexDefinition, viewDefinition } from './definitions.ts';
-import { databaseOid, oidOfSchema, ownerOid } from './oids.ts';
+import { extensionRows } from './extensions.ts';
+import { databaseOid, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
 import { dependencyRows } from './pg-depend.ts';
 import { collationOf, layoutOf, typeRows } from './pg-type.ts';
 import type { Relation, Relations } from './relations.ts';
@@ -105,6 +106,8 @@ function classRows({ relations, session }: SessionCatalog): SystemRow[] {
           oid,
           relname: name,
           relkind: kind,
+          // Tools take a row type as the sign of a table or view. The type itself does not exist here.
+          reltype: kind === 'S' ? 0 : oid + rowTypeAt,
           relnatts: columns.length,
           relhasindex: indexes.length > 0,
           relhasrules: kind === 'v',
@@ -202,6 +205,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
   ...typeRows,
   ...dependencyRows,
   pg_class: classRows,
+  pg_extension: ({ relations }) => extensionRows(relations),
   pg_attribute: attributeRows,
   pg_constraint: constraintRows,
   pg_namespace: ({ relations }) =>
@@ -405,6 +409,17 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
       backend_type: 'client backend',
     },
   ],
+  // Drizzle finds the indexes of a table here. The counters are null.
+  pg_stat_user_indexes: ({ relations }) =>
+    relations.all.flatMap(({ oid, schema, name, indexes }) =>
+      indexes.map((index) => ({
+        relid: oid,
+        indexrelid: index.oid,
+        schemaname: schema,
+        relname: name,
+        indexrelname: index.name,
+      })),
+    ),
   pg_tables: ({ relations, userName }) =>
     relations.all
       .filter(({ kind }) => kind === 'r')

@@ -3,7 +3,9 @@
 import { viewDefinition } from './definitions.ts';
 import { descriptionsOf } from './descriptions.ts';
 import { constraintsAt } from './oids.ts';
-import type { Relation, Relations } from './relations.ts';
+import type { Relation } from './relations.ts';
+import type { SessionCatalog } from './session-catalog.ts';
+import { expressionPrefix, referencesIn } from './stored-text.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
 import { systemTables } from './system-tables.ts';
 
@@ -16,7 +18,17 @@ function ruleOid(view: Relation): number {
   return view.oid + constraintsAt;
 }
 
-function dependenciesOf(relation: Relation, relations: Relations): SystemRow[] {
+/** Returns the relations that a stored statement names. */
+function namedIn(statement: string, { relations, parse }: SessionCatalog): Relation[] {
+  return referencesIn(parse(statement)).flatMap(({ kind, name, schema = 'public' }) => {
+    const found = kind === 'relation' ? relations.named({ schema, name }) : undefined;
+    return found !== undefined && 'collection' in found ? [found] : [];
+  });
+}
+
+/** pg_dump orders the objects by these rows. */
+function dependenciesOf(relation: Relation, catalog: SessionCatalog): SystemRow[] {
+  const { relations } = catalog;
   const { oid, kind, collection, columns } = relation;
   const own = { classid: classOid('pg_class'), objid: oid };
   const on = (other: Relation): SystemRow => ({
@@ -30,12 +42,20 @@ function dependenciesOf(relation: Relation, relations: Relations): SystemRow[] {
     return [{ ...own, ...on(table), refobjsubid: table.columns.indexOf(column) + 1, deptype }];
   }
   const rule = { classid: classOid('pg_rewrite'), objid: ruleOid(relation) };
-  const sources = (collection.sql?.view?.sources ?? []).flatMap(
-    (name) => relations.ofCollection(name) ?? [],
-  );
+  const sources = kind === 'v' ? namedIn(collection.sql!.view!.text, catalog) : [];
   return [
     ...(kind === 'v' ? [{ ...rule, ...on(relation), deptype: 'i' }] : []),
     ...sources.map((source) => ({ ...rule, ...on(source), deptype: 'n' })),
+    ...columns.flatMap(({ spec }, i) => {
+      const text = spec?.sql?.expression;
+      const preset = { classid: classOid('pg_attrdef'), objid: oid + i, deptype: 'n' };
+      return text === undefined
+        ? []
+        : namedIn(expressionPrefix + text, catalog).map((sequence) => ({
+            ...preset,
+            ...on(sequence),
+          }));
+    }),
     ...columns.flatMap(({ type, spec }, i) =>
       spec?.sql?.enum === undefined
         ? []
@@ -51,7 +71,7 @@ function dependenciesOf(relation: Relation, relations: Relations): SystemRow[] {
 }
 
 export const dependencyRows: Readonly<Record<string, RowSource>> = {
-  pg_depend: ({ relations }) => relations.all.flatMap((each) => dependenciesOf(each, relations)),
+  pg_depend: (catalog) => catalog.relations.all.flatMap((each) => dependenciesOf(each, catalog)),
   pg_rewrite: (catalog) =>
     catalog.relations.all
       .filter(({ kind }) => kind === 'v')

@@ -20,9 +20,13 @@ const trustedMs = 1000;
 interface State {
   /** The first value that no process has leased. */
   readonly next: bigint;
+  /** False until the first value is leased, and after `setval(…, false)`. */
+  readonly isCalled: boolean;
   /** Counts the calls of `setval`. */
   readonly epoch: number;
 }
+
+type Position = Pick<State, 'next' | 'isCalled'>;
 
 interface Lease {
   next: bigint;
@@ -46,8 +50,10 @@ const privateStates = new WeakMap<Transaction, Map<number, PrivateState>>();
 export interface SessionSequences {
   /** @throws 2200H at the end of a sequence that does not cycle. */
   next(sequence: CollectionInfo): Promise<Numeric>;
-  /** Makes `next` the next value. */
-  set(sequence: CollectionInfo, next: bigint): Promise<void>;
+  /** Returns the state as `setval` takes it. The values that other processes have leased count as used. */
+  state(sequence: CollectionInfo): Promise<{ readonly last: bigint; readonly isCalled: boolean }>;
+  /** Makes `value` the next value, or with `isCalled` the previous one. */
+  set(sequence: CollectionInfo, value: bigint, isCalled?: boolean): Promise<void>;
   /** Like `set`, but takes effect for other sessions only when the schema change commits. */
   restart(sequence: CollectionInfo, next: bigint): Promise<void>;
   /** Writes the private states, just before the commit. Returns the function to call after it. */
@@ -66,28 +72,36 @@ export function sequencesOf({
   const states = transaction && privateStates.get(transaction)!;
   const isPrivate = ({ id }: CollectionInfo): boolean =>
     states !== undefined && (states.has(id) || transaction!.schema!.hasChanged(id));
-  const restart = (sequence: CollectionInfo, next: bigint): Promise<void> =>
-    Promise.resolve(void states!.set(sequence.id, { next, epoch: 0, restart: {} }));
+  const privateState = async (sequence: CollectionInfo): Promise<State> =>
+    states!.get(sequence.id) ?? (await read(transaction!, sequence));
+  const setPrivately = ({ id }: CollectionInfo, position: Position): Promise<void> =>
+    Promise.resolve(void states!.set(id, { ...position, epoch: 0, restart: {} }));
   return {
     async next(sequence) {
       if (!isPrivate(sequence)) return await shared.next(sequence).catch(asConflictIfGone);
-      const { first, after } = draw(
-        sequence,
-        states!.get(sequence.id) ?? (await read(transaction!, sequence)),
-        1n,
-      );
+      const { first, after } = draw(sequence, await privateState(sequence), 1n);
       states!.set(sequence.id, { ...states!.get(sequence.id), ...after });
       return asInteger(first);
     },
-    set: (sequence, next) =>
-      isPrivate(sequence) ? restart(sequence, next) : shared.set(sequence, next),
-    restart,
+    async state(sequence) {
+      const { next, isCalled } = await (isPrivate(sequence)
+        ? privateState(sequence)
+        : shared.position(sequence));
+      return { last: isCalled ? next - incrementOf(sequence) : next, isCalled };
+    },
+    set(sequence, value, isCalled = false) {
+      const position = { next: isCalled ? value + incrementOf(sequence) : value, isCalled };
+      return isPrivate(sequence)
+        ? setPrivately(sequence, position)
+        : shared.set(sequence, position);
+    },
+    restart: (sequence, next) => setPrivately(sequence, { next, isCalled: false }),
     async publish() {
-      const written = [...(states ?? [])].flatMap(([id, { next }]) => {
+      const written = [...(states ?? [])].flatMap(([id, state]) => {
         const sequence = transaction!.catalog.byId(id);
-        return sequence === undefined ? [] : [{ sequence, next }];
+        return sequence === undefined ? [] : [{ sequence, state }];
       });
-      for (const { sequence, next } of written) await overwrite(transaction!, sequence, next);
+      for (const { sequence, state } of written) await overwrite(transaction!, sequence, state);
       return () => written.forEach(({ sequence }) => shared.endLease(sequence.id));
     },
   };
@@ -117,6 +131,10 @@ function asConflictIfGone(error: unknown): never {
     message: 'a sequence was changed during the transaction; run it again',
     details: { stale: 'catalog' },
   });
+}
+
+function incrementOf({ sql }: CollectionInfo): bigint {
+  return BigInt(sql!.sequence!.increment);
 }
 
 export function asInteger(value: bigint): Numeric {
@@ -157,19 +175,33 @@ class Sequences {
         );
       }
       const value = lease.next;
-      lease.next += BigInt(sequence.sql!.sequence!.increment);
+      lease.next += incrementOf(sequence);
       lease.left--;
       return asInteger(value);
     });
   }
 
-  /** Makes `next` the next value. */
-  set(sequence: CollectionInfo, next: bigint): Promise<void> {
+  /** The unused values of the newest lease do not count, if this process holds it. */
+  position(sequence: CollectionInfo): Promise<Position> {
+    const entry = this.#entryOf(sequence);
+    return entry.turns.run(async () => {
+      const { result } = await runTransaction(this.#database.store, { readOnly: true }, (each) =>
+        read(each, sequence),
+      );
+      const { lease } = entry;
+      const isNewest =
+        lease?.epoch === result.epoch &&
+        lease.next + lease.left * incrementOf(sequence) === result.next;
+      return isNewest ? { ...result, next: lease.next } : result;
+    });
+  }
+
+  set(sequence: CollectionInfo, position: Position): Promise<void> {
     const entry = this.#entryOf(sequence);
     return entry.turns.run(async () => {
       entry.lease = undefined;
       await runTransaction(this.#database.store, {}, (transaction) =>
-        overwrite(transaction, sequence, next),
+        overwrite(transaction, sequence, position),
       );
     });
   }
@@ -215,17 +247,18 @@ function draw(
     );
   const first = isOver ? start : next;
   const size = min(wanted, (last - first) / increment + 1n);
-  return { first, size, after: { next: first + size * increment, epoch } };
+  return { first, size, after: { next: first + size * increment, isCalled: true, epoch } };
 }
 
 /** Sets the next value, and invalidates the leases of all processes. */
 async function overwrite(
   transaction: Transaction,
   sequence: CollectionInfo,
-  next: bigint,
+  { next, isCalled }: Position,
 ): Promise<void> {
   await write(transaction, sequence, {
     next,
+    isCalled,
     epoch: (await read(transaction, sequence)).epoch + 1,
   });
 }
@@ -237,9 +270,9 @@ function min(a: bigint, b: bigint): bigint {
 async function read(transaction: Transaction, sequence: CollectionInfo): Promise<State> {
   const stored: Record<string, Value> =
     (await transaction.get(sequence, uuidOfKey(sequence, stateKey)))?.document() ?? {};
-  const { next = sequence.sql!.sequence!.start, epoch = 0 } = stored;
+  const { next = sequence.sql!.sequence!.start, isCalled = false, epoch = 0 } = stored;
   if (typeof next === 'string' && /^-?\d{1,30}$/.test(next))
-    return { next: BigInt(next), epoch: Number(epoch) };
+    return { next: BigInt(next), isCalled: isCalled === true, epoch: Number(epoch) };
   throw sqlError('55000', `the state of sequence "${sqlNameOf(sequence)}" was overwritten`, {
     hint: 'Remove the entity "state" of its collection, and call setval().',
   });
@@ -248,7 +281,10 @@ async function read(transaction: Transaction, sequence: CollectionInfo): Promise
 async function write(
   transaction: Transaction,
   sequence: CollectionInfo,
-  { next, epoch }: State,
+  { next, isCalled, epoch }: State,
 ): Promise<void> {
-  await transaction.put(sequence, objectFrom({ _key: stateKey, next: String(next), epoch }));
+  await transaction.put(
+    sequence,
+    objectFrom({ _key: stateKey, next: String(next), isCalled, epoch }),
+  );
 }

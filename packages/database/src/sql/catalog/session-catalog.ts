@@ -8,6 +8,7 @@ import {
   quoteIdentifier,
   sqlError,
   typeByOid,
+  types,
   type ObjectKind,
   type SqlCatalog,
   type SqlParser,
@@ -169,8 +170,15 @@ export class SessionCatalog implements SqlCatalog {
     return qualifiedName(object.name, this.#spelling(kind, object).schema);
   }
 
+  /** Precedes the names that an extension would define in `public`. */
+  get extensionPrefix(): string {
+    return this.path.searchPath.includes('public') ? '' : 'public.';
+  }
+
   /** The name of a type as `format_type` gives it. */
   shownType(type: SqlType, typmod?: number): string {
+    if ((type.element ?? type) === types.vector)
+      return this.extensionPrefix + formatType(type, typmod);
     const definition = enumOf(type);
     return definition === undefined
       ? formatType(type, typmod)
@@ -192,6 +200,7 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   shownExpression(text: string): string {
+    if (text === 'uuid_generate_v4()') return this.extensionPrefix + text;
     return inExpression(text, (statement) => this.shownStatement(statement));
   }
 

@@ -3,6 +3,7 @@ import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
 import { searchedAttributes, sqlTree, tableColumns, type RelationName } from '@themisdb/query';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
+import { metricOfOperatorClass } from '../catalog/extensions.ts';
 import type { Index } from '../catalog/relations.ts';
 import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { hasNoEffect, TableChange } from './table-change.ts';
@@ -76,12 +77,6 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   rest.draft.indexes.push(built);
   await rest.commit();
 }
-
-const metricOfOperatorClass: Readonly<Record<string, string>> = {
-  vector_cosine_ops: 'cosine',
-  vector_l2_ops: 'l2',
-  vector_ip_ops: 'innerProduct',
-};
 
 /** Translates pgvector's `USING hnsw (embedding vector_cosine_ops)`. Like other storage parameters, `m` has no effect. */
 function hnswIndex(

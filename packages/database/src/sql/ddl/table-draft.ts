@@ -242,7 +242,7 @@ export class TableDraft {
     const { type } = sqlColumnType(column);
     // PostgreSQL shows the type of a string, and that of the sequence in `nextval`.
     const shown = literal?.sval
-      ? `${text}::${formatType(type, -1)}`
+      ? typedLiteral(literal.sval.sval ?? '', text!, type)
       : text?.replace(/^nextval\(('[^']*')\)$/, 'nextval($1::regclass)');
     if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
     this.change(name, { default: undefined, defaultExpression: undefined }, { expression: shown });
@@ -596,6 +596,15 @@ export class TableDraft {
         keys.some(({ column }) => !isIndexedAsStored(this.column(column!))));
     return { ...index, fields: [...new Set(fields)], isEnforcing };
   }
+}
+
+/** Writes a string literal as PostgreSQL shows it in a default. */
+function typedLiteral(value: string, literal: string, type: SqlType): string {
+  const isPlain =
+    type === types.int4
+      ? /^\d{1,9}$/.test(value)
+      : type === types.bool && /^(true|false)$/.test(value);
+  return isPlain ? value : `${literal}::${formatType(type, -1)}`;
 }
 
 /** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */

@@ -10,11 +10,18 @@ const byDesign = new RegExp(
     'user-defined function|DROP (FUNCTION|PROCEDURE|ROUTINE|AGGREGATE|OPERATOR|OPCLASS|OPFAMILY|CAST|TRIGGER|RULE|DOMAIN|POLICY|MATVIEW)',
     'domain|composite|range type|user-defined type|inheritance|partition(s|ing|ed)|materialized view|on a view|CHECK OPTION',
     'deferrable|exclusion constraint|CONSTRAINTS|MERGE|LISTEN|prepared transaction|scroll|backward|roles and privileges|file',
-    'type _?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|tsvector|\\w+range)\\b',
+    'type _?(point|line|lseg|box|path|polygon|circle|inet|cidr|macaddr8?|bit|varbit|money|xml|timetz|jsonpath|\\w+range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w+range|jsonb_path_\\w+)\\(|operator jsonb @[?@]|bit string|Xml|CURRENT_TIME\\b',
-    'several dimensions|DateStyle',
+    'several dimensions|column of type tsvector|setting DateStyle',
   ].join('|'),
 );
+
+export function isRefusedByDesign({ sqlstate, message }) {
+  // The second is the error for a cursor without SCROLL, as which every cursor counts here.
+  return (
+    (sqlstate === '0A000' && byDesign.test(message)) || message === 'cursor can only scan forward'
+  );
+}
 
 function walk(tree, visit) {
   if (typeof tree !== 'object' || tree === null) return;
@@ -29,7 +36,20 @@ function namesIn(tree) {
   const names = [];
   walk(
     tree,
-    ({ relname, names: type, typeName, funcname, kind, name, objname, objects, removeType }) => {
+    ({
+      relname,
+      names: type,
+      typeName,
+      funcname,
+      kind,
+      name,
+      objname,
+      objects,
+      removeType,
+      TypeCast,
+    }) => {
+      if (last(TypeCast?.typeName.names) === 'regclass')
+        names.push(TypeCast.arg.A_Const?.sval?.sval);
       names.push(relname, last(type), Array.isArray(typeName) ? last(typeName) : undefined);
       if (funcname ?? objname) names.push(`${last(funcname ?? objname)}()`);
       if (kind === 'AEXPR_OP') names.push(`${last(name)}()`);
@@ -51,8 +71,9 @@ function targetsOf(tree) {
       node.PartitionCmd?.name.relname,
     );
   });
+  if (type === 'IndexStmt') return [body.idxname];
   if (
-    /^(Select|Explain|Index|Lock|Vacuum|Grant)Stmt$/.test(type) ||
+    /^(Select|Explain|Lock|Vacuum|Grant)Stmt$/.test(type) ||
     (type === 'CopyStmt' && !body.is_from)
   )
     return targets;
@@ -73,7 +94,9 @@ function targetsOf(tree) {
     last(body.domainname ?? (body.kind === 'OBJECT_TYPE' ? body.defnames : body.typeName)),
     // An overload of a common operator is reached only through a type that is missing too.
     routine !== undefined && !/^\W\W?$/.test(routine) ? `${routine}()` : undefined,
-    /^(Prepare|DeclareCursor)Stmt$/.test(type) ? `${body.name ?? body.portalname};` : undefined,
+    /^(Prepare|DeclareCursor|Fetch)Stmt$/.test(type)
+      ? `${body.name ?? body.portalname};`
+      : undefined,
   ];
 }
 
@@ -99,11 +122,11 @@ export class Exclusions {
     const targets = targetsOf(tree).filter((name) => name !== undefined);
     // A new object replaces one that was dropped, perhaps by a cascade.
     const isNew =
-      /^(Create(TableAs|Seq|Enum)?|View|Prepare|DeclareCursor)Stmt$/.test(type) &&
+      /^(Create(TableAs|Seq|Enum)?|Index|View|Prepare|DeclareCursor)Stmt$/.test(type) &&
       body.inhRelations === undefined;
     if (isNew && succeeded) for (const name of targets) this.#missing.delete(name);
     const names = [...namesIn(tree), `${body.name ?? body.portalname};`];
-    const isRefused = ours.sqlstate === '0A000' && byDesign.test(ours.message);
+    const isRefused = isRefusedByDesign(ours);
     const dependsOnRefused = names.some((name) => this.#missing.has(name));
     if (!isRefused && !dependsOnRefused) return undefined;
     if (succeeded && type === 'DropStmt') for (const name of names) this.#missing.delete(name);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Connection, createDatabase, withServers } from '../sql-servers.mjs';
-import { Exclusions } from './exclusions.mjs';
+import { Exclusions, isRefusedByDesign } from './exclusions.mjs';
 import { statementsOf } from './statements.mjs';
 
 /** All scripts on queries, on writes and on the supported types, in the order of PostgreSQL's schedule. */
@@ -50,6 +50,11 @@ function comparable(text, { sqlstate, columns, rows, tag }) {
 
 /** Runs a statement on both servers. An error on only one of them must not spoil the rest of a transaction block. */
 async function runOnBoth({ text, input }, reference, connection) {
+  // A setting that is refused by design is left unchanged on PostgreSQL too, so that the following statements count.
+  if (/^set (datestyle|role|session auth)/i.test(text) && connection.status === 'I') {
+    const ours = await connection.run(text);
+    return { ours, theirs: isRefusedByDesign(ours) ? ours : await reference.run(text) };
+  }
   const theirs = await reference.run(text, input);
   const isControl =
     /^(begin|start|commit|end|abort|rollback|savepoint|release|set (session char|trans))/i.test(
@@ -63,6 +68,13 @@ async function runOnBoth({ text, input }, reference, connection) {
   if (reference.status === 'E' && connection.status === 'T') await connection.run('SELECT 1 / 0');
   if (reference.status === 'I' && connection.status !== 'I') await connection.run('ROLLBACK');
   return { ours, theirs };
+}
+
+/** A DROP of several objects fails if one is missing. The others must not stay in the way of later statements. */
+async function finishDrop(text, connection) {
+  const [, kind, names] = /^drop (table|view|sequence) ([\w\s,]+?)( cascade)?$/i.exec(text) ?? [];
+  if (names === undefined || connection.status !== 'I') return;
+  for (const name of names.split(',')) await connection.run(`DROP ${kind} ${name} CASCADE`);
 }
 
 async function runScript(statements, urls, exclusions, onFailure) {
@@ -80,6 +92,8 @@ async function runScript(statements, urls, exclusions, onFailure) {
       exclusions.reasonFor(text, ours, theirs) ??
       (a.join('\n') === b.join('\n') ? 'equal' : 'different');
     counts[verdict]++;
+    if (verdict !== 'equal' && theirs.sqlstate === undefined)
+      await finishDrop(text, connections[1]);
     const shown = ({ message }, own, other) =>
       message === undefined ? own.find((line, i) => line !== other[i]) : `${own[0]} ${message}`;
     if (verdict === 'different')

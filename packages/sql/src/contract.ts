@@ -53,6 +53,8 @@ export interface SqlCatalog {
 export interface SqlContext {
   /** The value of the setting `TimeZone`. */
   readonly timeZone: string;
+  /** Present only where values are formatted for a client. Casts to text always use the default formats. */
+  readonly formats?: OutputFormats;
   /** The start of the transaction. */
   readonly nowMs: number;
   /** The current time, for `clock_timestamp()`. */
@@ -62,6 +64,13 @@ export interface SqlContext {
   /** Called before a large result is built. It throws if the memory is not available. */
   charge(bytes: number): void;
   readonly catalog: SqlCatalog;
+}
+
+/** The settings `IntervalStyle`, `bytea_output` and `extra_float_digits`. */
+export interface OutputFormats {
+  readonly intervalStyle: string;
+  readonly byteaOutput: string;
+  readonly extraFloatDigits: number;
 }
 
 /** `pg_type.typcategory`. */

@@ -224,6 +224,9 @@ export class SqlSession implements SqlScope, CommandTarget {
       get timeZone() {
         return parameters.get('timezone')!;
       },
+      get formats() {
+        return parameters.formats;
+      },
       get nowMs() {
         return startMs();
       },

@@ -1,6 +1,13 @@
 /** The settings of an SQL session, which SET and SHOW address. */
 import type { Abortable } from '@themisdb/base';
-import { offsetText, sqlError, tryParseBoolean, tryTimeZone, unsupported } from '@themisdb/sql';
+import {
+  type OutputFormats,
+  offsetText,
+  sqlError,
+  tryParseBoolean,
+  tryTimeZone,
+  unsupported,
+} from '@themisdb/sql';
 import type { LockWait } from '@themisdb/storage';
 import { tryConsistencyLevel } from '../access/consistency-level.ts';
 
@@ -29,6 +36,10 @@ function only(name: string, pattern: RegExp, usual?: string): Parse {
     if (pattern.test(text)) return usual ?? text;
     throw unsupported(`setting ${name} to "${text}"`, `Leave ${name} at its default.`);
   };
+}
+
+function refuseRoles(): never {
+  throw unsupported('managing roles and privileges', 'Connect as the other user.');
 }
 
 const millisPerUnit: Readonly<Record<string, number>> = {
@@ -99,7 +110,6 @@ const reportedFixed = {
   integer_datetimes: 'on',
   in_hot_standby: 'off',
   is_superuser: 'off',
-  session_authorization: '',
 };
 
 /** Settings that tune mechanisms which ThemisDB does not have. */
@@ -111,7 +121,25 @@ const withoutEffect = {
   effective_cache_size: '4GB',
   random_page_cost: '4',
   seq_page_cost: '1',
+  cpu_tuple_cost: '0.01',
+  cpu_index_tuple_cost: '0.005',
+  cpu_operator_cost: '0.0025',
+  parallel_setup_cost: '1000',
+  parallel_tuple_cost: '0.1',
+  parallel_leader_participation: 'on',
+  min_parallel_table_scan_size: '8MB',
+  min_parallel_index_scan_size: '512kB',
+  max_parallel_workers: '0',
+  max_parallel_maintenance_workers: '0',
+  force_parallel_mode: 'off',
+  hash_mem_multiplier: '2',
+  cursor_tuple_fraction: '0.1',
+  constraint_exclusion: 'partition',
+  max_stack_depth: '2MB',
+  default_toast_compression: 'pglz',
   jit: 'off',
+  jit_above_cost: '100000',
+  geqo_threshold: '12',
   geqo: 'on',
   max_parallel_workers_per_gather: '0',
   join_collapse_limit: '8',
@@ -132,8 +160,10 @@ const withoutEffect = {
   default_transaction_deferrable: 'off',
   transaction_deferrable: 'off',
   ...Object.fromEntries(
-    'bitmapscan hashagg hashjoin indexonlyscan indexscan material memoize mergejoin nestloop seqscan sort tidscan'
-      .split(' ')
+    `async_append bitmapscan gathermerge hashagg hashjoin incremental_sort indexonlyscan indexscan material memoize
+    mergejoin nestloop parallel_append parallel_hash partition_pruning partitionwise_aggregate partitionwise_join
+    seqscan sort tidscan`
+      .split(/\s+/)
       .map((node) => [`enable_${node}`, 'on']),
   ),
 };
@@ -156,7 +186,7 @@ const table: Readonly<Record<string, Definition>> = {
     parse: (text) => text.replace(/[^ -~]/g, '?').slice(0, 63),
     isReported: true,
   },
-  bytea_output: { initial: 'hex', parse: only('bytea_output', /^hex$/i, 'hex') },
+  bytea_output: { initial: 'hex', parse: oneOf(['hex', 'escape']) },
   client_encoding: { initial: 'UTF8', parse: encoding, isReported: true },
   client_min_messages: { initial: 'notice', parse: oneOf(messageLevels) },
   DateStyle: {
@@ -166,18 +196,22 @@ const table: Readonly<Record<string, Definition>> = {
   },
   default_transaction_isolation: { initial: 'read committed', parse: isolation },
   default_transaction_read_only: { initial: 'off', parse: onOff, isReported: true },
-  extra_float_digits: { initial: '1', parse: only('extra_float_digits', /^[123]$/) },
+  extra_float_digits: {
+    initial: '1',
+    parse: (text) => (/^([0-3]|-([1-9]|1[0-5]))$/.test(text) ? text : undefined),
+  },
   idle_in_transaction_session_timeout: { initial: '0', parse: duration },
   IntervalStyle: {
     initial: 'postgres',
-    parse: only('IntervalStyle', /^postgres$/i, 'postgres'),
+    parse: (text) => only('IntervalStyle', /^(postgres(_verbose)?|iso_8601)$/)(text.toLowerCase()),
     isReported: true,
   },
   lc_monetary: { initial: 'C', parse: only('lc_monetary', /^C$/) },
   lc_numeric: { initial: 'C', parse: only('lc_numeric', /^C$/) },
   lc_time: { initial: 'C', parse: only('lc_time', /^C$/) },
   lock_timeout: { initial: '0', parse: duration },
-  role: { initial: 'none', parse: only('role', /^none$/) },
+  role: { initial: 'none', parse: (text) => (text === 'none' ? text : refuseRoles()) },
+  session_authorization: { initial: '', parse: refuseRoles, isReported: true },
   search_path: { initial: '"$user", public', parse: any },
   standard_conforming_strings: {
     initial: 'on',
@@ -225,6 +259,7 @@ export class SqlSettings {
   values: SettingValues = { session: none, local: none };
   readonly #startup: ReadonlyMap<string, string>;
   #committed: SettingValues;
+  #formats: readonly [SettingValues, OutputFormats] | undefined;
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
@@ -241,6 +276,19 @@ export class SqlSettings {
     return (
       value ?? (isOfTransaction(key) ? this.get(`default_${key}`) : definitions.get(key)?.initial)
     );
+  }
+
+  get formats(): OutputFormats {
+    if (this.#formats?.[0] !== this.values)
+      this.#formats = [
+        this.values,
+        {
+          intervalStyle: this.get('intervalstyle')!,
+          byteaOutput: this.get('bytea_output')!,
+          extraFloatDigits: Number(this.get('extra_float_digits')),
+        },
+      ];
+    return this.#formats[1];
   }
 
   /** The spelling of a name in the result of SHOW. */

@@ -11,6 +11,7 @@ import {
 } from '@themisdb/sql';
 import { coerce, invoke } from './coerce.ts';
 import { bind, mustNodes, type BindContext, type Scope, type Site } from './context.ts';
+import { inPositionalOrder } from './named-arguments.ts';
 import type { Scope as NameScope } from './scope.ts';
 import { bindSearchCall } from './text-search.ts';
 import { namesOf, nodeAs, unqualified, walk } from './tree.ts';
@@ -100,15 +101,10 @@ function finishCall(
 
 /** Binds the arguments of a call. VARIADIC is accepted for an array constructor. */
 export function bindArguments(
-  { args = [], func_variadic, location }: pg.FuncCall,
+  { funcname, args: given = [], func_variadic, location }: pg.FuncCall,
   site: Site,
 ): Typed[] {
-  if (args.some((node) => 'NamedArgExpr' in node))
-    throw unsupported(
-      'named notation in function calls',
-      'Pass the arguments by position.',
-      location,
-    );
+  const args = inPositionalOrder(namesOf(funcname).at(-1)!, given, location);
   if (func_variadic !== true) return args.map((node) => bind(node, site));
   const rest = nodeAs(args.at(-1), 'A_ArrayExpr');
   if (rest === undefined)
@@ -153,6 +149,13 @@ export function bindFuncCall(
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
   const search = bindSearchCall(name, call, site);
   if (search !== undefined) return search;
+  if (call.func_variadic === true && routineKindOf(`${name}_variadic`) !== undefined) {
+    const given = call.args!.map((node) => bind(node, site));
+    const { type } = given.at(-1)!;
+    if (type.element === undefined && type !== types.unknown)
+      throw sqlError('42804', 'VARIADIC argument must be an array', { location });
+    return callFunction(`${name}_variadic`, given, site, location);
+  }
   const operands = bindArguments(call, site);
   if (name === 'pg_typeof' && operands.length === 1)
     return constant(operands[0]!.type.oid, types.regtype, location);

@@ -26,6 +26,7 @@ import {
   sortKey,
 } from './operators.ts';
 import { valueOf, type Scope, type Table } from './scope.ts';
+import { bindSubscript } from './subscripts.ts';
 import {
   itemsOf,
   locationOf,
@@ -497,46 +498,6 @@ function bindIndirection({ arg, indirection = [] }: pg.A_Indirection, site: Site
     },
     bindExpression(arg!, site),
   );
-}
-
-function bindSubscript(value: Typed, { is_slice, lidx, uidx }: pg.A_Indices, site: Site): Typed {
-  const { context } = site;
-  const { type } = value;
-  if (type === types.jsonb && is_slice !== true)
-    return applyOperator('->', value, resolved(bindExpression(uidx!, site), context), context);
-  // A name is an array of characters that counts from 0.
-  if (type === types.name && is_slice !== true) {
-    const one = constant(1, types.int4);
-    const position = applyOperator('+', bindExpression(uidx!, site), one, context);
-    return cast(
-      callFunction('substr', [value, position, one], site),
-      { type: types.char, typmod: -1 },
-      context,
-      undefined,
-    );
-  }
-  if (type.element === undefined)
-    throw sqlError(
-      '42804',
-      `cannot subscript type ${type.displayName} because it does not support subscripting`,
-      { location: value.location },
-    );
-  const bound = (node: pg.Node | undefined, otherwise: number): Typed =>
-    node === undefined
-      ? constant(otherwise, types.int4)
-      : mustBe(types.int4, bindExpression(node, site), 'array subscript', context);
-  // The vectors of the system tables count from 0.
-  const first = constant(type.element.array === type ? 1 : 0, types.int4);
-  if (is_slice !== true)
-    return typedForm('subscript', type.element, [value, first, bound(uidx, 0)], {
-      typmod: value.typmod,
-    });
-  return typedForm('slice', arrayTypeOf(type.element), [
-    value,
-    first,
-    bound(lidx, 0),
-    bound(uidx, 2 ** 31 - 1),
-  ]);
 }
 
 function bindValueFunction({ op, typmod = 0, location }: pg.SQLValueFunction, site: Site): Typed {

@@ -1,5 +1,12 @@
 import { sqlNameOf } from '@themisdb/models';
-import { qualifiedName, quoteLiteral, sqlError, unsupported, type pg } from '@themisdb/sql';
+import {
+  qualifiedName,
+  quoteLiteral,
+  sqlError,
+  unsupported,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
 import { scanAll } from '../plan/build.ts';
 import type { Expression } from '../plan/expression.ts';
@@ -23,6 +30,7 @@ import {
 import { fingerprint } from './grouping.ts';
 import { compare, isDistinct } from './operators.ts';
 import { Scope as NameScope, type Names, type Table } from './scope.ts';
+import { withPart } from './subscripts.ts';
 import { nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
@@ -99,6 +107,10 @@ class Target {
     return { context: this.context, scope: new NameScope(this.scope, names), nodes, clause };
   }
 
+  reference({ name }: TableColumn): pg.Node {
+    return { ColumnRef: { fields: [this.#name, name].map((sval) => ({ String: { sval } })) } };
+  }
+
   mustColumn({ name, indirection, location }: pg.ResTarget): TableColumn {
     const column = this.columns.find((each) => each.name === name);
     if (column === undefined)
@@ -108,11 +120,7 @@ class Target {
         { location },
       );
     if (indirection !== undefined)
-      throw unsupported(
-        'assigning to a part of a column',
-        'Assign the whole value, for example with jsonb_set().',
-        location,
-      );
+      throw unsupported('inserting into a part of a column', 'Insert the whole value.', location);
     if (column.isReadOnly === true)
       throw sqlError('428C9', `column "${name}" cannot be written`, {
         location,
@@ -530,11 +538,13 @@ function bindAssignments(
   site: Site,
 ): Assignments {
   const values: Assignments = new Map();
+  const partial = new Set<TableColumn>();
   let row: (Typed | undefined)[] = [];
   const valueOf = (node: pg.Node): Typed | undefined =>
     'SetToDefault' in node ? undefined : bind(node, site);
   for (const item of nodesAs(list, 'ResTarget')) {
-    const column = target.mustColumn(item);
+    const { indirection, ...whole } = item;
+    const column = target.mustColumn(whole);
     const { source, colno, ncolumns } = nodeAs(item.val, 'MultiAssignRef') ?? {};
     if (colno === 1) {
       if (!('SubLink' in source! || 'RowExpr' in source!))
@@ -549,9 +559,21 @@ function bindAssignments(
       if (row.length !== ncolumns)
         throw sqlError('42601', 'number of columns does not match number of values');
     }
-    const value = colno === undefined ? valueOf(item.val!) : row[colno - 1];
-    if (values.has(column))
+    let value = colno === undefined ? valueOf(item.val!) : row[colno - 1];
+    if (values.has(column) && (indirection === undefined || !partial.has(column)))
       throw sqlError('42601', `multiple assignments to same column "${column.name}"`);
+    if (indirection !== undefined) {
+      const part = value;
+      if (part === undefined) throw sqlError('0A000', 'cannot set an array element to DEFAULT');
+      const fit = (type: SqlType): Typed => assigned({ ...column, type }, part, site.context);
+      value = withPart(
+        values.get(column) ?? bind(target.reference(column), site),
+        indirection,
+        fit,
+        site,
+      );
+      partial.add(column);
+    }
     if (value !== undefined && isGenerated(column))
       throw sqlError('428C9', `column "${column.name}" can only be updated to DEFAULT`);
     if (column.name === '_key' || column.name === target.collection.shardKey)

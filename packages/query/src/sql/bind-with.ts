@@ -5,10 +5,11 @@ import { coerce, resolved } from './coerce.ts';
 import type { BindContext, BoundSelect, Cte, Scope } from './context.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope } from './scope.ts';
+import { addedNames, passingOn, withAddedColumns } from './search-and-cycle.ts';
 import { mustMatch } from './set-operations.ts';
 import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
 import { variable } from './typed.ts';
-import { fromArray, outputsOf, rowOf } from './value-lists.ts';
+import { fromArray, fromBody, outputsOf, rowOf } from './value-lists.ts';
 import { addWriteQuery } from './write-queries.ts';
 
 /** Declares the queries of a WITH clause in `scope`. */
@@ -23,11 +24,11 @@ export function bindWith(
     const name = ctename!;
     if (scope.ctes.has(name))
       throw sqlError('42712', `WITH query name "${name}" specified more than once`, { location });
-    if (cte.search_clause ?? cte.cycle_clause)
-      throw unsupported('SEARCH or CYCLE in WITH', 'Carry the path in an array column.', location);
     const visible: Scope = new NameScope(scope.parent);
     for (const [earlier, each] of scope.ctes) visible.ctes.set(earlier, each);
     const isRecursive = clause!.recursive === true && mentions(ctequery, name) > 0;
+    if (!isRecursive && addedNames(cte).length > 0)
+      throw sqlError('42601', 'WITH query is not recursive', { location });
     if ('SelectStmt' in ctequery!)
       scope.ctes.set(name, declareQuery(cte, isRecursive, visible, context));
     else if (isRecursive)
@@ -198,12 +199,42 @@ function bindRecursive(
     );
   const scope: Scope = new NameScope(outer);
   bindWith(query.withClause, scope, context);
-  const initial = renamed(context.binders.select(query.larg!, scope, context), cte, context);
+  const first = renamed(context.binders.select(query.larg!, scope, context), cte, context);
+  const hasAdded = addedNames(cte).length > 0;
+  // The added columns read the others, which must not be evaluated a second time.
+  const withAdded = ({ nodes, outputs }: BoundSelect): BoundSelect => {
+    const values = outputs.map(({ value }, i) => ({
+      name: first.outputs[i]?.name ?? '',
+      value: coerce(value, first.outputs[i]?.value.type ?? value.type, context),
+    }));
+    const held = fromBody(
+      [...nodes, context.return(rowOf(values.map(({ value }) => value)))],
+      values,
+      context,
+    );
+    const site = { context, scope, nodes: held.nodes, clause: 'CYCLE' };
+    const { length } = first.outputs;
+    return {
+      ...held,
+      outputs: withAddedColumns(
+        cte,
+        held.outputs.slice(0, length),
+        held.outputs.slice(length),
+        site,
+      ),
+    };
+  };
+  const initial = hasAdded ? withAdded(first) : first;
   const [row, working] = [context.variable(name), context.variable()];
   const inner: Scope = new NameScope(scope);
   inner.ctes.set(name!, { use: () => fromArray([], variable(working), initial.outputs, context) });
-  const step = context.binders.select(query.rarg!, inner, context);
-  mustMatch(initial, step, 'UNION');
+  const term = context.binders.select(
+    hasAdded ? passingOn(cte, query.rarg!) : query.rarg!,
+    inner,
+    context,
+  );
+  mustMatch(initial, term, 'UNION');
+  const step = hasAdded ? withAdded(term) : term;
   const stepValues = initial.outputs.map(({ value: { type } }, i) => {
     const { value } = step.outputs[i]!;
     const common = commonType([type, value.type], 'UNION', value.location);

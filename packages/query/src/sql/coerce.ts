@@ -224,29 +224,15 @@ export function tryFit(
   context: BindContext,
 ): Typed | undefined {
   // The fields of an interval type decide what a bare number in its literal means.
-  const unit = type === types.interval && typmod >= 0 ? intervalUnitOf(value, typmod) : undefined;
+  const isInterval = type === types.interval && typmod >= 0 && value.type === types.unknown;
   const given =
-    unit === undefined ? value : constant(`${value.constant as string} ${unit}`, types.unknown);
+    isInterval && typeof value.constant === 'string'
+      ? constant(type.input(value.constant, context.schema.context, typmod), type, value.location)
+      : value;
   const result = tryCoerce(given, type, kind, context);
   if (result === undefined || result.typmod === typmod) return result;
   const fitted = converted(modifierId(type, typmod, kind === 'explicit'), result, type, context);
   return { ...fitted, typmod };
-}
-
-/** The bits of the fields in the modifier of an interval, smallest first. */
-const intervalUnits = [
-  [12, 'second'],
-  [11, 'minute'],
-  [10, 'hour'],
-  [3, 'day'],
-  [1, 'month'],
-  [2, 'year'],
-] as const;
-
-function intervalUnitOf({ type, constant: text }: Typed, typmod: number): string | undefined {
-  if (type !== types.unknown || typeof text !== 'string' || !/^\s*[+-]?[\d.]+\s*$/.test(text))
-    return undefined;
-  return intervalUnits.find(([bit]) => (typmod >> (16 + bit)) & 1)?.[1];
 }
 
 /** Gives a literal or parameter that nothing has typed the type text. */

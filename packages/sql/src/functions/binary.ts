@@ -1,24 +1,25 @@
 /** The functions of bytea (manual, section 9.5), hashes and UUIDs. A byte is two characters of a value. */
 import { md5 } from '@noble/hashes/legacy.js';
 import { sha224, sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
-import { latin1Decode, toBase64, toHex, utf8Encode, type Numeric } from '@themisdb/base';
+import {
+  latin1Decode,
+  toBase64,
+  toHex,
+  utf8Encode,
+  type Numeric,
+  type Value,
+} from '@themisdb/base';
 import { uuidFromBytes } from '@themisdb/protocol';
 import { sqlError, unsupported } from '../errors.ts';
 import { total, volatile, type Library } from '../routines/definition.ts';
 import { decodeText, invalidParameter, quoted } from '../types/define.ts';
-import { bytesOf, parseEscapedBytes, parseHex } from '../types/strings.ts';
+import { types } from '../types/registry.ts';
+import { bytesOf, escapeBytes, parseEscapedBytes, parseHex } from '../types/strings.ts';
 import { concatenate, reserve, substringBounds } from './strings.ts';
 
 function substring(hex: string, start: number, count?: number): string {
   const [from, to] = substringBounds(start, count);
   return hex.slice(2 * from, 2 * to);
-}
-
-function escaped(byte: number): string {
-  if (byte === 0x5c) return '\\\\';
-  return byte === 0 || byte > 127
-    ? `\\${byte.toString(8).padStart(3, '0')}`
-    : String.fromCharCode(byte);
 }
 
 function parseBase64(text: string): string {
@@ -36,7 +37,10 @@ const encodings = new Map<string, { encode(hex: string): string; decode(text: st
   ],
   [
     'escape',
-    { encode: (hex) => Array.from(bytesOf(hex), escaped).join(''), decode: parseEscapedBytes },
+    {
+      encode: (hex) => escapeBytes(hex, (byte) => byte === 0 || byte > 127),
+      decode: parseEscapedBytes,
+    },
   ],
 ]);
 
@@ -131,6 +135,18 @@ export function defineBinary(library: Library): void {
     reserve(2 * text.length, context);
     return toHex(utf8Encode(text));
   });
+  library.define<[string]>(
+    'bit_count(bytea) → int8',
+    ([hex]) =>
+      bytesOf(hex).reduce((sum, byte) => sum + byte.toString(2).replaceAll('0', '').length, 0),
+    total,
+  );
+  for (const type of ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'text'] as const)
+    library.define<[Value]>(
+      `${type}send(${type}) → bytea`,
+      ([value]) => toHex(types[type].send(value)),
+      total,
+    );
   library.define<[string]>('md5(text) → text', ([text]) => toHex(md5(utf8Encode(text))), total);
   library.define<[string]>('md5(bytea) → text', ([hex]) => toHex(md5(bytesOf(hex))), total);
   for (const [name, hash] of Object.entries({ sha224, sha256, sha384, sha512 }))

@@ -37,6 +37,13 @@ export function defineComparisons(library: Library): void {
       );
     }
   }
+  // Text is always compared by its bytes, so the operators of `text_pattern_ops` are the usual ones.
+  for (const symbol of ['<', '<=', '>', '>='])
+    library.define(
+      `~${symbol}~(text, text) → bool`,
+      (args) => tests[symbol]!(compareValues(args[0]!, args[1]!)),
+      total,
+    );
   library.define(
     'num_nulls(variadic any) → int4',
     (args) => args.filter((arg) => arg === null).length,

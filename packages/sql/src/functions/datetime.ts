@@ -8,7 +8,7 @@ import {
   dayOfWeek,
   millisPerDay,
 } from '@themisdb/protocol';
-import type { SqlContext } from '../contract.ts';
+import type { RoutineFlags, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { stable, total, volatile, type Library } from '../routines/definition.ts';
 import {
@@ -290,9 +290,10 @@ function defineDatesAndTimes(library: Library): void {
     total,
   );
   defineShifts(library, 'date', 'timestamp', (date, by) => addInterval(midnightOf(date), by, utc));
-  defineShifts(library, 'time', 'time', (time, by) =>
-    timeValue(dayTime(0, microsOf(time) + (by[2] % microsPerDay)).micros),
-  );
+  const later = (time: string, by: Interval): string =>
+    timeValue(dayTime(0, microsOf(time) + (by[2] % microsPerDay)).micros);
+  defineShifts(library, 'time', 'time', later);
+  defineOverlaps(library, 'time', later, {});
   library.define<[number, number, number]>('make_date(int4, int4, int4) → date', (args) =>
     dateValue(makeDays(...args)),
   );
@@ -315,6 +316,27 @@ function overlaps(args: readonly (string | null)[]): Value {
   const [laterStart, earlierEnd] = startA > startB ? [startA, endB] : [startB, endA];
   if (startA !== startB && earlierEnd !== null && laterStart < earlierEnd) return true;
   return endA === null || endB === null ? null : startA === startB;
+}
+
+/** Each period has an end or a length. */
+function defineOverlaps(
+  library: Library,
+  type: string,
+  add: (start: string, length: Interval, context: SqlContext) => string,
+  flags: RoutineFlags,
+): void {
+  type End = string | Interval | null;
+  for (const first of [type, 'interval'])
+    for (const second of [type, 'interval'])
+      library.define<[string | null, End, string | null, End]>(
+        `overlaps(${type}, ${first}, ${type}, ${second}) → bool`,
+        ([a, endA, b, endB], context) => {
+          const endOf = (start: string | null, end: End): string | null =>
+            typeof end === 'string' ? end : start && end && add(start, end, context);
+          return overlaps([a, endOf(a, endA), b, endOf(b, endB)]);
+        },
+        { isStrict: false, ...flags },
+      );
 }
 
 function defineTimestamps(library: Library, type: 'timestamp' | 'timestamptz'): void {
@@ -349,20 +371,11 @@ function defineTimestamps(library: Library, type: 'timestamp' | 'timestamptz'): 
     `time_bucket(interval, ${type}, ${type}?) → ${type}`,
     (args) => timeBucket(...args),
   );
-  library.define(`overlaps(${type}, ${type}, ${type}, ${type}) → bool`, overlaps, {
-    isStrict: false,
-    ...total,
-  });
-  library.define<[string | null, Interval | null, string | null, Interval | null]>(
-    `overlaps(${type}, interval, ${type}, interval) → bool`,
-    ([a, lengthA, b, lengthB], context) =>
-      overlaps([
-        a,
-        a && lengthA && addInterval(a, lengthA, zoneOf(context)),
-        b,
-        b && lengthB && addInterval(b, lengthB, zoneOf(context)),
-      ]),
-    { isStrict: false, ...flags },
+  defineOverlaps(
+    library,
+    type,
+    (start, length, context) => addInterval(start, length, zoneOf(context)),
+    flags,
   );
   library.define<[string, string, Interval]>(
     `generate_series(${type}, ${type}, interval) → setof ${type}`,

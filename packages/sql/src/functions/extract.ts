@@ -15,6 +15,7 @@ import {
   midnightOf,
   toLocal,
   toMillis,
+  julianEpoch,
 } from '../types/calendar.ts';
 import { add, decimalToNumber, divide, type Decimal } from '../types/decimal.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
@@ -23,8 +24,6 @@ import { unitLengths, unitName, type Interval } from '../types/interval.ts';
 import { types } from '../types/registry.ts';
 import { timeZoneOf, utc, type TimeZone } from '../types/time-zones.ts';
 
-/** The Julian day of 1970-01-01. */
-export const julianEpoch = 2_440_588;
 const growingUnits = ['year', 'decade', 'century', 'millennium', 'julian', 'isoyear', 'epoch'];
 const otherUnits = ['dow', 'isodow', 'doy', 'timezone', 'timezone_hour', 'timezone_minute'];
 

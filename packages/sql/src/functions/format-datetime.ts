@@ -9,6 +9,7 @@ import {
   dayTime,
   dayTimeOf,
   isInfinite,
+  julianEpoch,
   microsPerHour,
   microsPerMinute,
   microsPerSecond,
@@ -25,7 +26,7 @@ import { quoted } from '../types/define.ts';
 import type { Interval } from '../types/interval.ts';
 import { fixedZone, offsetText, timeZoneOf, type TimeZone } from '../types/time-zones.ts';
 import { makeDays } from './datetime.ts';
-import { dateField, julianEpoch } from './extract.ts';
+import { dateField } from './extract.ts';
 import { ordinalSuffix, romanNumeral } from './format-number.ts';
 
 const keywords =
@@ -172,7 +173,18 @@ function wordOf(keyword: string, fields: Fields): readonly [string, number?] {
     case 'DY':
       return [dayNames[calendarField('dow', fields)]!.slice(0, 3)];
     case 'RM':
-      return [romanNumeral(fields.month), 4];
+      return [
+        romanNumeral(
+          fields.month === 0
+            ? fields.year === 0
+              ? 0
+              : fields.year > 0
+                ? 12
+                : 1
+            : (fields.month + 13) % 13,
+        ),
+        4,
+      ];
     case 'Y,YYY':
       return [`${Math.trunc(fields.year / 1_000)},${padded(fields.year % 1_000, 3)}`];
     case 'TZ':

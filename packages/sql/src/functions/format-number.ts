@@ -48,11 +48,11 @@ export function ordinalSuffix(digits: string, pattern: string): string {
 /** A template. Literal text starts with a double quote, and all other tokens except TH and RN are in capitals. */
 function tokensOf(template: string): string[] {
   const parts =
-    /(TH|th|RN|rn)|(FM|fm|MI|mi|PL|pl|PR|pr|SG|sg|EEEE|eeee|[09.,DdGgSsLlVv])|"((?:\\[^]|[^"\\])*)"?|([^])/g;
+    /(TH|th|RN|rn)|(FM|fm|MI|mi|PL|pl|PR|pr|SG|sg|EEEE|eeee|[09.,DdGgSsLlVv])|"((?:\\[^]|[^"\\])*)"?|(\\"|[^])/g;
   const tokens = Array.from(
     template.matchAll(parts),
     ([, cased, keyword, literal, other]) =>
-      cased ?? keyword?.toUpperCase() ?? `"${literal ?? other}`,
+      cased ?? keyword?.toUpperCase() ?? `"${(literal ?? other!).replace(/\\([^])/g, '$1')}`,
   );
   if (tokens.filter(isPoint).length > 1) throw sqlError('42601', 'multiple decimal points');
   return tokens;

@@ -14,6 +14,7 @@ import { defineMath } from './math.ts';
 import { definePatterns } from './patterns.ts';
 import { defineStrings } from './strings.ts';
 import { defineTextSearch } from './text-search.ts';
+import { defineVariadicCalls } from './variadic.ts';
 
 let library: Library | undefined;
 
@@ -37,6 +38,7 @@ export function builtIns(): Library {
     defineJson,
     defineTextSearch,
     defineJsonRecords,
+    defineVariadicCalls,
   ];
   for (const define of parts) define(library);
   return library;

@@ -169,6 +169,8 @@ function defineBuilders(library: Library, type: 'json' | 'jsonb', builder: JsonB
     ([keys, values], context) => {
       if (values === undefined ? keys.length % 2 !== 0 : values.length !== keys.length)
         throw sqlError('2202E', 'every key needs exactly one value');
+      if (keys.some((key, i) => key === null && (values !== undefined || i % 2 === 0)))
+        throw sqlError('22004', 'null value not allowed for object key');
       const items = values === undefined ? keys : keys.flatMap((key, i) => [key, values[i]!]);
       return builder.object(pairs(typed([types.text], items), context), '', context);
     },
@@ -270,6 +272,29 @@ function edit(document: Value, path: Path, kind: Edit, value: Value, depth = 0):
     : document.with(index, value);
 }
 
+/** Unlike `edit`, this creates the missing parts of the path, and fills gaps in arrays with null. */
+function assign(
+  found: Value | undefined,
+  [step, ...rest]: readonly string[],
+  value: Value,
+  context: SqlContext,
+): Value {
+  if (step === undefined) return value;
+  const document = found === undefined ? (isIndex(step) ? [] : objectOf([])) : found;
+  if (isObject(document)) {
+    const member = Object.hasOwn(document, step) ? document[step] : undefined;
+    return objectOf([...Object.entries(document), [step, assign(member, rest, value, context)]]);
+  }
+  if (!isArray(document)) throw invalidParameter('cannot replace existing key');
+  if (!isIndex(step)) throw sqlError('22P02', `path element is not an integer: ${quoted(step)}`);
+  const index = Number(step) + (Number(step) < 0 ? document.length : 0);
+  if (index < 0) throw invalidParameter(`path element is out of range: ${step}`);
+  context.charge(8 * index);
+  return Array.from({ length: Math.max(index + 1, document.length) }, (_, i) =>
+    i === index ? assign(document[i], rest, value, context) : (document[i] ?? null),
+  );
+}
+
 function stripNulls(document: Value): Value {
   if (!isObject(document)) return isArray(document) ? document.map(stripNulls) : document;
   return objectOf(
@@ -312,18 +337,18 @@ function defineJsonb(library: Library): void {
     if (first.length + second.length > 256) context.charge(8 * (first.length + second.length));
     return [...first, ...second];
   });
-  library.define<[Value, string]>('-(jsonb, text) → jsonb', ([value, key]) =>
+  library.define<[Value, string]>('- jsonb_delete(jsonb, text) → jsonb', ([value, key]) =>
     withoutKeys(fromJsonb(value), [key]),
   );
   library.define<[Value, Path]>('-(jsonb, text[]) → jsonb', ([value, keys]) =>
     withoutKeys(fromJsonb(value), keys),
   );
-  library.define<[Value, number]>('-(jsonb, int4) → jsonb', ([value, index]) => {
+  library.define<[Value, number]>('- jsonb_delete(jsonb, int4) → jsonb', ([value, index]) => {
     if (isObject(container(fromJsonb(value), 'delete from')))
       throw invalidParameter('cannot delete from object using integer index');
     return edit(value, [String(index)], 'delete', null);
   });
-  library.define<[Value, Path]>('#-(jsonb, text[]) → jsonb', ([value, path]) =>
+  library.define<[Value, Path]>('#- jsonb_delete_path(jsonb, text[]) → jsonb', ([value, path]) =>
     edit(container(fromJsonb(value), 'delete path in'), path, 'delete', null),
   );
   type Change = readonly [Value, Path, Value, boolean?];
@@ -336,6 +361,33 @@ function defineJsonb(library: Library): void {
         creates ? 'set' : 'replace',
         fromJsonb(value),
       ),
+  );
+  library.define<[Value, Path | null, Value, (boolean | null)?, (string | null)?]>(
+    'jsonb_set_lax(jsonb, text[], jsonb, bool?, text?) → jsonb',
+    ([target, path, value, creates = true, treatment = 'use_json_null']) => {
+      if (target === null || path === null || creates === null) return null;
+      const document = container(fromJsonb(target), 'set path in');
+      if (treatment !== null && (value !== null || treatment === 'use_json_null'))
+        return edit(document, path, creates ? 'set' : 'replace', fromJsonb(value));
+      if (treatment === 'delete_key') return edit(document, path, 'delete', null);
+      if (treatment === 'return_target') return target;
+      if (treatment === 'raise_exception') throw sqlError('22004', 'JSON value must not be null');
+      throw invalidParameter(
+        'null_value_treatment must be "delete_key", "return_target", "use_json_null", or "raise_exception"',
+      );
+    },
+    takesNulls,
+  );
+  // The syntax `SET j[a][b] = v`. The flag tells whether the first subscript is an integer.
+  library.define<[Value, Value, boolean, ...Path]>(
+    'jsonb_set_element(jsonb, jsonb, bool, variadic text) → jsonb',
+    ([target, value, isIndexed, ...path], context) => {
+      if (path.includes(null))
+        throw sqlError('22004', 'jsonb subscript in assignment must not be null');
+      const document = target === null ? (isIndexed ? [] : objectOf([])) : fromJsonb(target);
+      return assign(document, path as string[], fromJsonb(value), context);
+    },
+    takesNulls,
   );
   library.define<Change>(
     'jsonb_insert(jsonb, text[], jsonb, bool?) → jsonb',
@@ -370,12 +422,12 @@ export function defineJson(library: Library): void {
     ([value]) => stripNullsOfText(value),
     total,
   );
-  for (const signature of ['array_to_json(anyarray)', 'row_to_json(anyrecord)'])
-    library.generic<[Value]>(
+  for (const signature of ['array_to_json(anyarray, bool?)', 'row_to_json(anyrecord, bool?)'])
+    library.generic<[Value, boolean?]>(
       `${signature} → json`,
       ({ parameters }) =>
-        ([value], context) =>
-          toJsonText(parameters[0]!, value, context),
+        ([value, isPretty], context) =>
+          toJsonText(parameters[0]!, value, context, isPretty === true ? ',\n ' : ','),
       stable,
     );
 }

@@ -1,12 +1,12 @@
 /** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). None of them backtracks exponentially. */
-import type { Value } from '@themisdb/base';
+import { latin1Decode, type Value } from '@themisdb/base';
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import { LRUCache } from 'lru-cache';
 import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
-import { characterCount, sliceCharacters } from '../types/strings.ts';
+import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
 import { joined, lower } from './strings.ts';
 
 type Regex = NonNullable<ReturnType<typeof tryCompilePattern>>;
@@ -176,7 +176,11 @@ function similarToRegex(pattern: string, escape = '\\'): string {
           'SQL regular expression may not contain more than two escape-double-quote separators',
         );
       // The part before the first separator must match as little as possible.
-      if (separators.length === 2) result = result.replaceAll('.*', '.*?');
+      if (separators.length === 2)
+        result = result.replace(
+          /(\\[^]|\[[^\]]*\])|[*+]\??/g,
+          (whole, kept?: string) => kept ?? `${whole[0]}?`,
+        );
       result += separators.shift()!;
     } else if (isEscaped) result += `\\${character}`;
     else if (character !== escape) {
@@ -220,6 +224,10 @@ function withoutGlobal(flags: string): string {
   if (flags.includes('g'))
     throw invalidParameter('this function does not support the "global" option');
   return flags;
+}
+
+function checkGroup(group: number): void {
+  if (group < 0) throw invalidParameter(`invalid value for parameter "subexpr": ${group}`);
 }
 
 function groupsOf(matcher: Matcher): Value[] {
@@ -288,6 +296,12 @@ export function definePatterns(library: Library): void {
       );
     }
   }
+  const textOf = (hex: string): string => latin1Decode(bytesOf(hex));
+  for (const symbol of ['~~', '!~~'])
+    library.define<[string, string]>(
+      `${symbol}(bytea, bytea) → bool`,
+      ([hex, pattern]) => like(textOf(hex), textOf(pattern)) === (symbol === '~~'),
+    );
   library.define<[string, string]>('like_escape(text, text) → text', (args) => likeEscape(...args));
   library.define<[string, string?]>('similar_to_escape(text, text?) → text', (args) =>
     similarToRegex(...args),
@@ -346,22 +360,19 @@ export function definePatterns(library: Library): void {
   library.define<[string, string, number?, number?, string?, number?]>(
     'regexp_substr(text, text, int4?, int4?, text?, int4?) → text',
     ([text, pattern, start, count, flags = '', group = 0]) => {
+      checkGroup(group);
       const matcher = nthMatch(text, pattern, flags, start, count);
-      return matcher === undefined || group < 0 || group > matcher.groupCount()
-        ? null
-        : matcher.group(group);
+      return matcher === undefined || group > matcher.groupCount() ? null : matcher.group(group);
     },
   );
   library.define<[string, string, number?, number?, number?, string?, number?]>(
     'regexp_instr(text, text, int4?, int4?, int4?, text?, int4?) → int4',
     ([text, pattern, start, count, isEnd = 0, flags = '', group = 0]) => {
+      checkGroup(group);
+      if (isEnd !== 0 && isEnd !== 1)
+        throw invalidParameter(`invalid value for parameter "endoption": ${isEnd}`);
       const matcher = nthMatch(text, pattern, flags, start, count);
-      if (
-        matcher === undefined ||
-        group < 0 ||
-        group > matcher.groupCount() ||
-        matcher.start(group) < 0
-      )
+      if (matcher === undefined || group > matcher.groupCount() || matcher.start(group) < 0)
         return 0;
       return (
         1 + characterCount(text.slice(0, isEnd === 1 ? matcher.end(group) : matcher.start(group)))

@@ -223,7 +223,22 @@ function normalForm(name: string): string {
   throw invalidParameter(`invalid normalization form: ${name}`);
 }
 
+/** Evaluates the escapes of `unistr`. */
+function unescapeUnicode(text: string): string {
+  const escapes = /\\(?:(\\)|u?([\da-fA-F]{4})|\+([\da-fA-F]{6})|U([\da-fA-F]{8}))?/g;
+  const result = text.replace(escapes, (whole, backslash?: string) => {
+    if (backslash !== undefined) return backslash;
+    if (whole.length === 1) throw sqlError('42601', 'invalid Unicode escape');
+    const code = Number.parseInt(whole.replace(/^\\[uU+]?/, ''), 16);
+    if (code > 0 && code <= 0x10ffff) return String.fromCodePoint(code);
+    throw sqlError('22023', `invalid Unicode code point: ${code.toString(16).toUpperCase()}`);
+  });
+  if (/\p{Surrogate}/u.test(result)) throw sqlError('42601', 'invalid Unicode surrogate pair');
+  return result;
+}
+
 export function defineStrings(library: Library): void {
+  library.define<[string]>('unistr(text) → text', ([text]) => unescapeUnicode(text));
   defineConcatenation(library);
   defineQuoting(library);
   const unary: Readonly<Record<string, (text: string) => Value>> = {

@@ -132,3 +132,6 @@ export function roundMicros(micros: number, precision: number): number {
   const unit = 10 ** Math.max(0, 6 - precision);
   return Math.sign(micros) * Math.round(Math.abs(micros) / unit) * unit + 0;
 }
+
+/** The Julian day of 1970-01-01. */
+export const julianEpoch = 2_440_588;

@@ -5,6 +5,7 @@ import { sqlError } from '../errors.ts';
 import {
   dayNames,
   fromMillis,
+  julianEpoch,
   microsPerDay,
   microsPerHour,
   microsPerSecond,
@@ -27,7 +28,8 @@ const tokens = new RegExp(
     String.raw`[\s,]+`,
     String.raw`t?(?<clock>\d{1,2}:\d{1,2}(?::\d{1,2})?(?:\.\d*)?)`,
     String.raw`t(?<compact>\d{6}(?:\.\d+)?|\d{4})`,
-    String.raw`(?<date>\d+[-/.]\d+[-/.]\d+|\d+[-/][a-z]{3,9}[-/]\d+|[a-z]{3,9}[-/]\d+[-/]\d+)`,
+    String.raw`(?<date>\d+[-/]\d+[-/]\d+|\d+\.\d+\.\d+|\d+[-/][a-z]{3,9}[-/]\d+|[a-z]{3,9}[-/]\d+[-/]\d+)`,
+    String.raw`j(?<julian>\d+(?:\.\d+)?)`,
     String.raw`(?<offset>[+-]\s*\d+(?::\d\d){0,2})`,
     String.raw`(?<number>\d+(?:\.\d+)?)`,
     String.raw`(?<word>[a-z]+(?:/[\w+/-]+|\d[a-z]{3}|[+-]\d+(?::\d\d)?)?)`,
@@ -66,7 +68,7 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
   }
 
   function addNumber(digits: string): void {
-    const hasDate = numbers.length + (month === undefined ? 0 : 1) >= 3;
+    const hasDate = parts.days !== undefined || numbers.length + (month === undefined ? 0 : 1) >= 3;
     if ((hasDate || type === 'time') && /^\d{4}(\d\d(\.\d+)?)?$/.test(digits))
       setClock(digits.slice(0, 2), digits.slice(2, 4), digits.slice(4));
     else if (numbers.length === 0 && month === undefined && /^\d{6}(\d\d)?$/.test(digits))
@@ -75,6 +77,11 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
         digits.slice(-4, -2),
         digits.slice(-2),
       );
+    else if (numbers.length === 0 && /^\d{4}\.[0-3]\d\d$/.test(digits))
+      parts.days =
+        daysFromCivil({ year: Number.parseInt(digits), month: 1, day: 1 }) +
+        Number(digits.slice(5)) -
+        1;
     else if (digits.includes('.')) throw malformed();
     else numbers.push(digits);
   }
@@ -107,7 +114,7 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
     const match = tokens.exec(lower);
     if (match === null) throw malformed();
     at = tokens.lastIndex;
-    const { clock, compact, date, offset, number, word } = match.groups!;
+    const { clock, compact, date, julian, offset, number, word } = match.groups!;
     if (clock !== undefined) {
       const [first, second, third] = clock.split(':');
       if (third === undefined && second!.includes('.')) setClock('0', first!, second!);
@@ -118,6 +125,9 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
       for (const piece of date.split(/[-/.]/))
         if (/^\d/.test(piece)) numbers.push(piece);
         else addWord(piece);
+    } else if (julian !== undefined) {
+      parts.days = Number.parseInt(julian) - julianEpoch;
+      if (julian.includes('.')) parts.micros = Math.trunc((Number(julian) % 1) * microsPerDay);
     } else if (offset !== undefined) parts.zone = parseOffset(offset, text);
     else if (number !== undefined) addNumber(number);
     else if (word !== undefined) addWord(word);

@@ -1,6 +1,6 @@
 /** real and double precision. `Number(value)` reads any of their values, also `'NaN'` and the infinities. */
 import { fromDouble, type Numeric, type ThemisError, type Value } from '@themisdb/base';
-import type { SqlType } from '../contract.ts';
+import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { defineType, invalidInput, quoted, viewOf, written } from './define.ts';
 
@@ -62,6 +62,15 @@ function format(value: number, plainBelow: number): string {
   return value.toExponential().replace(/e([+-])(\d)$/, 'e$10$2');
 }
 
+/** Unless `extra_float_digits` is positive, a number is rounded to the digits of its type plus that setting. */
+function tryRoundedText(value: Float, digits: number, { formats }: SqlContext): string | undefined {
+  if (formats === undefined || formats.extraFloatDigits > 0 || typeof value === 'string')
+    return undefined;
+  const kept = Math.max(1, digits + formats.extraFloatDigits);
+  const rounded = value === 0 ? value : Number(Number(value).toPrecision(kept));
+  return Number.isFinite(rounded) ? format(rounded, 10 ** kept) : Number(value).toPrecision(kept);
+}
+
 export function float4Text(value: Float): string {
   return typeof value === 'string' ? value : format(shortestFloat4(Number(value)), 1e6);
 }
@@ -78,7 +87,7 @@ export const float4: SqlType = defineType<Float>({
   category: 'N',
   length: 4,
   input: (text) => parse(text, 'real', Math.fround),
-  output: float4Text,
+  output: (value, context) => tryRoundedText(value, 6, context) ?? float4Text(value),
   receive: (bytes) => toFloat(viewOf(bytes, 4).getFloat32(0)),
   send: (value) => written(4, (view) => view.setFloat32(0, Number(value))),
   sortKey,
@@ -92,7 +101,9 @@ export const float8: SqlType = defineType<Float>({
   isPreferred: true,
   length: 8,
   input: (text) => parse(text, 'double precision', (value) => value),
-  output: (value) => (typeof value === 'string' ? value : format(Number(value), 1e15)),
+  output: (value, context) =>
+    tryRoundedText(value, 15, context) ??
+    (typeof value === 'string' ? value : format(Number(value), 1e15)),
   receive: (bytes) => toFloat(viewOf(bytes, 8).getFloat64(0)),
   send: (value) => written(8, (view) => view.setFloat64(0, Number(value))),
   sortKey,

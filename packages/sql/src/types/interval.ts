@@ -52,7 +52,7 @@ const spellings = new Map(
     'year years y yr yrs',
     'decade decades dec decs',
     'century centuries c cent',
-    'millennium millennia mil mils',
+    'millennium millenniums millennia mil mils',
   ].flatMap((line) => line.split(' ').map((word, _, [unit]) => [word, unit!] as const)),
 );
 
@@ -80,6 +80,8 @@ export function intervalFields(typmod: number): string[] {
 
 /** Adds up the fields of a text. Fractions spill into the next smaller part, as in PostgreSQL. */
 class IntervalSum {
+  /** The part of `months` that was given in years. */
+  years = 0;
   months = 0;
   days = 0;
   micros = 0;
@@ -96,14 +98,26 @@ class IntervalSum {
     const [months, days, micros] = unitLengths[unit]!;
     const whole = Math.trunc(amount);
     const fraction = amount - whole;
+    this.years += whole * Math.trunc(months / 12);
     this.months += whole * months + (months > 1 ? roundHalfEven(fraction * months) : 0);
+    if (unit === 'second' && fraction !== 0) this.excludeSubseconds();
     const spilled = fraction * (months === 1 ? 30 : days);
     this.days += whole * days + Math.trunc(spilled);
     this.micros += whole * micros + roundHalfEven(fraction * micros + (spilled % 1) * microsPerDay);
   }
+
+  excludeSubseconds(): void {
+    for (const unit of ['milliseconds', 'microseconds']) this.#units.add(unit);
+  }
+
+  /** Whether a field overflows on its own, before years and months are added. */
+  get overflows(): boolean {
+    const counts = [this.years, this.months - 12 * this.years, this.days];
+    return counts.some((count) => (count | 0) !== count) || !Number.isSafeInteger(this.micros);
+  }
 }
 
-const amount = String.raw`([+-]?(?:\d+(?:\.\d*)?|\.\d+))`;
+const amount = String.raw`([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)`;
 const optional = (letters: string): string =>
   [...letters].map((letter) => `(?:${amount}${letter})?`).join('');
 const isoDuration = new RegExp(`^P${optional('YMWD')}(?:T${optional('HMS')})?$`);
@@ -113,13 +127,27 @@ const tokens = new RegExp(
   'y',
 );
 
+/** Rewrites the alternative format of ISO 8601, such as `P0002-10-15T10:30:20`, with the letters of the units. */
+function withDesignators(text: string): string {
+  const lettered = (part: string, letters: string): string =>
+    part
+      .split(/(?<=[\d.])[-:]/)
+      .map((count, i) => count + (letters[i] ?? '?'))
+      .join('');
+  return text
+    .replace(/^P(\d{4})(\d\d)(\d\d)(?=T|$)/, 'P$1-$2-$3')
+    .replace(/T(\d\d)(\d\d)(\d\d)$/, 'T$1:$2:$3')
+    .replace(/(?<=^P)[\d.-]+(?=T|$)/, (part) => lettered(part, 'YMD'))
+    .replace(/(?<=T)[\d.:-]+$/, (part) => lettered(part, 'HMS'));
+}
+
 export function parseInterval(text: string, typmod = -1): Interval {
   const malformed = (): Error => invalidInput('interval', text, '22007');
   const outOfRange = (): Error =>
     sqlError('22015', `interval field value out of range: ${quoted(text)}`);
   if (text.length > 256) throw malformed();
   const sum = new IntervalSum();
-  const iso = isoDuration.exec(text);
+  const iso = text.startsWith('P') ? isoDuration.exec(withDesignators(text)) : null;
   isoUnits.forEach((unit, i) => iso?.[i + 1] !== undefined && sum.add(Number(iso[i + 1]), unit));
   const lower = iso === null ? text.toLowerCase() : '';
   const fields = intervalFields(typmod);
@@ -138,6 +166,7 @@ export function parseInterval(text: string, typmod = -1): Interval {
       const clock = (isShort ? [0, first, second] : [first, second, third ?? 0]).map(Number);
       if (clock[1]! > 59 || clock[2]! >= 61) throw outOfRange();
       clock.forEach((value, i) => sum.add(sign * value, isoUnits[4 + i]!));
+      sum.excludeSubseconds();
     } else if (years !== undefined) {
       if (Number(months) > 11) throw outOfRange();
       sum.add(sign * (Number(years) * 12 + Number(months)), 'month');
@@ -151,6 +180,7 @@ export function parseInterval(text: string, typmod = -1): Interval {
     }
   }
   if (sum.isEmpty || sum.hasRepeats) throw malformed();
+  if (sum.overflows) throw outOfRange();
   return makeInterval(direction * sum.months, direction * sum.days, direction * sum.micros);
 }
 
@@ -174,6 +204,24 @@ function intervalText([months, days, micros]: Interval): string {
       `${micros < 0 ? '-' : followsNegative ? '+' : ''}${trimFraction(timeValue(Math.abs(micros)))}`,
     );
   return parts.join(' ');
+}
+
+/** The style `postgres_verbose`, in which the sign of the first part becomes "ago". */
+function verboseText([months, days, micros]: Interval): string {
+  const parts = Object.entries({
+    year: Math.trunc(months / 12),
+    mon: months % 12,
+    day: days,
+    hour: Math.trunc(micros / microsPerHour),
+    min: Math.trunc(micros / microsPerMinute) % 60,
+    sec: (micros % microsPerMinute) / microsPerSecond,
+  }).filter(([, count]) => count !== 0);
+  const sign = Math.sign(parts[0]?.[1] ?? 1);
+  const words = parts.map(([unit, count]) => {
+    const isOne = (unit === 'sec' ? Math.abs(count) : sign * count) === 1;
+    return `${sign * count} ${unit}${isOne ? '' : 's'}`;
+  });
+  return `@ ${words.join(' ') || 0}${sign < 0 ? ' ago' : ''}`;
 }
 
 /** Formats an interval as a duration of ISO 8601. */
@@ -201,7 +249,10 @@ export const interval: SqlType = defineType<Interval>({
   isPreferred: true,
   length: 16,
   input: (text, _context, typmod) => parseInterval(text, typmod),
-  output: intervalText,
+  output(value, { formats }) {
+    if (formats?.intervalStyle === 'iso_8601') return isoIntervalText(value);
+    return formats?.intervalStyle === 'postgres_verbose' ? verboseText(value) : intervalText(value);
+  },
   receive(bytes) {
     const view = viewOf(bytes, 16);
     return makeInterval(view.getInt32(12), view.getInt32(8), Number(view.getBigInt64(0)));

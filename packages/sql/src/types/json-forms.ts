@@ -50,7 +50,12 @@ export function toDocument(type: SqlType, value: Value, context: SqlContext): Va
 }
 
 /** The JSON text of a value. Numbers keep all their digits, and fields keep their order. */
-export function toJsonText(type: SqlType, value: Value, context: SqlContext): string {
+export function toJsonText(
+  type: SqlType,
+  value: Value,
+  context: SqlContext,
+  separator: string = ',',
+): string {
   if (value === null || type === types.bool || integers.has(type)) return String(value as number);
   if (
     type === types.json ||
@@ -60,11 +65,11 @@ export function toJsonText(type: SqlType, value: Value, context: SqlContext): st
     return type.output(value, context);
   const { element, fields } = type;
   if (element !== undefined)
-    return `[${(value as List).map((item) => toJsonText(element, item, context)).join(',')}]`;
+    return `[${(value as List).map((item) => toJsonText(element, item, context)).join(separator)}]`;
   if (fields === undefined) return JSON.stringify(stringOf(type, value, context));
   const members = fields.map(
     (field, i) =>
       `${JSON.stringify(field.name)}:${toJsonText(field.type, (value as List)[i]!, context)}`,
   );
-  return `{${members.join(',')}}`;
+  return `{${members.join(separator)}}`;
 }

@@ -150,12 +150,24 @@ export function parseEscapedBytes(value: string): string {
   });
 }
 
+/** The escape format, in which backslashes are doubled and some bytes are written in octal. */
+export function escapeBytes(hex: string, isOctal: (byte: number) => boolean): string {
+  return Array.from(bytesOf(hex), (byte) =>
+    isOctal(byte)
+      ? `\\${byte.toString(8).padStart(3, '0')}`
+      : String.fromCharCode(byte).replace('\\', '\\\\'),
+  ).join('');
+}
+
 export const bytea: SqlType = defineType<string>({
   oid: 17,
   name: 'bytea',
   category: 'U',
   input: (value) => (value.startsWith('\\x') ? parseHex(value.slice(2)) : parseEscapedBytes(value)),
-  output: (value) => `\\x${value}`,
+  output: (value, { formats }) =>
+    formats?.byteaOutput === 'escape'
+      ? escapeBytes(value, (byte) => byte < 32 || byte > 126)
+      : `\\x${value}`,
   receive: toHex,
   send: bytesOf,
 });

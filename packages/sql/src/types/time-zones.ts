@@ -33,7 +33,6 @@ const abbreviations = new Map(
     ist: 2,
     sast: 2,
     eest: 3,
-    msk: 3,
     hkt: 8,
     sgt: 8,
     awst: 8,
@@ -71,9 +70,16 @@ export function fixedZone(name: string, offsetMs: number): TimeZone {
 
 export const utc: TimeZone = fixedZone('UTC', 0);
 
+/** The meaning of this abbreviation was different from 2011 to 2014. */
+const moscowStandard: TimeZone = {
+  name: 'MSK',
+  offset: (ms) => (ms >= 1_301_180_400_000 && ms < 1_414_274_400_000 ? 4 : 3) * 3_600_000,
+};
+
 /** Finds a zone. In `AT TIME ZONE` and in literals, but not in the setting, abbreviations come first. */
 export function tryTimeZone(name: string, prefersAbbreviation = false): TimeZone | undefined {
   if (name === 'UTC') return utc;
+  if (prefersAbbreviation && name.toLowerCase() === 'msk') return moscowStandard;
   const hours = prefersAbbreviation ? abbreviations.get(name.toLowerCase()) : undefined;
   if (hours !== undefined) return fixedZone(name.toUpperCase(), hours * 3_600_000);
   let zone = zones.get(name);

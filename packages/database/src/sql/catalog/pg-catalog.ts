@@ -367,6 +367,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
   ],
   pg_proc: () =>
     [...builtInRoutines()]
+      .filter(({ name }) => !/_(variadic|set_element)$/.test(name))
       .filter(({ name }) => /^\w/.test(name))
       .map(({ name, kind, parameters, result, isStrict, volatility }, i) => {
         const oidOf = (type: typeof result): number =>

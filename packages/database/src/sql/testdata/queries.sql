@@ -139,3 +139,17 @@ SELECT count(*) FROM (WITH q AS (SELECT random() FROM generate_series(1, 5)) SEL
 SELECT n % 2, percentile_cont(0.3) WITHIN GROUP (ORDER BY n), percentile_disc(ARRAY[0.1, 0.9]) WITHIN GROUP (ORDER BY n DESC), mode() WITHIN GROUP (ORDER BY n / 4) FILTER (WHERE n > 2) FROM generate_series(1, 20) n GROUP BY 1;
 SELECT percentile_cont(0.5, 1);
 SELECT sum() WITHIN GROUP (ORDER BY 1);
+CREATE TABLE parts (id int PRIMARY KEY, a int[], j jsonb);
+INSERT INTO parts VALUES (1, '{1,2}', '{"a": [1]}'), (2, '{3}', NULL);
+UPDATE parts p SET a[4] = id, a[1] = 7, j['a'][2]['b'] = '5' RETURNING *, j['a']['0'], j['a'][-1];
+UPDATE parts SET j['a'][-9] = '1';
+UPDATE parts SET j['a'][0]['x'] = '1' WHERE id = 1;
+UPDATE parts SET a[1] = 1, a = '{}';
+SELECT concat_ws('-', VARIADIC a), json_build_array(VARIADIC a), jsonb_extract_path(j, VARIADIC '{a,2}') FROM parts;
+SELECT make_interval(days => 3, years => 1), jsonb_set_lax('{"a": 1}', '{a}', NULL, null_value_treatment => 'delete_key');
+SELECT interval '1 2' day to hour, interval '2:03' minute to second, interval 'P0002-10-15T10:30:20', date 'J2451187', date '1999.008';
+SELECT interval '2147483648 days';
+SELECT unistr('d\0061t\+000061'), 'abc'::bytea LIKE '_b%', (time '1:00', interval '1 hour') OVERLAPS (time '1:30', time '3:00'), row_to_json(row(1, 2), true);
+WITH RECURSIVE r (n) AS (SELECT 0 UNION ALL SELECT (n + 1) % 3 FROM r) SEARCH BREADTH FIRST BY n SET place CYCLE n SET is_cycle USING path SELECT * FROM r;
+WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT 2 * n + k FROM r, generate_series(0, 1) k WHERE n < 4) SEARCH DEPTH FIRST BY n SET place SELECT array_agg(n ORDER BY place) FROM r;
+SELECT ('abc'::name)[1];

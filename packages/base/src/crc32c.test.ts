@@ -13,6 +13,15 @@ test.each<[string, Uint8Array, number]>([
   expect(crc32c(bytes)).toBe(expected);
 });
 
+test('a long input has the same checksum as its short parts, at any alignment', () => {
+  const all = Uint8Array.from({ length: 1100 }, (_, i) => (i * i) >> 3).subarray(3);
+  for (let start = 0; start < 20; start++) {
+    let expected = 7;
+    for (let at = start; at < 1090; at++) expected = crc32c(all, at, at + 1, expected);
+    expect(crc32c(all, start, 1090, 7)).toBe(expected);
+  }
+});
+
 test('continues over parts', () => {
   const all = Uint8Array.from({ length: 100 }, (_, i) => (i * 7) & 0xff);
   for (const cut of [0, 1, 8, 33, 100]) {

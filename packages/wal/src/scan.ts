@@ -99,7 +99,9 @@ function holdsLaterBatch(bytes: Uint8Array, start: number, from: number, salt: n
 
 /** Length without the zeros at the end. */
 function usedLength(bytes: Uint8Array): number {
+  const view = viewOf(bytes);
   let length = bytes.length;
+  while (length >= 8 && (view.getInt32(length - 8) | view.getInt32(length - 4)) === 0) length -= 8;
   while (length > 0 && bytes[length - 1] === 0) length--;
   return length;
 }

@@ -1,6 +1,6 @@
 import { detached } from '../memoize.ts';
 
-/** Each time this many new terms have been added, they are sorted as one group (a run). */
+/** This many terms are sorted as one group (a run). */
 const runLength = 4096;
 
 /**
@@ -32,8 +32,15 @@ export class Dictionary {
     this.terms.push(own);
     this.#ids.set(own, id);
     this.units += term.length;
-    if (id % runLength === 0) this.#runs.push(this.#sorted(id - runLength + 1));
     return id;
+  }
+
+  /** Sorts the next run, which speeds up `startingWith`. Returns false if no complete run is left to sort. */
+  sortRun(): boolean {
+    const from = this.#runs.length * runLength + 1;
+    if (from + runLength > this.terms.length) return false;
+    this.#runs.push(this.#sorted(from));
+    return true;
   }
 
   /** Yields the ids of all terms that start with `prefix`. */

@@ -38,18 +38,22 @@ export class IndexedText implements InvertedText {
     return spelling === undefined ? 0 : this.vocabulary.add(spelling);
   });
 
+  /** The slot and the offset in the forward index up to which the posting lists are complete. */
+  #postedSlots = 0;
+  #postedWords = 0;
+
   constructor(analyzer: Analyzer) {
     this.analyzer = analyzer;
   }
 
   /**
-   * Indexes the attribute of the next document, whose number in the index is `slot`. A long text takes
-   * several time slices.
+   * Adds the attribute of the next document, whose number in the index is `slot`, to the forward index. A long text
+   * takes several time slices.
    */
   *add(slot: number, value: Value, meter: Meter): Steps<void> {
     this.forward.begin(slot);
     if (typeof value === 'string' && this.analyzer.tokens.spellingOf !== undefined)
-      return yield* this.#addWords(slot, value, meter);
+      return yield* this.#addWords(value, meter);
     for (const each of eachWord(value, this.analyzer)) {
       if (typeof each === 'number') {
         if (meter.work(each)) yield;
@@ -57,10 +61,26 @@ export class IndexedText implements InvertedText {
       }
       const { spelling, position } = each;
       const id = this.vocabulary.add(spelling);
-      this.postings.add(this.vocabulary.termOf(id), slot);
       this.forward.add(id, position);
       if (meter.work(50)) yield;
     }
+  }
+
+  /**
+   * Extends the posting lists to the documents below `end`, and returns true if the time slice ended first. Only
+   * searches need these lists, so a segment that is written to disk before any search never builds them.
+   */
+  post(end: number, meter: Meter): boolean {
+    const { vocabulary, postings } = this;
+    const { words, starts, lengths } = this.forward;
+    for (; this.#postedSlots < end; this.#postedSlots++) {
+      const slot = this.#postedSlots;
+      for (const last = starts[slot]! + lengths[slot]!; this.#postedWords < last;) {
+        postings.add(vocabulary.termOf(words[this.#postedWords++]!), slot);
+        if (meter.work(10)) return true;
+      }
+    }
+    return vocabulary.sortRun();
   }
 
   get slots(): number {
@@ -120,13 +140,12 @@ export class IndexedText implements InvertedText {
   }
 
   /** The fast path for analyzers that map words to terms one by one. */
-  *#addWords(slot: number, text: string, meter: Meter): Steps<void> {
+  *#addWords(text: string, meter: Meter): Steps<void> {
     let position = 0;
     for (let word = nextWord(text, 0); word !== undefined; word = nextWord(text, word.end)) {
       if (meter.work(50)) yield;
       const id = this.#ids.numberOf(text, word.start, word.end);
       if (id === 0) continue;
-      this.postings.add(this.vocabulary.termOf(id), slot);
       this.forward.add(id, position++);
     }
   }

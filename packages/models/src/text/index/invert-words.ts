@@ -16,11 +16,11 @@ export function* invertWords(
   const order: number[] = [];
   for (let slot = 0; slot < newSlots.length; slot++) if (newSlots[slot]! >= 0) order.push(slot);
   order.sort((a, b) => newSlots[a]! - newSlots[b]!);
-  const { lengths } = forward;
+  const { words: ids, starts, lengths } = forward;
   /** For each word, first the number of its occurrences, then their start, and finally their end. */
   const ends = new Uint32Array(vocabulary.wordIdEnd);
   for (const slot of order) {
-    forward.read(slot, (word) => void ends[word]!++);
+    for (let at = starts[slot]!, end = at + lengths[slot]!; at < end; at++) ends[ids[at]!]!++;
     if (meter.work(5 + lengths[slot]!)) yield;
   }
   let total = 0;
@@ -30,12 +30,15 @@ export function* invertWords(
   });
   /** The slot and the position of each occurrence. They are adjacent to save cache misses. */
   const cells = new Uint32Array(2 * total);
-  for (const slot of order) {
-    forward.read(slot, (word, position) => {
-      const at = ends[word]!++;
+  const place = (slot: number): void => {
+    for (let start = starts[slot]!, from = start; from < start + lengths[slot]!; from++) {
+      const at = ends[ids[from]!]!++;
       cells[2 * at] = slot;
-      cells[2 * at + 1] = position;
-    });
+      cells[2 * at + 1] = forward.positionAt(from, start);
+    }
+  };
+  for (const slot of order) {
+    place(slot);
     if (meter.work(5 + lengths[slot]!)) yield;
   }
   const encoder = new PostingEncoder();

@@ -56,7 +56,7 @@ export const textIndex: IndexKind = {
       ),
     *write(index, sources, out) {
       const segments = sources.map((source) => source.index as TextSegment);
-      for (const segment of segments) yield* segment.indexQueued(Infinity);
+      for (const segment of segments) yield* segment.analyseQueued(Infinity);
       for (const attribute of index.paths.keys()) {
         const texts = sources.map(({ newSlots }, i) => ({
           text: segments[i]!.texts[attribute]!,
@@ -131,7 +131,12 @@ class TextSegment implements SegmentIndex {
     return this.#patterns.estimate((query as unknown as TextQuery).condition);
   }
 
-  /** Indexes the waiting documents whose number is below `end`. Call this before reading them. */
+  /** Analyses the waiting documents whose number is below `end`. Call this before writing them to disk. */
+  analyseQueued(_end: number): Iterable<void> {
+    return [];
+  }
+
+  /** Like `analyseQueued`, but also makes the documents searchable. */
   indexQueued(_end: number): Iterable<void> {
     return [];
   }
@@ -213,10 +218,10 @@ class MemoryTextSegment extends TextSegment implements InMemoryIndex {
   }
 
   work(): boolean {
-    if (this.waiting === 0) return false;
+    if (this.waiting === 0) return this.#post();
     this.#adding ??= this.#addAll();
     if (this.#adding.next().done === true) this.#adding = undefined;
-    return this.waiting > 0;
+    return true;
   }
 
   measureOf(query: Value, record: StoredRecord): readonly number[] {
@@ -232,8 +237,18 @@ class MemoryTextSegment extends TextSegment implements InMemoryIndex {
     return this.texts.reduce((sum, text) => sum + text.bytes, this.#queuedUnits);
   }
 
+  override *analyseQueued(end: number): Steps<void> {
+    const isWaiting = (): boolean => this.#done < Math.min(end, this.#slots);
+    while (isWaiting()) if (this.work() && isWaiting()) yield;
+  }
+
   override *indexQueued(end: number): Steps<void> {
-    while (this.#done < Math.min(end, this.#slots)) if (this.work()) yield;
+    yield* this.analyseQueued(end);
+    while (this.#post(Math.min(end, this.#done))) yield;
+  }
+
+  #post(end: number = this.#done): boolean {
+    return this.texts.some((text) => text.post(end, this.#meter));
   }
 
   *#addAll(): Steps<void> {

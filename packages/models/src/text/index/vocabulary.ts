@@ -52,6 +52,11 @@ export class Vocabulary {
     return id;
   }
 
+  /** See `Dictionary.sortRun`. */
+  sortRun(): boolean {
+    return this.terms.sortRun() || this.#words.sortRun();
+  }
+
   termOf(word: number): number {
     return this.#termOf[word]!;
   }

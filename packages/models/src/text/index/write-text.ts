@@ -52,16 +52,29 @@ export function* writeText(
     let word = cursors[0]!.words[cursors[0]!.at]!;
     for (const { words, at } of cursors) if (words[at]!.key < word.key) word = words[at]!;
     const holders = cursors.filter(({ words, at }) => words[at]!.key === word.key);
+    let work = 50 + (word.postings.length >> 3);
     if (word.documents === 0) {
       if (!vanished.has(restOf(word))) yield* dictionary.add(word);
+    } else if (holders.length === 1 && holders[0]!.source.newSlots === undefined) {
+      yield* dictionary.addWord(word);
     } else {
       const runs = holders.map(({ source, words, at }) => new Run(words[at]!, source.newSlots));
       encoder.begin(false);
       while (mergePostings(runs, encoder)) yield;
-      if (encoder.documents > 0) yield* dictionary.addWord(word, encoder);
+      const [postings, positions] = [encoder.postings.subarray(), encoder.positions.subarray()];
+      const { documents } = encoder;
+      work += 2 * documents;
+      if (documents > 0)
+        yield* dictionary.addWord({
+          key: word.key,
+          nameLength: word.nameLength,
+          documents,
+          postings,
+          positions,
+        });
       else if (restOf(word) !== '') vanished.add(word.key);
     }
-    if (meter.work(50 + (word.documents === 0 ? 0 : 2 * encoder.documents))) yield;
+    if (meter.work(work)) yield;
     for (const cursor of holders)
       if (++cursor.at === cursor.words.length)
         Object.assign(cursor, { words: yield* cursor.source.next(), at: 0 });
@@ -134,13 +147,13 @@ class DictionaryWriter {
     yield* this.#out.put(this.#sections.head, 1, new Uint8Array(lengths.buffer));
   }
 
-  *addWord({ key, nameLength }: StoredWord, encoder: PostingEncoder): Reads<void> {
-    const [postings, positions] = [encoder.postings.subarray(), encoder.positions.subarray()];
+  *addWord(word: Omit<StoredWord, 'block'>): Reads<void> {
+    const { key, nameLength, documents, postings, positions } = word;
     const block = postings.length + positions.length > inlineBytesMax ? this.#postingBlocks : -1;
     if (block >= 0)
       for (const bytes of [postings, positions])
         yield* this.#out.put(this.#sections.postings, this.#postingBlocks++, bytes);
-    yield* this.add({ key, nameLength, documents: encoder.documents, block, postings, positions });
+    yield* this.add({ key, nameLength, documents, block, postings, positions });
   }
 
   *add(word: StoredWord): Reads<void> {

@@ -202,6 +202,22 @@ test('a restart reads little, and memory stays within the budget, whatever the s
   );
 });
 
+test('many indexes together leave as little work for a restart as two', () =>
+  withIndex(async ({ store, env }) => {
+    const all: CollectionInfo[] = [];
+    for (let i = 0; i < 12; i++) {
+      all.push(await store.createCollection('default', { name: `c${i}` }));
+      await store.createIndex(all[i]!, spec);
+      await insert(store, all[i]!, 5);
+    }
+    await settle(env);
+    const unsealed = all
+      .map(({ id }) => store.context.searchIndexes.find(store.catalog().byId(id)!.indexes[0]!))
+      .flatMap(({ layout }) => layout.memory)
+      .reduce((sum, { writes }) => sum + writes, 0);
+    expect(unsealed).toBe(2 * options.segmentLimits.memoryEntities);
+  }));
+
 test.each(['block', 'missing block', 'manifest', 'journal'])(
   'an index with a damaged %s is rebuilt from the records',
   async (what) => {

@@ -18,7 +18,7 @@
 //
 // Restart. The engine recovers a prefix of its batches, so the manifest is never ahead of the records or the blocks.
 // After a crash before a commit point, the new blocks are orphans, and after a crash behind it, the old ones are.
-// Orphans are deleted, and the records that the journal lists are indexed again.
+// Orphans are deleted, and the records that the journal lists are indexed again. `UnsealedWrites` bounds their number.
 //
 // Invariants:
 // 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
@@ -28,7 +28,7 @@ import { concatBytes, emptyBytes, hasCode, Serial, type TimerHandle } from '@the
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../../contract/catalog.ts';
-import { keyText, ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
+import { ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
 import type { ReadView, ReadViews } from '../../mvcc/read-views.ts';
 import type { RecordWrite } from '../memory/record-writes.ts';
 import type { DiskSegment } from './disk-segment.ts';
@@ -36,6 +36,7 @@ import { segmentsAt, type Layout } from './layout.ts';
 import type { SegmentLimits } from './limits.ts';
 import { MemorySegment } from './memory-segment.ts';
 import { chooseMerge, livingIn } from './merge-policy.ts';
+import { replayJournal } from './replay-journal.ts';
 import type { Layer, Segment } from './segment.ts';
 import {
   replacedError,
@@ -65,11 +66,12 @@ export interface PinnedLayout {
 }
 
 const waitingMaxDefault = 1000;
-/**
- * A build does not depend on the journal, so its segments can be larger than those that writes fill. They may take only
- * twice the memory, however.
- */
-const buildFactor = 4;
+/** The size at which a segment is sealed, as multiples of `SegmentLimits` and of the index's share of the memory. */
+const writtenSize = { entities: 1, bytes: 1, share: 1 };
+/** A build does not depend on the journal, so its segments can be larger, which saves merges. */
+const builtSize = { entities: 16, bytes: 4, share: 2 };
+/** The work of a restart does not depend on the available memory. */
+const replayedSize = { ...writtenSize, share: Infinity };
 /** A smaller segment is not sealed for its memory use, because even an empty segment takes some memory. */
 const sealedWritesMin = 256;
 const readBatchEntries = 256;
@@ -187,6 +189,13 @@ export class SegmentedIndex {
     if (this.#sealing === undefined && this.#mustSeal) this.#sealing = this.#sealLoop();
     if (this.#sealing === undefined) this.#working ??= this.#workLoop();
     this.#release();
+    const unsealed = this.#sealing === undefined ? this.#layout.memory : [];
+    this.#deps.node.unsealed.note(this, this.#fillOf(unsealed, replayedSize));
+  }
+
+  sealEarly(): void {
+    this.#isSealDue = true;
+    this.follow();
   }
 
   /** Whether writes arrive faster than they are sealed. They must then wait for `changed`. */
@@ -255,6 +264,7 @@ export class SegmentedIndex {
     this.store.stop(reason);
     this.#stopping.abort();
     this.#timer?.cancel();
+    this.#deps.node.unsealed.note(this, 0);
     this.#wake();
   }
 
@@ -284,14 +294,14 @@ export class SegmentedIndex {
   }
 
   /** Returns the size of some segments, relative to the size at which they are sealed. */
-  #fillOf(segments: readonly MemorySegment[], factor = 1): number {
+  #fillOf(segments: readonly MemorySegment[], size = writtenSize): number {
     const { limits } = this.#deps;
     const writes = sumOf(segments, (each) => each.writes);
     const bytes = writes < sealedWritesMin ? 0 : sumOf(segments, (each) => each.bytes);
     return Math.max(
-      writes / limits.memoryEntities / factor,
-      sumOf(segments, ({ recordBytes }) => recordBytes) / limits.recordBytes / factor,
-      bytes / Math.min(limits.memoryBytes * factor, this.#deps.memoryBytes() * Math.min(factor, 2)),
+      writes / limits.memoryEntities / size.entities,
+      sumOf(segments, ({ recordBytes }) => recordBytes) / limits.recordBytes / size.bytes,
+      bytes / Math.min(limits.memoryBytes * size.bytes, this.#deps.memoryBytes() * size.share),
     );
   }
 
@@ -374,21 +384,12 @@ export class SegmentedIndex {
     const { disk, journal, upTo, position } = stored;
     this.#layout = { ...this.#layout, disk };
     this.#committed = { upTo, position };
-    const first = new Map<string, { readonly owner: Uint8Array; readonly previous: number }>();
-    for (const write of journal) {
-      if (!('owner' in write)) into.replace(write, 0);
-      else if (!first.has(keyText(write.owner))) first.set(keyText(write.owner), write);
-      this.#hasCleared ||= !('owner' in write);
-    }
-    for (const left = [...first.values()]; left.length > 0;) {
-      const writes = left.splice(-readBatchEntries);
-      const owners = writes.map(({ owner }) => owner);
-      for (const [i, record] of (await this.readRecords(owners, snapshot)).entries())
-        into.write({ ...record, previous: writes[i]!.previous }, 0);
-      await this.#catchUp(into);
-    }
-    // The journal also has an entry for each repeated write, and only a sealing trims it.
-    into.writes = journal.length;
+    this.#hasCleared ||= journal.some((write) => !('owner' in write));
+    const replay = replayJournal(journal, into, {
+      read: (owners) => this.readRecords(owners, snapshot),
+      pause: () => this.#catchUp(into),
+    });
+    await this.#deps.node.recovering(replay);
     this.#position = position;
   }
 
@@ -402,7 +403,7 @@ export class SegmentedIndex {
     for await (const batch of this.#deps.engine.scan(range, options)) {
       for (const { key, value } of batch) into.write({ key, value, previous: 0 }, 0);
       await this.#catchUp(into);
-      if (this.#fillOf([into], buildFactor) < 1) continue;
+      if (this.#fillOf([into], builtSize) < 1) continue;
       lt = concatBytes(batch.at(-1)!.key.subarray(ownedPrefixBytes), new Uint8Array(1));
       break;
     }
@@ -526,7 +527,8 @@ export class SegmentedIndex {
 
   /** Runs the deferred work of the segments in memory. It would be wasted on segments that are about to be sealed. */
   async #workLoop(): Promise<void> {
-    do await this.#deps.env.timers.yield();
+    const { env, node } = this.#deps;
+    do await (node.recovered ?? env.timers.yield());
     while (
       !this.store.isStopped &&
       this.#sealing === undefined &&
@@ -553,7 +555,7 @@ export class SegmentedIndex {
     this.#timer ??= env.timers.after(tidyMs, () => {
       this.#timer = undefined;
       this.#isSealDue ||= this.#hasCleared && this.#layout.disk.length > 0;
-      this.#isIdle = this.#writtenAt === writtenAt;
+      this.#isIdle = this.#writtenAt === writtenAt && this.#deps.node.recovered === undefined;
       this.follow();
       this.#startMerging();
     });

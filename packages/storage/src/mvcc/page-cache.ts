@@ -14,6 +14,11 @@ const rowsMax = 512;
 /** Rows to read first in a collection whose record size is not known yet. */
 export const rowsAtFirst = 32;
 
+/** Returns how many rows of a size make up a read of about 1 MiB. */
+export function rowsPerRead(rowBytes: number): number {
+  return Math.min(rowsMax, Math.max(1, Math.floor(readBytes / rowBytes)));
+}
+
 /**
  * Caches pages of records for repeated scans. Reading a record from a page costs a tenth of reading it
  * from the engine. Whole collections are evicted, least recently scanned first.
@@ -42,7 +47,7 @@ export class PageCache {
   /** Returns how many rows make up a read of about 1 MiB, or undefined if the row size is not known yet. */
   rowsAtOnce(collectionId: number): number | undefined {
     const rowBytes = this.#rowBytes.get(collectionId);
-    return rowBytes && Math.min(rowsMax, Math.max(1, Math.floor(readBytes / rowBytes)));
+    return rowBytes && rowsPerRead(rowBytes);
   }
 
   /** Remembers how large the rows of this collection were. */

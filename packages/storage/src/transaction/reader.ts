@@ -10,8 +10,8 @@ import { CommittedRecord, type AnyRecord } from '../format/record.ts';
 import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
-import { rowsAtFirst } from '../mvcc/page-cache.ts';
 import type { PagedBatch } from '../mvcc/paged-scan.ts';
+import { sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from './merge-scan.ts';
 import type { TransactionState } from './state.ts';
 import { ringRangesOfEntries } from '../catalog/shard-key.ts';
@@ -124,7 +124,7 @@ async function* scanRecordRange(
   if (pages !== undefined) return yield* scanPages(state, pages, range);
   yield* trackedScan(state, range, request, {
     own,
-    rowsAtOnce: context.home.pages.rowsAtOnce(collection.id) ?? rowsAtFirst,
+    rowsAtOnce: context.home.pages.rowsAtOnce(collection.id),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.after,
   });
@@ -239,7 +239,8 @@ export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexIn
 interface ScanSources<Own extends { readonly text: KeyText }, Out> {
   /** The transaction's own writes within the range, in key order. */
   readonly own: readonly Own[];
-  readonly rowsAtOnce: number;
+  /** Undefined if the size of the entries is not known. */
+  readonly rowsAtOnce: number | undefined;
   fromEngine(entry: KvEntry): Out;
   fromOwn(own: Own): Out | undefined;
 }
@@ -258,13 +259,19 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   if (compareBytes(range.gte, range.lt) >= 0) return;
   const seen = state.reads?.addOpenRange(keyText(range.gte), keyText(range.lt), request.reverse);
   const { engine } = state.context;
-  const batches = engine.scan(range, {
+  const { rowsAtOnce } = parts;
+  const options = {
     snapshot: state.snapshot(),
     ringRanges: request.ringRanges,
     reverse: request.reverse,
     limit: parts.own.length === 0 ? request.limit : undefined,
-    batchEntries: request.batchRows ?? Math.min(parts.rowsAtOnce, request.limit ?? Infinity),
-  });
+    batchEntries:
+      request.batchRows ?? (rowsAtOnce && Math.min(rowsAtOnce, request.limit ?? Infinity)),
+  };
+  const batches =
+    options.batchEntries === undefined
+      ? sizedScan(engine, range, options)
+      : engine.scan(range, options);
   let left = request.limit ?? Infinity;
   try {
     if (left <= 0) return;

@@ -29,6 +29,7 @@ export * as shardRules from './participant/rules.ts';
 export { entryDataOf, entryRecordKind } from './log/wal-records.ts';
 export type { Retention } from './mvcc/shard-state.ts';
 export { decodeValueAt } from './format/codec/decode.ts';
+export { writeRecordJson } from './format/record.ts';
 export { encodeValue } from './format/codec/encode.ts';
 export type { StoreLimits } from './format/limits.ts';
 export { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from './format/timestamp.ts';

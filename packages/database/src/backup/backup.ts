@@ -21,13 +21,21 @@
 // B3. Every document line has a `_key`, which distinguishes it from control lines.
 // B4. A part omits indexes that are still being built, because such a build may yet fail.
 
-import { assert, makeObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  assert,
+  ByteWriter,
+  makeObject,
+  utf8Decode,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { isTemporary } from '@themisdb/models';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
   tryTimestamp,
+  writeRecordJson,
   type Change,
   type ChangesRequest,
   type ResumeToken,
@@ -50,6 +58,7 @@ import {
 } from './format.ts';
 
 const changesPerRead = 1000;
+const newline = 10;
 
 /**
  * Streams one part of a backup, in the format of `format.ts`. Writes can continue meanwhile.
@@ -271,6 +280,7 @@ async function* documentsOf(
   collections: readonly CollectionInfo[],
   ringRanges?: readonly TokenRange[],
 ): Lines<BackupEnd> {
+  const piece = new ByteWriter();
   let count = 0;
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
@@ -279,10 +289,13 @@ async function* documentsOf(
     for await (const batch of inSmallBatches(
       transaction.scan(collection, { ringRanges, batchRows }),
     )) {
-      let piece = '';
-      for (const record of batch) piece += line(withoutDerived(record.document()));
+      piece.length = 0;
+      for (const record of batch) {
+        writeRecordJson(piece, record);
+        piece.u8(newline);
+      }
       count += batch.length;
-      yield piece;
+      yield utf8Decode(piece.subarray());
     }
   }
   return { count };

@@ -136,6 +136,25 @@ test('a recovery leaves out a later index that is too expensive for the document
     await copy.open.close();
   }));
 
+test.each([10, 100_000])(
+  'an index that was dropped after the full backup is not restored, with a later value of %i characters',
+  (length) =>
+    withDatabase({}, async (source) => {
+      const texts = await source.database.createCollection({ name: 'texts' });
+      for (const name of ['text', 'n'])
+        await texts.createIndex({ type: 'persistent', name, fields: [name] });
+      await texts.put('a', { text: 'short', n: 1 });
+      const full = await takeBackup(source);
+      await texts.dropIndex('text');
+      await texts.put('b', { text: 'x'.repeat(length), n: 2 });
+      const found = await restored(source, await takeBackup(source, full), async (copy) => [
+        copy.database.collections()[0]!.indexes.map(({ name }) => name),
+        await rowsOf('FOR t IN texts FILTER t.n > 0 SORT t.n RETURN t._key')(copy),
+      ]);
+      expect(found).toEqual([['n'], ['a', 'b']]);
+    }),
+);
+
 test('a recovery leaves out a later TTL index, which would remove the recovered entities', () =>
   withDatabase({}, async (source) => {
     const orders = await source.database.createCollection({ name: 'orders' });

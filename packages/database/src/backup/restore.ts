@@ -1,10 +1,10 @@
 // Restore and point-in-time recovery from a logical backup (see `backup.ts`).
 //
-// 1. Create the collections of the full part, without their indexes, constraints and retention, and
-// bulk-import the documents.
+// 1. Create the collections of the full part, without constraints and retention, and with only their plain indexes
+// (`early-indexes.ts`). Bulk-import the documents.
 // 2. Replay the changes of each incremental part in log order, skipping those newer than `upTo`.
 // Replace the time series points with those of each part that ends at or before `upTo`.
-// 3. In `finish`, create the analyzers, build the indexes, apply the latest collection definitions and
+// 3. In `finish`, create the analyzers, build the other indexes, apply the latest collection definitions and
 // create the graphs.
 //
 // A restore has no single commit point. It commits in many transactions, and the database is usable
@@ -41,6 +41,7 @@ import { writeIn } from '../entities/write-entity.ts';
 import { Importer } from '../import/importer.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { sequenceNamesOf } from '../collections/dependents.ts';
+import { EarlyIndexes } from './early-indexes.ts';
 import { countExpired, RestorePoints } from './restore-points.ts';
 import {
   backupFormat,
@@ -120,11 +121,13 @@ export class Restore implements NdjsonSink {
   #finishing: Importer[] = [];
   #changes: BackedUpChange[] = [];
   readonly #points: RestorePoints;
+  readonly #early: EarlyIndexes;
   #count = 0;
 
   constructor(database: OpenDatabase, options: RestoreOptions = {}) {
     this.#database = database;
     this.#options = options;
+    this.#early = new EarlyIndexes(database.store);
     this.#points = new RestorePoints(database.store, (declared) => this.#declare(declared));
   }
 
@@ -142,8 +145,11 @@ export class Restore implements NdjsonSink {
     const { upTo = head.version } = this.#options;
     const isWhole = head.kind === 'full' || head.version <= upTo;
     if (isWhole) this.#earlier = head;
-    if (head.kind === 'full')
-      for (const declared of head.collections) await this.#declare(declared);
+    for (const declared of head.kind === 'full' ? head.collections : []) {
+      const collection = await this.#declare(declared);
+      if (this.#options.buildsIndex === undefined)
+        await this.#early.create(collection, declared.indexes);
+    }
     const reader = new NdjsonReader({ lineBytesMax, limits });
     reader.pushTo(this, rest);
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
@@ -166,6 +172,7 @@ export class Restore implements NdjsonSink {
   async finish(onIndex?: (name: string) => void): Promise<number> {
     const { store } = this.#database;
     const { collections, graphs, analyzers = [] } = this.#declarations();
+    await this.#early.keepOnly(collections);
     const { colocated = [] } = this.#earlier ?? {};
     for (const namespace of [...store.catalog().namespaces(), ...colocated])
       await this.#place(namespace, this.#earlier);
@@ -362,9 +369,11 @@ export class Restore implements NdjsonSink {
       const batch = gathered;
       gathered = [];
       if (batch.length === 0) return;
-      await runTransaction(store, {}, async (transaction) => {
-        for (const change of batch) await applyIn(transaction, change);
-      });
+      await this.#early.yieldingTo(() =>
+        runTransaction(store, {}, async (transaction) => {
+          for (const change of batch) await applyIn(transaction, change);
+        }),
+      );
       this.#addProgress(batch.length);
     };
     for (const change of changes) {

@@ -1,9 +1,17 @@
-import { makeObject, type MutableObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  assert,
+  makeObject,
+  type ByteWriter,
+  type MutableObject,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { formatUrn, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo } from '../contract/catalog.ts';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { decodeMapInto } from './codec/decode.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
+import { writeDocumentJson } from './codec/to-json.ts';
 import { checkEnvelope, checksumOf, envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
 import {
@@ -256,6 +264,15 @@ export class BufferedRecord extends EncodedRecord {
   checkedBytes(): Uint8Array {
     return this.body;
   }
+}
+
+/**
+ * Writes a record that a store's own transaction has returned as JSON, with `_key` first and without the derived
+ * attributes. This is several times faster than decoding and serializing it.
+ */
+export function writeRecordJson(out: ByteWriter, record: StoredRecord): void {
+  assert(record instanceof EncodedRecord, 'the record is stored as a document');
+  writeDocumentJson(out, record.checkedBytes(), record.bodyStart);
 }
 
 export type AnyRecord = CommittedRecord | BufferedRecord;

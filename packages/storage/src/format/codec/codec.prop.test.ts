@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { isObject, makeObject, Prng, type Value, ByteWriter } from '@themisdb/base';
+import { isObject, makeObject, Prng, type Value, ByteWriter, utf8Decode } from '@themisdb/base';
+import { stringifyJson } from '@themisdb/protocol';
 import { defaultLimits } from '../limits.ts';
 import { randomObject, randomValue } from '../../testing/random-value.ts';
 import { decodeMapInto, decodeValue, decodeValueAt } from './decode.ts';
 import { encodeValue } from './encode.ts';
 import { PathReader, valueOfPath } from './path-reader.ts';
 import { skipValue } from './skip.ts';
+import { writeDocumentJson } from './to-json.ts';
 
 function encode(value: Value): Uint8Array {
   const writer = new ByteWriter(8);
@@ -35,6 +37,21 @@ describe.each(seeds)('seed %i', (seed) => {
       expect(same(decodeValue(bytes), value)).toBe(true);
       expect(decodeValueAt(bytes, 0).end).toBe(bytes.length);
       expect(skipValue(bytes, 0)).toBe(bytes.length);
+    }
+  });
+
+  test('a document is converted to the JSON of its values, with the key first', () => {
+    const prng = new Prng(seed);
+    const long = {
+      text: '"\\\n\u0001é'.repeat(20_000),
+      list: Array.from({ length: 70_000 }, () => 1),
+    };
+    for (let i = 0; i < 100; i++) {
+      const value = i + seed === 1 ? long : randomValue(prng);
+      const out = new ByteWriter(8);
+      writeDocumentJson(out, encode({ _a: value, _rev: 1, _key: 'k"', _keys: [value] }), 0);
+      const text = stringifyJson(value);
+      expect(utf8Decode(out.subarray())).toBe(`{"_key":"k\\"","_a":${text},"_keys":[${text}]}`);
     }
   });
 

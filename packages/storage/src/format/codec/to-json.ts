@@ -1,0 +1,108 @@
+// Converts stored documents to JSON byte by byte, without building the values. Strings are UTF-8 in both formats.
+import { assert, latin1Slice, type ByteWriter } from '@themisdb/base';
+import { decodeValueAt } from './decode.ts';
+import { getU16, getU32 } from './integers.ts';
+import { skipValue } from './skip.ts';
+
+const [quote, comma, colon, backslash, underscore] = [0x22, 0x2c, 0x3a, 0x5c, 0x5f];
+const systemNames = new Set(['_key', '_id', '_rev', '_urn']);
+
+// The position is module state, as in `decode.ts`.
+let source: Uint8Array = new Uint8Array(0);
+let at = 0;
+
+/** Writes the encoded document at `start` as JSON, with `_key` first and without the derived attributes. */
+export function writeDocumentJson(out: ByteWriter, bytes: Uint8Array, start: number): void {
+  source = bytes;
+  at = start;
+  const count = readCount();
+  const first = at;
+  for (let i = 1; systemName() !== '_key'; i++) {
+    assert(i < count, 'a stored document has a _key');
+    at = skipValue(source, skipValue(source, at));
+  }
+  out.u8(0x7b);
+  writeAttribute(out);
+  at = first;
+  for (let i = 0; i < count; i++) {
+    if (systemName() !== undefined) at = skipValue(source, skipValue(source, at));
+    else {
+      out.u8(comma);
+      writeAttribute(out);
+    }
+  }
+  out.u8(0x7d);
+}
+
+/** Returns the name at the current position, if it belongs to a system attribute. */
+function systemName(): string | undefined {
+  const length = source[at]! - 0xa0;
+  if (length > 4 || source[at + 1] !== underscore) return undefined;
+  const name = latin1Slice(source, at + 1, at + 1 + length);
+  return systemNames.has(name) ? name : undefined;
+}
+
+function writeAttribute(out: ByteWriter): void {
+  writeString(out);
+  out.u8(colon);
+  writeValue(out);
+}
+
+function writeValue(out: ByteWriter): void {
+  const type = source[at]!;
+  if ((type >= 0xa0 && type < 0xc0) || (type >= 0xd9 && type <= 0xdb)) return writeString(out);
+  if ((type >= 0x80 && type < 0xa0) || (type >= 0xdc && type <= 0xdf)) {
+    const isMap = type < 0x90 || type >= 0xde;
+    out.u8(isMap ? 0x7b : 0x5b);
+    for (let i = 0, count = readCount(); i < count; i++) {
+      if (i > 0) out.u8(comma);
+      if (isMap) writeAttribute(out);
+      else writeValue(out);
+    }
+    return out.u8(isMap ? 0x7d : 0x5d);
+  }
+  const { value, end } = decodeValueAt(source, at);
+  at = end;
+  writeAscii(out, typeof value === 'bigint' ? String(value) : JSON.stringify(value));
+}
+
+/** Reads the header of a string, an array or a map. */
+function readCount(): number {
+  const type = source[at++]!;
+  if (type < 0xc0) return type & (type < 0xa0 ? 0x0f : 0x1f);
+  if (type === 0xd9) return source[at++]!;
+  const isShort = type === 0xda || type === 0xdc || type === 0xde;
+  const count = isShort ? getU16(source, at) : getU32(source, at);
+  at += isShort ? 2 : 4;
+  return count;
+}
+
+function writeString(out: ByteWriter): void {
+  const length = readCount();
+  const [from, end] = [source, at + length];
+  out.u8(quote);
+  for (let i = at; i < end; i++) {
+    out.reserve(end - i);
+    const to = out.bytes;
+    let written = out.length;
+    for (
+      let byte;
+      i < end && (byte = from[i]!) >= 0x20 && byte !== quote && byte !== backslash;
+      i++
+    )
+      to[written++] = byte;
+    out.length = written;
+    if (i < end) writeAscii(out, escapes[from[i]!]!);
+  }
+  at = end;
+  out.u8(quote);
+}
+
+const escapes = Array.from({ length: backslash + 1 }, (_, unit) =>
+  JSON.stringify(String.fromCharCode(unit)).slice(1, -1),
+);
+
+function writeAscii(out: ByteWriter, text: string): void {
+  out.reserve(text.length);
+  for (let i = 0; i < text.length; i++) out.bytes[out.length++] = text.charCodeAt(i);
+}

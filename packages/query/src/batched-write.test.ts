@@ -46,6 +46,22 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       expect(await database.query(changed)).toEqual([[90_000 + 4950 - 45, 3]]);
     }));
 
+  test('reads the documents of a batch together', () =>
+    withDocuments(async (database) => {
+      const sizes: number[] = [];
+      const authorize = (transaction: Transaction): Transaction => {
+        const prefetch = transaction.prefetch.bind(transaction);
+        transaction.prefetch = (collection, uuids) => {
+          sizes.push(uuids.length);
+          return prefetch(collection, uuids);
+        };
+        return transaction;
+      };
+      const text = 'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 100 }';
+      await database.start(text, {}, {}, { authorize });
+      expect(sizes).toEqual([32, 68]);
+    }));
+
   test('applies SORT and LIMIT to the whole selection', () =>
     withDocuments(async (database) => {
       await database.query(

@@ -134,6 +134,11 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.getMany(collection, uuids);
   }
 
+  prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number> {
+    this.#checkWrite(collection);
+    return this.inner.prefetch(collection, uuids);
+  }
+
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]> {
     this.#checkRead(collection);
     return this.inner.scan(collection, request);

@@ -11,7 +11,7 @@ import {
 } from './group.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Origin, Row, Run } from './operator.ts';
-import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
+import { byFirstKey, ExternalSorter, ledBy, type Entry } from './spill/external-sorter.ts';
 
 // An entry has the keys `[...group values, kind, distinct value]` and the row `[position, ...inputs]`. A kind of 0 or
 // more marks a value of the COUNT_DISTINCT with that index among the aggregates.
@@ -42,9 +42,11 @@ export class GroupOverflow {
     const { aggregates, into, nodeId } = deps;
     this.#deps = deps;
     this.#run = run;
-    this.#sorter = new ExternalSorter(byAllKeys, run, nodeId);
     this.#collects = into !== undefined || aggregates.some(({ collects }) => collects);
     this.#distinct = aggregates.flatMap(({ countsDistinct }, i) => (countsDistinct ? [i] : []));
+    // Without groups, the values of a single COUNT_DISTINCT follow all other entries, whose value is null.
+    const leading = deps.groups.length === 0 && this.#distinct.length === 1 ? 1 : 0;
+    this.#sorter = new ExternalSorter(ledBy(byAllKeys, leading), run, nodeId);
     this.#emptyRow = Array.from({ length: aggregates.length + 2 }, () => null);
   }
 

@@ -9,6 +9,7 @@ import { HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
+import { concatRows } from './spill/row-file.ts';
 import { countWhile, Spool } from './spill/spool.ts';
 
 export interface HashJoinDeps<Item> {
@@ -157,7 +158,7 @@ async function sortedTable(sorter: ExternalSorter, nodeId: number, run: Run): Pr
     pending = [];
   };
   for await (const entries of await sorter.finish()) {
-    for (const { row, keys } of entries) pending.push(keys.concat(row));
+    for (const { row, keys } of entries) pending.push(concatRows(keys, row));
     if (pending.length >= 64) await write();
   }
   await write();
@@ -206,9 +207,12 @@ async function probe<Item>(
   const out: Entry[] = [];
   // The first inner row whose key is not below the current one.
   let start = 0;
+  // The number of blocks that begin below the current key.
+  let before = 0;
   for (const { row: outer, keys } of outers) {
     const [key, position] = keys as [Value, number];
-    const before = countWhile(index, (block) => compareValues(block.key, key) < 0);
+    if (before < index.length && compareValues(index[before]!.key, key) < 0)
+      before = countWhile(index, (block) => compareValues(block.key, key) < 0);
     if (before > 0) start = Math.max(start, index[before - 1]!.position);
     for (let at = start; at < rows.length; at++) {
       const inner = rows.at(at) ?? (await rows.load(at));

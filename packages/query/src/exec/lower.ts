@@ -38,7 +38,7 @@ import { makeLookup } from './lookup.ts';
 import { lowerScan, recordOf, type LoweringTools } from './lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeMaterialize } from './materialize.ts';
-import { makeModify } from './modify.ts';
+import { isPlainTarget, makeModify } from './modify.ts';
 import type { Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort, makeTopSort } from './sort.ts';
@@ -280,6 +280,7 @@ class Lowering implements LoweringTools {
           collection: node.collection,
           key: this.maybe(node.key),
           document: this.maybe(node.document),
+          isTargetPlain: isPlainTarget(node.key ?? node.document),
           options: node.options,
           old: node.oldUsed ? layout.declare(node.old) : undefined,
           new: node.newUsed ? layout.declare(node.new) : undefined,

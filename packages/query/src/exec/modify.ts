@@ -2,12 +2,20 @@ import { hasCode, isNumber, isThemisError, type Value, type ValueObject } from '
 import { tryFormatIso } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
+import type { Expression } from '../plan/expression.ts';
 import type { ModifyOptions } from '../plan/node.ts';
 import { mapRows } from './map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
 import { asSqlViolation, asStatement } from './statement-writes.ts';
-import { changesOf, documentOf, ifVersionOf, mustTarget, type Target } from './write-target.ts';
+import {
+  changesOf,
+  documentOf,
+  ifVersionOf,
+  mustTarget,
+  tryTarget,
+  type Target,
+} from './write-target.ts';
 
 export interface ModifyDeps {
   readonly nodeId: number;
@@ -15,6 +23,8 @@ export interface ModifyDeps {
   readonly collection: CollectionInfo;
   readonly key: Evaluate | undefined;
   readonly document: Evaluate | undefined;
+  /** See `isPlainTarget`. */
+  readonly isTargetPlain: boolean;
   readonly options: ModifyOptions;
   /** The registers for OLD and NEW, if later operators use them. */
   readonly old: number | undefined;
@@ -62,7 +72,13 @@ async function writeBatch(
   if (operation === 'remove' && deps.collection.model === 'timeseries')
     return removePoints(batch, deps, run);
   const out: Batch = [];
-  for (const row of batch) {
+  const readsAhead = operation !== 'insert' && deps.isTargetPlain && batch.length > 1;
+  let [readEnd, readRows] = [0, readRowsFirst];
+  for (const [i, row] of batch.entries()) {
+    if (readsAhead && i === readEnd) {
+      readEnd += readRows;
+      readRows = await readTargets(batch.slice(i, readEnd), deps, run);
+    }
     if (
       written !== undefined &&
       written.size === written.add(deps.key!(row, run.context) as string).size
@@ -73,6 +89,30 @@ async function writeBatch(
     if (run.checkpoint()) await run.pause();
   }
   return out;
+}
+
+/** Whether the expression that names the entity to write can be evaluated twice, without a different result or a warning. */
+export function isPlainTarget(target: Expression | undefined): boolean {
+  return target?.type === 'Member' ? isPlainTarget(target.object) : target?.type === 'Reference';
+}
+
+const readRowsFirst = 32;
+const readRowsMax = 1000;
+const readBytes = 2 ** 20;
+
+/**
+ * Reads the records that some rows will modify in one call. The transaction keeps them for these writes, each of
+ * which would otherwise wait for a read of its own.
+ *
+ * @returns The number of rows whose records should be read next.
+ */
+async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<number> {
+  const { collection } = deps;
+  const uuids = (await mapRows(rows, run, deps.key ?? deps.document!)).flatMap(
+    (key) => tryTarget(key, collection)?.uuid ?? [],
+  );
+  const bytes = 1 + (await run.transaction.prefetch(collection, uuids));
+  return Math.ceil(Math.min(readRowsMax, 4 * rows.length, (rows.length * readBytes) / bytes));
 }
 
 async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {

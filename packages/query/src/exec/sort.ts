@@ -6,7 +6,13 @@ import { HeldMemory } from './memory.ts';
 import { MergeSorter, type Order } from '../runtime/merge-sort.ts';
 import type { Batch, Batches, Operator, Origin, Row, Run } from './operator.ts';
 import { rebatch } from './chain.ts';
-import { entriesBytes, ExternalSorter, weightOf, type Entry } from './spill/external-sorter.ts';
+import {
+  entriesBytes,
+  ExternalSorter,
+  ledBy,
+  weightOf,
+  type Entry,
+} from './spill/external-sorter.ts';
 
 export interface SortKeyCode {
   readonly value: Evaluate;
@@ -21,7 +27,7 @@ interface SortDeps {
 
 /** SORT: a stable sort of all input rows. */
 export function makeSort(nodeId: number, keys: readonly SortKeyCode[]): Operator {
-  const deps = { nodeId, keys, order: orderOf(keys) };
+  const deps = { nodeId, keys, order: ledBy(orderOf(keys), 0, keys[0]?.descending) };
   return { nodeId, open: (input, run) => sortRows(input, deps, run) };
 }
 
@@ -59,7 +65,7 @@ const topMax = 20_000;
 
 /** Top-k sort for a SORT followed by LIMIT. It retains only the first `top` rows. */
 export function makeTopSort(nodeId: number, keys: readonly SortKeyCode[], top: Evaluate): Operator {
-  const deps = { nodeId, keys, order: orderOf(keys) };
+  const deps = { nodeId, keys, order: ledBy(orderOf(keys), 0, keys[0]?.descending) };
   return { nodeId, open: (input, run, origin) => topRows(input, deps, top, run, origin) };
 }
 

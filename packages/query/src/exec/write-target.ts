@@ -11,13 +11,18 @@ export interface Target {
   readonly key?: string;
 }
 
-/** Resolves a key, a URN or a document with a `_key`. Throws INVALID_KEY for other values. */
-export function mustTarget(value: Value, collection: CollectionInfo, clause: string): Target {
+/** Resolves a key, a URN or a document with a `_key`. Returns undefined for other values. */
+export function tryTarget(value: Value, collection: CollectionInfo): Target | undefined {
   const key = isObject(value) ? (value['_key'] ?? null) : value;
-  if (typeof key === 'string' && key !== '') {
-    const urn = looksLikeUrn(key) ? uuidOfUrn(collection, key) : undefined;
-    return urn === undefined ? { uuid: uuidOfKey(collection, key), key } : { uuid: urn };
-  }
+  if (typeof key !== 'string' || key === '') return undefined;
+  const urn = looksLikeUrn(key) ? uuidOfUrn(collection, key) : undefined;
+  return urn === undefined ? { uuid: uuidOfKey(collection, key), key } : { uuid: urn };
+}
+
+/** Like `tryTarget`, but throws INVALID_KEY for other values. */
+export function mustTarget(value: Value, collection: CollectionInfo, clause: string): Target {
+  const target = tryTarget(value, collection);
+  if (target !== undefined) return target;
   const given = isObject(value)
     ? 'a document without a _key'
     : `a value of type ${typeName(value)}`;

@@ -244,6 +244,11 @@ export interface Transaction {
     uuids: readonly Uuid[],
   ): Promise<(StoredRecord | undefined)[]>;
   /**
+   * Reads up to 1,000 entities that are about to be modified, so that their writes do not wait for one read each.
+   * @returns The total size of the entities.
+   */
+  prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number>;
+  /**
    * Reads all entities of a collection in storage order, which is the order of their hashes (ring tokens).
    */
   scan(collection: CollectionInfo, request?: ScanRequest): AsyncIterableIterator<StoredRecord[]>;

@@ -110,6 +110,11 @@ export class StoreTransaction implements Transaction {
       : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, collection, uuid)));
   }
 
+  async prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number> {
+    const records = await this.getMany(collection, uuids);
+    return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
+  }
+
   scan(
     collection: CollectionInfo,
     request: ScanRequest = {},

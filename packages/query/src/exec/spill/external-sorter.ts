@@ -1,20 +1,12 @@
-import { compareValues, type Value } from '@themisdb/base';
 import { isContainer } from '../../runtime/large-value.ts';
-import { MergeSorter, type Order } from '../../runtime/merge-sort.ts';
 import { valueBytes } from '../../runtime/value-bytes.ts';
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory } from '../memory.ts';
 import type { Row, Run } from '../operator.ts';
-import { RowFile, type Block } from './row-file.ts';
+import { EntrySorter, type Entry, type EntryOrder } from './entry-sorter.ts';
+import { concatRows, RowFile, type Block } from './row-file.ts';
 
-/** A row with its sort keys. All entries of a sorter have the same number of registers and of keys. */
-export interface Entry {
-  readonly row: Row;
-  readonly keys: Value[];
-}
-
-/** Sorts by the first key. */
-export const byFirstKey: Order<Entry> = (a, b) => compareValues(a.keys[0]!, b.keys[0]!);
+export { byFirstKey, ledBy, type Entry, type EntryOrder } from './entry-sorter.ts';
 
 /** A sorted sequence of entries on disk. */
 type SortedRun = readonly Block[];
@@ -28,21 +20,21 @@ const stepEntries = 4096;
  * At the end it merges the runs, in several passes if there are too many to read at once.
  */
 export class ExternalSorter {
-  readonly #order: Order<Entry>;
+  readonly #order: EntryOrder;
   readonly #run: Run;
   readonly #nodeId: number;
-  readonly #sorter: MergeSorter<Entry>;
+  readonly #sorter: EntrySorter;
   readonly #held: HeldMemory;
   #first: Entry | undefined;
   #file: RowFile | undefined;
   #runs: SortedRun[] = [];
   #largestBlockBytes = 0;
 
-  constructor(order: Order<Entry>, run: Run, nodeId: number) {
+  constructor(order: EntryOrder, run: Run, nodeId: number) {
     this.#order = order;
     this.#run = run;
     this.#nodeId = nodeId;
-    this.#sorter = new MergeSorter(order);
+    this.#sorter = new EntrySorter(order);
     this.#held = new HeldMemory(run.memory);
   }
 
@@ -87,7 +79,7 @@ export class ExternalSorter {
   }
 
   async #write(entries: readonly Entry[], blocks: Block[]): Promise<void> {
-    const rows = entries.map(({ row, keys }) => row.concat(keys));
+    const rows = entries.map(({ row, keys }) => concatRows(row, keys));
     for (const block of await this.#file!.append(rows)) {
       blocks.push(block);
       this.#largestBlockBytes = Math.max(this.#largestBlockBytes, block.bytes);
@@ -126,8 +118,10 @@ export class ExternalSorter {
     const run = this.#run;
     const order = this.#order;
     const isBefore = (a: Cursor, b: Cursor): boolean =>
-      (order(a.entry, b.entry) || a.rank - b.rank) < 0;
-    const source = { file, held: this.#held, width: this.#first!.row.length };
+      a.abbreviation === b.abbreviation
+        ? (order(a.entry, b.entry) || a.rank - b.rank) < 0
+        : a.abbreviation < b.abbreviation;
+    const source = { file, held: this.#held, sorter: this.#sorter, width: this.#first!.row.length };
     const heap = runs.map((blocks, rank) => new Cursor(source, blocks, rank));
     for (const cursor of heap) await cursor.nextBlock();
     for (let i = heap.length >> 1; i >= 0; i--) siftDown(heap, i, isBefore);
@@ -156,6 +150,7 @@ export class ExternalSorter {
 interface CursorSource {
   readonly file: RowFile;
   readonly held: HeldMemory;
+  readonly sorter: EntrySorter;
   /** The number of registers, which the keys follow in the file. */
   readonly width: number;
 }
@@ -164,6 +159,7 @@ interface CursorSource {
 class Cursor {
   readonly rank: number;
   entry!: Entry;
+  abbreviation = 0;
   /** The mean size of the entries in the current block. */
   entryBytes = 0;
   readonly #source: CursorSource;
@@ -182,8 +178,9 @@ class Cursor {
   next(): boolean {
     if (this.#next === this.#rows.length) return false;
     const stored = this.#rows[this.#next++]!;
-    const { width } = this.#source;
+    const { width, sorter } = this.#source;
     this.entry = { row: stored.slice(0, width), keys: stored.slice(width) };
+    this.abbreviation = sorter.abbreviate(this.entry);
     return true;
   }
 

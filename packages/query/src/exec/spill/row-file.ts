@@ -118,6 +118,14 @@ export class RowFile {
   }
 }
 
+/** Equals `first.concat(second)`, which takes several times as long for short arrays. */
+export function concatRows(first: Row, second: Row): Row {
+  const row = new Array<Value>(first.length + second.length);
+  for (let i = 0; i < first.length; i++) row[i] = first[i]!;
+  for (let i = 0; i < second.length; i++) row[first.length + i] = second[i]!;
+  return row;
+}
+
 function rowTooLarge(): Error {
   return themisError('QUERY_MEMORY', {
     message: `The query must spill to disk, but one of its rows takes more than the ${rowBytesMax} bytes allowed: use smaller values, or raise memoryLimit.`,

@@ -5,9 +5,8 @@
 //   node bench/big-run-plot.mjs FOLDER OUT.svg
 import { execFile } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import { Prng } from '@themisdb/base';
 import { familyCpuSeconds } from './dist/cpu-time.js';
@@ -54,7 +53,16 @@ const lineOf = {
 };
 
 const start = () =>
-  startThemis(join(folder, 'data'), ['--memory-bytes', '1GiB', '--query-runtime-ms-max', '10h']);
+  startThemis(join(folder, 'data'), [
+    '--memory-bytes',
+    '1GiB',
+    '--query-runtime-ms-max',
+    '10h',
+    '--limits-request-timeout-ms',
+    '10h',
+    '--backup-target',
+    resolve(folder, 'backup'),
+  ]);
 let server = await start();
 const query = (text, bindVars = {}) => server.client.query(text, bindVars, { timeoutMs }).all();
 
@@ -159,13 +167,19 @@ const stages = {
     result.firstTextMs = performance.now() - began;
     const [vector] = await searchVectors(target);
     result.firstVectorMs = performance.now() - began;
+    // On a busy machine, these figures say more than the elapsed times.
+    result.restartCpuSeconds = familyCpuSeconds(server.pid);
+    const mainThread = readFileSync(`/proc/${server.pid}/task/${server.pid}/schedstat`, 'latin1');
+    result.restartMainThreadSeconds = Number.parseInt(mainThread) / 1e9;
     if (text !== word || vector !== word) throw new Error('an acknowledged write was not found');
   },
   async backup(result) {
-    const cli = fileURLToPath(new URL('../packages/cli/dist/bin/themis.js', import.meta.url));
-    const target = join(folder, 'backup');
-    await run(process.execPath, [cli, 'backup', target, '--url', server.url]);
-    result.bytes = Number.parseInt((await run('du', ['-sb', target])).stdout);
+    const path = '/api/admin/backups';
+    let job = await server.client.request('POST', path, { json: { full: true } });
+    for (; job.state === 'running'; await sleep(2000))
+      job = await server.client.request('GET', `${path}/jobs/${job.id}`);
+    if (job.state !== 'done') throw new Error(JSON.stringify(job));
+    Object.assign(result, { count: job.result.count, bytes: job.result.bytes });
   },
 };
 

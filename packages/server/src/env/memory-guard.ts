@@ -8,8 +8,12 @@ const checkMs = { min: 50, max: 1000 };
 const growthBytesPerMs = 1e6;
 /** Below this share of the limit, V8 alone decides when to collect garbage. */
 const guardedShare = 0.7;
-/** The growth, as a share of the limit, that triggers the next collection. */
-const growthShare = 1 / 24;
+/**
+ * A full collection stops the process for up to a second, so the next one waits until half of the room below this share
+ * of the limit is used, and until the process has grown by at least `growthShareMin`.
+ */
+const targetShare = 0.9;
+const growthShareMin = 1 / 24;
 const warnEveryMs = 600_000;
 
 /**
@@ -25,7 +29,6 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
   const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as (options?: {
     type: 'minor';
   }) => void;
-  const growthBytes = memoryBytes * growthShare;
   let [lowestResident, lowestRetained, warnedMs] = [0, 0, -Infinity];
   let hasScavenged = false;
   let timer = setTimeout(check, checkMs.min).unref();
@@ -38,6 +41,8 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
     const retained = retainedBytes();
     lowestResident = Math.min(lowestResident, resident);
     lowestRetained = Math.min(lowestRetained, retained);
+    const roomBytes = memoryBytes * targetShare - lowestResident;
+    const growthBytes = Math.max(roomBytes / 2, memoryBytes * growthShareMin);
     const hasGrown = Math.max(resident - lowestResident, retained - lowestRetained) >= growthBytes;
     // A large scan leaves short-lived buffers, which a much cheaper minor collection frees by the next check.
     hasScavenged = hasGrown && !hasScavenged;

@@ -546,7 +546,7 @@ const noBytes = new Uint8Array(0);
 function requestTimeout(): Error {
   return themisError('REQUEST_TIMEOUT', {
     message:
-      'the request did not finish within its deadline (X-Request-Timeout or the server limit)',
+      'the request did not finish within its deadline (X-Request-Timeout, or the setting limits.requestTimeoutMs)',
   });
 }
 

@@ -79,9 +79,10 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     const { lengths } = directory;
     const target = quantize(search.target, directory.origin, this.#metric.name === 'cosine');
     const filtered = visible.few && (yield* this.#rowsByList(visible.few, lengths.length));
-    const nextList = directory.listsNear(target, this.#metric);
     const ranking = new Ranking();
     let [budget, size] = [directory.vectorsFor(search.recall, search.wanted), search.firstHits];
+    // If a filter keeps so few vectors that all are compared, the order of the lists does not matter.
+    const nextList = (visible.few?.length ?? Infinity) < budget ? counter(lengths.length) : directory.listsNear(target, this.#metric);
     for (let compared = 0, list = nextList(); list !== undefined || ranking.left > 0;) {
       while (list !== undefined && compared < budget) {
         const numbers: number[] = [];
@@ -164,6 +165,11 @@ export class StoredVectors implements SegmentIndex, VectorSource {
       ListDirectory.decode(bytes, this.#rowBytes);
     return (yield* this.#blocks.cached(section.head, [0], decode))[0]!;
   }
+}
+
+function counter(end: number): () => number | undefined {
+  let next = 0;
+  return () => (next < end ? next++ : undefined);
 }
 
 function groupRows(slots: Int32Array, places: Int32Array, lists: number): RowsByList {

@@ -20,6 +20,8 @@ export class VectorList {
   readonly steps: Float64Array;
   readonly slots: Int32Array;
   readonly codes: Int8Array;
+  /** All bytes of the list, as words. */
+  readonly #words: Int32Array;
 
   /** @param bytes Must begin at the start of its buffer. */
   constructor(bytes: Uint8Array, rowBytes: number) {
@@ -33,6 +35,7 @@ export class VectorList {
     this.steps = new Float64Array(buffer, 16 * length, length);
     this.slots = new Int32Array(buffer, 24 * length, length);
     this.codes = new Int8Array(buffer, headerBytes * length, rowBytes * length);
+    this.#words = new Int32Array(buffer, 0, bytes.length / 4);
   }
 
   static withLength(length: number, rowBytes: number): VectorList {
@@ -40,7 +43,7 @@ export class VectorList {
   }
 
   get byteLength(): number {
-    return this.bytes.length + 700;
+    return this.bytes.length + 800;
   }
 
   /** Returns a vector as a view of the buffer. */
@@ -60,7 +63,12 @@ export class VectorList {
   /** Sets a row to a row of another list. */
   copy(row: number, from: VectorList, its: number): void {
     const { rowBytes } = this;
-    this.codes.set(from.codes.subarray(its * rowBytes, (its + 1) * rowBytes), row * rowBytes);
+    const [source, target] = [from.#words, this.#words];
+    let at = (headerBytes * from.length + its * rowBytes) >> 2;
+    let to = (headerBytes * this.length + row * rowBytes) >> 2;
+    // A view for `set` would cost more than copying a short vector.
+    if (rowBytes > 256) target.set(source.subarray(at, at + (rowBytes >> 2)), to);
+    else for (const end = at + (rowBytes >> 2); at < end; ) target[to++] = source[at++]!;
     this.scales[row] = from.scales[its]!;
     this.squares[row] = from.squares[its]!;
     this.steps[row] = from.steps[its]!;

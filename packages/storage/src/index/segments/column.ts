@@ -70,6 +70,13 @@ export class Column {
     const high = operator.startsWith('>') ? Infinity : isHashed ? others : code;
     const isAlone = code < -numberMax || Math.abs(code) < numberMax;
     const excluded = isAlone && !operator.endsWith('=') ? code : NaN;
+    if (given === undefined && isSelective(codes, length, low, high)) {
+      for (let slot = 0; slot < length; slot++) {
+        const own = codes[slot]!;
+        if (!(own > high || own < low || own === excluded)) out[count++] = slot;
+      }
+      return out.slice(0, count);
+    }
     // This loop avoids branches, because the processor could not predict them.
     for (let i = 0; i < length; i++) {
       const slot = given === undefined ? i : given[i]!;
@@ -79,6 +86,17 @@ export class Column {
     }
     return out.slice(0, count);
   }
+}
+
+/** Whether a sample suggests that so few codes are within bounds that branches are predictable. */
+function isSelective(codes: Float64Array, length: number, low: number, high: number): boolean {
+  let [below, above] = [0, 0];
+  const sampled = Math.min(length, 256);
+  for (let slot = 0; slot < sampled; slot++) {
+    below += +(codes[slot]! < low);
+    above += +(codes[slot]! > high);
+  }
+  return Math.max(below, above) > 0.95 * sampled;
 }
 
 let scratch = new Int32Array(0);

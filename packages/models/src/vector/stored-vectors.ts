@@ -82,7 +82,10 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     const ranking = new Ranking();
     let [budget, size] = [directory.vectorsFor(search.recall, search.wanted), search.firstHits];
     // If a filter keeps so few vectors that all are compared, the order of the lists does not matter.
-    const nextList = (visible.few?.length ?? Infinity) < budget ? counter(lengths.length) : directory.listsNear(target, this.#metric);
+    const nextList =
+      (visible.few?.length ?? Infinity) < budget
+        ? counter(lengths.length)
+        : directory.listsNear(target, this.#metric);
     for (let compared = 0, list = nextList(); list !== undefined || ranking.left > 0;) {
       while (list !== undefined && compared < budget) {
         const numbers: number[] = [];

@@ -68,7 +68,7 @@ export class VectorList {
     let to = (headerBytes * this.length + row * rowBytes) >> 2;
     // A view for `set` would cost more than copying a short vector.
     if (rowBytes > 256) target.set(source.subarray(at, at + (rowBytes >> 2)), to);
-    else for (const end = at + (rowBytes >> 2); at < end; ) target[to++] = source[at++]!;
+    else for (const end = at + (rowBytes >> 2); at < end;) target[to++] = source[at++]!;
     this.scales[row] = from.scales[its]!;
     this.squares[row] = from.squares[its]!;
     this.steps[row] = from.steps[its]!;

@@ -13,6 +13,7 @@ const required: Record<
 > = {
   get: 'entity:read',
   getMany: 'entity:read',
+  prefetch: 'entity:write',
   scan: 'entity:read',
   scanIndex: 'entity:read',
   edges: 'entity:read',

@@ -1,22 +1,15 @@
-// `npm run test:seeds [-- 200]`: runs the simulator and the model-based test with many more seeds. Further
-// arguments go to vitest.
+// `npm run test:seeds [-- 200]`: runs the simulator and the model-based test with many more seeds.
 import { join } from 'node:path';
 import { checkNode, install, root, run } from './lib/prepare.mjs';
 
 checkNode();
 install();
-const [seeds = '200', ...flags] = process.argv.slice(2);
+const seeds = process.argv[2] ?? '200';
 const vitest = join(root, 'node_modules/vitest/vitest.mjs');
 process.exit(
   run(
     process.execPath,
-    [
-      vitest,
-      'run',
-      'packages/simulator/src/seeds',
-      'packages/database/src/model.test.ts',
-      ...flags,
-    ],
+    [vitest, 'run', 'packages/simulator/src/seeds', 'packages/database/src/model.test.ts'],
     {
       env: { ...process.env, THEMIS_SEEDS: seeds },
     },

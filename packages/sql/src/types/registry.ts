@@ -112,6 +112,8 @@ const arrayOids: readonly (readonly [SqlType, number])[] = [
   [regclass, 2210],
   [regtype, 2211],
   [uuid, 2951],
+  [tsvector, 3643],
+  [tsquery, 3645],
   [jsonb, 3807],
   [regnamespace, 4090],
   [regrole, 4097],
@@ -127,8 +129,6 @@ export const allTypes: readonly SqlType[] = [
   unknown,
   voidType,
   pgNodeTree,
-  tsquery,
-  tsvector,
 ].sort((a, b) => a.oid - b.oid);
 
 const byName = new Map(allTypes.map((type) => [type.name, type]));

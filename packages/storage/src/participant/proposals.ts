@@ -36,7 +36,13 @@ import {
   mustOwnStill,
   rangeGivenBy,
 } from './transfer.ts';
-import { effectsOf, encodeWriteSet, withRows, type ShardWriteSet } from './write-set.ts';
+import {
+  effectsOf,
+  encodeWriteSet,
+  sinceWithoutReads,
+  withRows,
+  type ShardWriteSet,
+} from './write-set.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -79,11 +85,30 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
     metadataLocks(context, writeSet) ??
     (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
+  mustHaveRemovedRows(context, writeSet, effects);
   // Locks do not move with their rows.
   const given = rangeGivenBy(writeSet);
   if (given !== undefined)
     context.locks.revoke((key) => hasToken([given], tokenOfKey(keyBytes(key)) ?? -1n));
   return { effects, missing };
+}
+
+/**
+ * A deposed leader can receive a write set that was read from its successor. `since` then names an entry of another
+ * log, so validation misses the proposals of this leader that are lost. The write set cannot commit here, but it must
+ * not remove a row for the second time either.
+ */
+function mustHaveRemovedRows(
+  { views, counters }: ParticipantContext,
+  { since }: ShardWriteSet,
+  { counts }: Effects,
+): void {
+  if (since === sinceWithoutReads || since <= views.current.index) return;
+  for (const [id, change] of counts)
+    if (counters.get(id) + change < 0)
+      throw themisError('WRITE_CONFLICT', {
+        message: 'the transaction has read from a newer leader; run it again',
+      });
 }
 
 /** Returns the catalog to which the writes of a write set refer. */

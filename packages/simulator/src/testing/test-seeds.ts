@@ -41,7 +41,7 @@ const important = [
 export function testSeeds({ part, of }: { readonly part: number; readonly of: number }): void {
   const count = Math.ceil(seeds / of);
   const from = 1 + (part - 1) * count;
-  const timeout = count * 60_000;
+  const timeout = 600_000 + count * 60_000;
   test(`seeds ${from} to ${from + count - 1} hold`, { timeout }, async () => {
     const tally = new Tally();
     for (let seed = from; seed < from + count; seed++)

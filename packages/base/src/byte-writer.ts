@@ -1,4 +1,8 @@
 import { assert } from './assert.ts';
+import { utf8Encode } from './bytes.ts';
+
+/** Up to this length, copying ASCII in a loop is faster than a call of the native encoder. */
+const shortTextMax = 128;
 
 /**
  * A buffer that grows as it is written. `bytes` is replaced on growth, so keep offsets, not views,
@@ -80,6 +84,19 @@ export class ByteWriter {
       rest >>>= 7;
     }
     this.bytes[this.length++] = rest;
+  }
+
+  /** Writes a string as UTF-8, without its length. */
+  text(value: string): void {
+    if (value.length > shortTextMax) return this.raw(utf8Encode(value));
+    this.reserve(value.length);
+    const { bytes, length } = this;
+    for (let i = 0; i < value.length; i++) {
+      const code = value.charCodeAt(i);
+      if (code >= 0x80) return this.raw(utf8Encode(value));
+      bytes[length + i] = code;
+    }
+    this.length += value.length;
   }
 
   raw(source: Uint8Array): void {

@@ -22,6 +22,16 @@ export class KeySearch<Item> {
 
   /** The index of the first item whose key is not below `key`. */
   lowerBound(key: Uint8Array): number {
+    return this.#firstFrom(key, 0);
+  }
+
+  /** The index of the first item whose key is above `key`. */
+  upperBound(key: Uint8Array): number {
+    return this.#firstFrom(key, 1);
+  }
+
+  /** Finds the first item whose comparison with `key` gives at least `orderMin`. */
+  #firstFrom(key: Uint8Array, orderMin: number): number {
     const items = this.#items;
     if (this.#heads === undefined && ++this.#searches > 8 + items.length / 2) this.#pack();
     const heads = this.#heads;
@@ -30,7 +40,7 @@ export class KeySearch<Item> {
     for (let high = items.length; low < high;) {
       const middle = (low + high) >>> 1;
       const order = heads === undefined ? 0 : compareToWanted(heads, middle * headWords);
-      if ((order || compareBytes(this.#keyOf(items[middle]!), key)) >= 0) high = middle;
+      if ((order || compareBytes(this.#keyOf(items[middle]!), key)) >= orderMin) high = middle;
       else low = middle + 1;
     }
     return low;

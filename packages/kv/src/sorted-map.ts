@@ -18,6 +18,8 @@ interface Chunk<V> {
 
 const keyOf = (entry: MapEntry<unknown>): Uint8Array => entry.key;
 const lastKeyOf = <V>({ entries }: Chunk<V>): Uint8Array => entries[entries.length - 1]!.key;
+const searchOf = <V>(chunk: Chunk<V>): KeySearch<MapEntry<V>> =>
+  (chunk.search ??= new KeySearch<MapEntry<V>>(chunk.entries, keyOf));
 
 /** An identity token for copy-on-write ownership. */
 type Generation = object;
@@ -59,10 +61,9 @@ export class SortedMap<V> {
 
   /** The value at the greatest key not above `key`. */
   floor(key: Uint8Array): V | undefined {
-    const { chunk, at } = this.#seek(key);
-    const entry = this.#chunks[chunk]?.entries[at];
-    if (entry !== undefined && compareBytes(entry.key, key) === 0) return entry.value;
-    return this.#before(chunk, at)?.value;
+    const chunk = this.#searchOfChunks().upperBound(key);
+    const found = this.#chunks[chunk];
+    return this.#before(chunk, found === undefined ? 0 : searchOf(found).upperBound(key))?.value;
   }
 
   /** Returns the value at the greatest key below `key`. If `key` is undefined, returns the last value. */
@@ -159,12 +160,13 @@ export class SortedMap<V> {
 
   /** The position of the first key at or above `key`, or one past the last chunk if there is none. */
   #seek(key: Uint8Array): Position {
-    const chunks = this.#chunks;
-    const chunk = (this.#search ??= new KeySearch(chunks, lastKeyOf)).lowerBound(key);
-    if (chunk === chunks.length) return { chunk, at: 0 };
-    const found = chunks[chunk]!;
-    const at = (found.search ??= new KeySearch<MapEntry<V>>(found.entries, keyOf)).lowerBound(key);
-    return { chunk, at };
+    const chunk = this.#searchOfChunks().lowerBound(key);
+    const found = this.#chunks[chunk];
+    return { chunk, at: found === undefined ? 0 : searchOf(found).lowerBound(key) };
+  }
+
+  #searchOfChunks(): KeySearch<Chunk<V>> {
+    return (this.#search ??= new KeySearch(this.#chunks, lastKeyOf));
   }
 
   #before(chunk: number, at: number): MapEntry<V> | undefined {

@@ -192,6 +192,11 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#fixed;
   }
 
+  /** The result of every `cover`, if the transaction pinned the only shard when it began. */
+  get sole(): ShardStates | undefined {
+    return this.#sole && this.#fixed;
+  }
+
   /** The reads recorded so far, by shard. While `fixed` is undefined, they include every read. */
   get reads(): ReadonlyMap<number, ReadSet> {
     return this.#reads;
@@ -255,7 +260,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
   get(keys: readonly Uint8Array[]): Promise<Values> {
     for (const key of keys) this.useKey(key);
-    return this.#sole?.get(keys) ?? this.#route(keys);
+    return this.#sole?.get(keys, this.#options.readOnly) ?? this.#route(keys);
   }
 
   async #route(keys: readonly Uint8Array[]): Promise<Values> {

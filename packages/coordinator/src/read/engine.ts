@@ -30,9 +30,9 @@ type ShardScanOptions = Omit<ScanOptions, 'snapshot'>;
  * and a range is read from its shards in key order. Keys carry the prefix `virtualShard`.
  */
 export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
-  async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
+  get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
     const view = viewOf(options?.snapshot);
-    return isMeta(key, metaName.count) ? await count(view, key) : (await view.get([key]))[0];
+    return isMeta(key, metaName.count) ? count(view, key) : view.get([key]).then(first);
   }
 
   multiGet(
@@ -44,10 +44,12 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
 
   async *scan(
     { gte, lt }: KvRange,
-    { snapshot, ringRanges, ...options }: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
+    request: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
   ): AsyncIterableIterator<KvEntry[]> {
+    const { snapshot, ringRanges, reverse, limit, batchEntries, keysOnly } = request;
+    const options = { reverse, limit, batchEntries, keysOnly };
     assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
-    let left = options.limit ?? Infinity;
+    let left = limit ?? Infinity;
     if (left <= 0) return;
     const view = viewOf(snapshot);
     const range = { gte, lt };
@@ -55,7 +57,7 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     const ring = view.ringOf(view.useKey(gte));
     const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
     if (wanted.length === 0) return;
-    const states = await view.cover(wanted, range);
+    const states = view.sole ?? (await view.cover(wanted, range));
     const { shards } = states.map;
     const batches =
       shards.length === 1 && spaceOf(gte) !== space.version
@@ -77,6 +79,8 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     }
   }
 }
+
+const first = <Item>(items: readonly Item[]): Item => items[0]!;
 
 function overlap(a: TokenRange, b: TokenRange): readonly TokenRange[] {
   const start = a.start > b.start ? a.start : b.start;
@@ -217,11 +221,11 @@ async function* concatenated(
         const end = options.limit === undefined ? sources.length : 2 * n + 1;
         for (const next of sources.slice(n, end)) started.push(next.next());
         // Suppress unhandled rejections. A shard's error is thrown when the scan reaches that shard.
-        for (const first of started.slice(n)) first.catch(() => undefined);
+        for (const head of started.slice(n)) head.catch(() => undefined);
       }
-      const first = await started[n]!;
-      if (first.done === true) continue;
-      yield first.value;
+      const head = await started[n]!;
+      if (head.done === true) continue;
+      yield head.value;
       yield* source;
     }
   } finally {

@@ -25,7 +25,7 @@ export class ShardStates {
     let map = soleOwnerMaps.get(shard);
     if (map === undefined)
       soleOwnerMaps.set(shard, (map = new ShardMap([{ ...wholeRing[0]!, shard, epoch: 1 }])));
-    return new ShardStates(map, new Map([[shard, state]]));
+    return new ShardStates(map, new Map<number, ShardSnapshot>().set(shard, state));
   }
 
   /** @throws NO_LEADER if the shard is unavailable. */

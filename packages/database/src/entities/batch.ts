@@ -84,13 +84,16 @@ export function writeEntities(
   session: Session,
   { items, atomic }: BatchPutRequest,
 ): Promise<Written<BatchWriteResponse>> {
-  let readEnd = 0;
+  let [readStart, readEnd] = [0, 0];
+  let targets: readonly (PutTarget | FailedItem)[] = [];
+  let resolvedIn: Catalog | undefined;
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
     if (i === 0 || i === readEnd) {
-      const targets = nextTargets(items, i, new TimeSlice(session), (each) =>
+      resolvedIn = transaction.catalog;
+      targets = nextTargets(items, i, new TimeSlice(session), (each) =>
         putTarget(transaction.catalog, session.namespace, each),
       );
-      readEnd = i + targets.length;
+      [readStart, readEnd] = [i, i + targets.length];
       // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.
       // No permission is checked: the caller may have write access only, and these records are not returned.
       await readTargets(
@@ -98,15 +101,19 @@ export function writeEntities(
         targets.filter((target) => 'uuid' in target),
       );
     }
-    const target = putTarget(transaction.catalog, session.namespace, item);
+    const resolved = targets[i - readStart]!;
+    const target =
+      'error' in resolved || resolvedIn !== transaction.catalog
+        ? putTarget(transaction.catalog, session.namespace, item)
+        : resolved;
     const ifVersion = versionOf(item.if_match, 'if_match');
     const result =
       'uuid' in target
         ? await writeIn(transaction, target, item.entity, { mode: item.mode ?? 'put', ifVersion })
         : await transaction.insert(target.collection, item.entity);
     const created = result.before === undefined;
-    const written = writtenEntity(result, {});
-    return (rev) => ({ ...written(rev), created });
+    const written = writtenEntity(result);
+    return (rev) => Object.assign(written(rev), { created });
   });
 }
 
@@ -184,16 +191,13 @@ async function readTargets(
 }
 
 type PutItem = BatchPutRequest['items'][number];
+type PutTarget = Target | { readonly collection: CollectionInfo };
 
 /**
  * The target of an item, named by `ref`, or by `collection` and the entity's `_key`. Without a key only
  * the collection is returned, and the key is generated.
  */
-function putTarget(
-  catalog: Catalog,
-  namespace: string,
-  item: PutItem,
-): Target | { readonly collection: CollectionInfo } {
+function putTarget(catalog: Catalog, namespace: string, item: PutItem): PutTarget {
   if ((item.ref === undefined) === (item.collection === undefined)) {
     throw themisError('INVALID_FIELD', {
       message: 'an item needs either ref or collection, and not both',

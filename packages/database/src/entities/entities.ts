@@ -40,10 +40,10 @@ export function writeEntity(
   session: Session,
   reference: EntityReference,
   document: ValueObject,
-  { returns = {}, ...how }: WriteEntityOptions & { readonly returns?: Returns },
+  how: WriteEntityOptions & { readonly returns?: Returns },
 ): Promise<Written<WriteResponse>> {
   return writeOne(session, reference, async (transaction, target) =>
-    writtenEntity(await writeIn(transaction, target, document, how), returns),
+    writtenEntity(await writeIn(transaction, target, document, how), how.returns),
   );
 }
 

@@ -15,7 +15,10 @@ import { checkKeyOf, withKeyOf, type Target } from '../lookup/reference.ts';
  */
 export type WriteMode = 'put' | 'insert' | 'replace' | 'update';
 
-export interface WriteEntityOptions extends WriteOptions {
+export interface WriteEntityOptions extends Pick<
+  WriteOptions,
+  'ifVersion' | 'check' | 'removeNulls' | 'mergeObjects'
+> {
   readonly mode: WriteMode;
 }
 
@@ -26,28 +29,29 @@ export async function writeIn(
   transaction: Transaction,
   target: Target,
   document: ValueObject,
-  { mode, ...options }: WriteEntityOptions,
+  { mode, ifVersion, check, removeNulls, mergeObjects }: WriteEntityOptions,
 ): Promise<WriteResult> {
   const { collection, uuid, key } = target;
+  const options = { key, ifVersion, check, removeNulls, mergeObjects };
   const isUnnamed = key === undefined && document['_key'] === undefined;
   if (isUnnamed && collection.shardKey !== undefined && (mode === 'insert' || mode === 'put')) {
     // The _key cannot be derived from the uuid, so only an existing entity can be written.
-    const check: WriteOptions['check'] = (current) => {
-      options.check?.(current);
+    options.check = (current) => {
+      check?.(current);
       if (current !== undefined && mode === 'put') return;
       throw themisError('INVALID_SHARD_KEY', {
         message: `collection "${collection.name}" has a shard key, so a URN alone cannot create an entity; add its _key to the document, or address it as ${collection.name}/<_key>`,
         details: { collection: collection.name, attribute: '_key' },
       });
     };
-    return transaction.replace(collection, uuid, document, { ...options, check });
+    return transaction.replace(collection, uuid, document, options);
   }
   if (mode === 'insert')
-    return transaction.insert(collection, withKeyOf(target, document), { check: options.check });
+    return transaction.insert(collection, withKeyOf(target, document), { check });
   if (mode === 'put')
-    return await transaction.put(collection, withKeyOf(target, document), { ...options, key });
+    return await transaction.put(collection, withKeyOf(target, document), options);
   checkKeyOf(target, document);
-  return transaction[mode](collection, uuid, document, { ...options, key });
+  return transaction[mode](collection, uuid, document, options);
 }
 
 /** Parses a `_rev`. @throws INVALID_FIELD if it is malformed. */

@@ -1,7 +1,13 @@
 import type { ValueObject } from '@themisdb/base';
 import type { EntityMeta, WriteResponse } from '@themisdb/protocol';
-import { formatTimestamp, type StoredRecord, type WriteResult } from '@themisdb/storage';
-import type { ResultForRev } from '../session/session.ts';
+import {
+  formatTimestamp,
+  PathReader,
+  type StoredRecord,
+  type WriteResult,
+} from '@themisdb/storage';
+
+type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 /** Which documents the result of a write includes, besides the system attributes. */
 export interface Returns {
@@ -12,15 +18,18 @@ export interface Returns {
 /** The result of writing one entity; it has `_old_rev` if the entity existed before. */
 export function writtenEntity(
   { before, after }: WriteResult,
-  returns: Returns,
-): ResultForRev<WriteResponse> {
-  const old = before !== undefined && returns.old === true ? { old: before.document() } : {};
-  const oldRev = before === undefined ? {} : { _old_rev: formatTimestamp(before.version) };
+  returns: Returns = {},
+): (rev: string) => Writable<WriteResponse> {
+  const old = returns.old === true ? before?.document() : undefined;
+  const oldRev = before && formatTimestamp(before.version);
   const written = after!;
-  const meta = metaOfRecord(written);
-  return (rev) => {
-    const shown = returns.new === true ? { new: atVersion(written.document(), rev) } : {};
-    return { ...meta, _rev: rev, ...oldRev, ...shown, ...old };
+  const [_key, _id, _urn] = namesOf(written);
+  return (_rev) => {
+    const response: Writable<WriteResponse> = { _key, _id, _rev, _urn };
+    if (oldRev !== undefined) response._old_rev = oldRev;
+    if (returns.new === true) response.new = atVersion(written.document(), _rev);
+    if (old !== undefined) response.old = old;
+    return response;
   };
 }
 
@@ -31,20 +40,18 @@ export function removedEntity({ before }: WriteResult, returns: Returns): WriteR
   return returns.old === true ? { ...meta, old: record.document() } : meta;
 }
 
-const systemPaths = {
-  _key: { steps: ['_key'] },
-  _id: { steps: ['_id'] },
-  _urn: { steps: ['_urn'] },
-};
+const namesReader = new PathReader(['_key', '_id', '_urn'].map((name) => ({ steps: [name] })));
+
+function namesOf(record: StoredRecord): readonly [key: string, id: string, urn: string] {
+  const names: [string, string, string] = ['', '', ''];
+  record.readPaths(namesReader, names);
+  return names;
+}
 
 /** Reads the system attributes from the encoded record, without decoding the whole document. */
 export function metaOfRecord(record: StoredRecord): EntityMeta {
-  return {
-    _key: record.read(systemPaths._key) as string,
-    _id: record.read(systemPaths._id) as string,
-    _rev: formatTimestamp(record.version),
-    _urn: record.read(systemPaths._urn) as string,
-  };
+  const [_key, _id, _urn] = namesOf(record);
+  return { _key, _id, _rev: formatTimestamp(record.version), _urn };
 }
 
 /** The document with `_rev` set to `rev`; until the commit, records have a provisional version. */

@@ -50,7 +50,8 @@ export function resolveReference(
 
 /** Converts `collection:key`, from the first version of the API, to `collection/key`. */
 export function idOfReference(reference: string): string {
-  return looksLikeUrn(reference) ? reference : reference.replace(/^([^/:]+):/, '$1/');
+  const isCurrent = !reference.includes(':') || looksLikeUrn(reference);
+  return isCurrent ? reference : reference.replace(/^([^/:]+):/, '$1/');
 }
 
 function targetOfUrn(catalog: Catalog, namespace: string, text: string): Target {

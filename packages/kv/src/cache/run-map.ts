@@ -35,7 +35,7 @@ export class RunMap {
   /** Returns the run whose range contains `key`. */
   covering(key: Uint8Array): Run | undefined {
     const run = this.#runs.floor(key);
-    if (run === undefined || !run.contains(key)) return undefined;
+    if (run === undefined || !run.endsAbove(key)) return undefined;
     run.isVisited = true;
     return run;
   }
@@ -76,7 +76,7 @@ export class RunMap {
 
   dropKey(key: Uint8Array): void {
     const run = this.#runs.floor(key);
-    if (run?.contains(key)) this.#remove(run);
+    if (run?.endsAbove(key)) this.#remove(run);
   }
 
   /** Drops every run that overlaps [gte, lt). */

@@ -16,11 +16,14 @@ export class Run {
   /** The number of the last write that the run reflects. No later write has touched it. */
   readonly validFrom: number;
   readonly bytes: number;
+  readonly #buffer: ArrayBuffer;
   readonly #block: Uint8Array;
   /** For each entry, the end offsets of its key and its value. */
   readonly #ends: Uint32Array;
   /** The length of the prefix that all keys share. A binary search compares it only once. */
   readonly #sharedBytes: number;
+  /** For each key, the four bytes after the shared prefix. Searching them causes fewer CPU cache misses. */
+  readonly #heads: Uint32Array;
 
   // State of the eviction queue.
   isVisited = false;
@@ -38,11 +41,15 @@ export class Run {
     this.to = to?.slice();
     this.count = entries.length;
     this.validFrom = validFrom;
+    this.#sharedBytes = sharedPrefixBytes(entries[0]?.key, entries.at(-1)?.key);
+    this.#heads = new Uint32Array(entries.length);
     this.#ends = new Uint32Array(2 * entries.length);
-    this.#block = new Uint8Array(contentBytes(entries));
+    this.#buffer = new ArrayBuffer(contentBytes(entries));
+    this.#block = new Uint8Array(this.#buffer);
     let at = 0;
     for (let i = 0; i < entries.length; i++) {
       const { key, value } = entries[i]!;
+      this.#heads[i] = headOf(key, this.#sharedBytes);
       this.#block.set(key, at);
       at += key.length;
       this.#ends[2 * i] = at;
@@ -50,14 +57,11 @@ export class Run {
       at += value.length;
       this.#ends[2 * i + 1] = at;
     }
-    this.#sharedBytes = sharedPrefixBytes(entries[0]?.key, entries.at(-1)?.key);
-    this.bytes = at + 8 * this.count + from.length + (to?.length ?? 0) + bookkeepingBytes;
+    this.bytes = at + 12 * this.count + from.length + (to?.length ?? 0) + bookkeepingBytes;
   }
 
-  contains(key: Uint8Array): boolean {
-    return (
-      compareBytes(key, this.from) >= 0 && (this.to === undefined || compareBytes(key, this.to) < 0)
-    );
+  endsAbove(key: Uint8Array): boolean {
+    return this.to === undefined || compareBytes(key, this.to) < 0;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -68,22 +72,24 @@ export class Run {
   /** Index of the first entry not below `key`. */
   lowerBound(key: Uint8Array): number {
     const block = this.#block;
+    const heads = this.#heads;
     const shared = this.#sharedBytes;
     for (let i = 0; i < shared; i++) {
       if (i === key.length || key[i]! < block[i]!) return 0;
       if (key[i]! > block[i]!) return this.count;
     }
+    const head = headOf(key, shared);
     let low = 0;
     for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
-      if (this.#compareAt(middle, key, shared) >= 0) high = middle;
+      if ((heads[middle]! - head || this.#compareAt(middle, key, shared)) >= 0) high = middle;
       else low = middle + 1;
     }
     return low;
   }
 
   keyAt(index: number): Uint8Array {
-    return this.#block.subarray(this.#start(index), this.#ends[2 * index]!);
+    return this.#view(this.#start(index), this.#ends[2 * index]!);
   }
 
   entryAt(index: number, keysOnly: boolean): KvEntry {
@@ -91,7 +97,12 @@ export class Run {
   }
 
   #value(index: number): Uint8Array {
-    return this.#block.subarray(this.#ends[2 * index]!, this.#ends[2 * index + 1]!);
+    return this.#view(this.#ends[2 * index]!, this.#ends[2 * index + 1]!);
+  }
+
+  /** Creating views dominates the cost of a cached scan, and the values of most index entries are empty. */
+  #view(start: number, end: number): Uint8Array {
+    return start === end ? emptyBytes : new Uint8Array(this.#buffer, start, end - start);
   }
 
   #start(index: number): number {
@@ -110,6 +121,13 @@ export class Run {
     }
     return length - key.length;
   }
+}
+
+/** Returns four bytes of a key, padded with zeros. */
+function headOf(key: Uint8Array, start: number): number {
+  let head = 0;
+  for (let i = start; i < start + 4; i++) head = (head << 8) | (i < key.length ? key[i]! : 0);
+  return head >>> 0;
 }
 
 function sharedPrefixBytes(a: Uint8Array = emptyBytes, b: Uint8Array = emptyBytes): number {

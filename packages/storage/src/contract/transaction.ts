@@ -1,4 +1,4 @@
-import type { Value, ValueObject, Lease } from '@themisdb/base';
+import type { ByteWriter, Value, ValueObject, Lease } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
@@ -98,6 +98,8 @@ export interface StoredRecord {
   readonly byteLength: number;
   /** The document with all system attributes, decoded on first use and kept unless it is very large. */
   document(): ValueObject;
+  /** If present, a faster way to serialize `document()`. */
+  writeJson?(out: ByteWriter): void;
   /**
    * Reads one attribute without decoding the rest of the document, or returns null if it is absent.
    * Derived attributes such as `_id` can be read too.

@@ -79,6 +79,12 @@ abstract class EncodedRecord implements StoredRecord {
     }
   }
 
+  /** Writes the same JSON as serializing `document()` would give, without decoding the document. */
+  writeJson(out: ByteWriter): void {
+    const derived = { collection: this.collection.name, rev: this.revision(), urn: this.#urn() };
+    writeDocumentJson(out, this.checkedBytes(), this.bodyStart, derived);
+  }
+
   get key(): string {
     const target: Value[] = [null];
     keyReader.read(this.checkedBytes(), this.bodyStart, target);

@@ -75,3 +75,20 @@ test('a read may be retried if its leader is deposed while raising the read time
     await elected;
   });
 });
+
+test('a leader refuses a write set that was read from a state that it does not have', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const group = await ShardGroup.open(env, 1, 2);
+    const { participant, context } = group.replicas[0]!.store;
+    const write = (since: number): Promise<bigint> =>
+      participant.commit({
+        ...nothing,
+        since,
+        idempotencyRecords: [['key', { fingerprint: '', body: null }]],
+      });
+    const { index } = context.views.current;
+    await expect(write(index + 1)).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+    expect(await write(index)).toBeGreaterThan(0n);
+  });
+});

@@ -41,6 +41,7 @@ import {
   encodeWriteSet,
   sinceWithoutReads,
   withRows,
+  writesAnything,
   type ShardWriteSet,
 } from './write-set.ts';
 
@@ -65,6 +66,7 @@ interface Validated {
  */
 export function validateWriteSet(context: ParticipantContext, writeSet: ShardWriteSet): Validated {
   const { pipeline, prepared, keys } = context;
+  mustHaveReadHere(context, writeSet);
   const owned = ownedIn(context, pipeline.catalog);
   if (writeSet.transfer !== undefined) {
     const transfer = decodeTransfer(writeSet.transfer);
@@ -85,7 +87,6 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
     metadataLocks(context, writeSet) ??
     (missing.length > 0 ? { keys: [definitionsKey(keys)], ranges: [] } : undefined);
   new Validation(context, locks === undefined ? effects : { ...effects, locks }).run();
-  mustHaveRemovedRows(context, writeSet, effects);
   // Locks do not move with their rows.
   const given = rangeGivenBy(writeSet);
   if (given !== undefined)
@@ -95,20 +96,14 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
 
 /**
  * A deposed leader can receive a write set that was read from its successor. `since` then names an entry of another
- * log, so validation misses the proposals of this leader that are lost. The write set cannot commit here, but it must
- * not remove a row for the second time either.
+ * log, so validation would compare the write set with a state from which it was not derived.
  */
-function mustHaveRemovedRows(
-  { views, counters }: ParticipantContext,
-  { since }: ShardWriteSet,
-  { counts }: Effects,
-): void {
-  if (since === sinceWithoutReads || since <= views.current.index) return;
-  for (const [id, change] of counts)
-    if (counters.get(id) + change < 0)
-      throw themisError('WRITE_CONFLICT', {
-        message: 'the transaction has read from a newer leader; run it again',
-      });
+function mustHaveReadHere({ views }: ParticipantContext, writeSet: ShardWriteSet): void {
+  const { since } = writeSet;
+  if (since > views.current.index && since !== sinceWithoutReads && writesAnything(writeSet))
+    throw themisError('WRITE_CONFLICT', {
+      message: 'the transaction has read from a newer leader; run it again',
+    });
 }
 
 /** Returns the catalog to which the writes of a write set refer. */

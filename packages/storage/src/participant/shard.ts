@@ -231,8 +231,11 @@ export interface ShardSnapshot extends SnapshotHead {
   withSchema(schema: SchemaVersions): ShardSnapshot;
   /** The catalog of the state. Available only if the state is on this node. */
   readonly catalog?: CatalogView | undefined;
-  /** Returns the values in the order of `keys`. */
-  get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
+  /**
+   * Returns the values in the order of `keys`.
+   * @param areExpected A hint that most keys exist, so that a Bloom filter would not help.
+   */
+  get(keys: readonly Uint8Array[], areExpected?: boolean): Promise<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
   /** Scans a whole collection through the page cache. Available only if the state is on this node. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;

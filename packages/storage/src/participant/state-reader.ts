@@ -72,7 +72,7 @@ export class StateReader implements ShardSnapshot {
     return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
 
-  async get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+  async get(keys: readonly Uint8Array[], areExpected = false): Promise<(Uint8Array | undefined)[]> {
     const settling = this.#pinned.settle({ keys }, this.#schema);
     if (settling !== undefined) await settling;
     if (keys.length === 0) return [];
@@ -81,8 +81,10 @@ export class StateReader implements ShardSnapshot {
     const { view, patches, counts } = this.#pinned.state;
     const values =
       keys.length > 1
-        ? await this.#stored(keys)
-        : keyFilters.isSurelyAbsent(keys[0]!)
+        ? await (areExpected
+            ? engine.multiGet(keys, { snapshot: view.snapshot() })
+            : this.#stored(keys))
+        : !areExpected && keyFilters.isSurelyAbsent(keys[0]!)
           ? [undefined]
           : [await engine.get(keys[0]!, { snapshot: view.snapshot() })];
     if (patches === undefined) return values;
@@ -199,14 +201,13 @@ export class StateReader implements ShardSnapshot {
   /** Reads keys from the base snapshot, skipping those that a Bloom filter shows to be absent. */
   async #stored(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
     const { engine, keyFilters } = this.#context;
-    const isAbsent = keys.map((key) => keyFilters.isSurelyAbsent(key));
-    const wanted = keys.filter((_, i) => !isAbsent[i]);
+    const wanted = keys.filter((key) => !keyFilters.isSurelyAbsent(key));
     if (wanted.length === 0) return keys.map(() => undefined);
     const options = { snapshot: this.#pinned.state.view.snapshot() };
     const values = await engine.multiGet(wanted, options);
     if (wanted.length === keys.length) return values;
     let next = 0;
-    return isAbsent.map((absent) => (absent ? undefined : values[next++]));
+    return keys.map((key) => (key === wanted[next] ? values[next++] : undefined));
   }
 
   /** Returns undefined if the shard has no definition of the collection, which is then empty here. */

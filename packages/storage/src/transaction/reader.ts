@@ -52,11 +52,12 @@ export async function readRecords(
   );
   const missing: Uint8Array[] = [];
   const positions: number[] = [];
+  const texts: (KeyText | undefined)[] = [];
   const needsText = state.reads !== undefined || !state.writeBuffer.isEmpty;
   uuids.forEach((uuid, i) => {
     const key = state.recordKey(collection, uuid);
-    if (needsText) {
-      const text = keyText(key);
+    const text = needsText ? keyText(key) : undefined;
+    if (text !== undefined) {
       const pending = state.writeBuffer.records.get(text);
       if (pending !== undefined) {
         out[i] = pending.after;
@@ -67,11 +68,14 @@ export async function readRecords(
     if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return;
     missing.push(key);
     positions.push(i);
+    texts.push(text);
   });
   if (missing.length === 0) return out;
   const found = await state.context.engine.multiGet(missing, { snapshot: state.snapshot() });
-  if (!state.readOnly && found.length <= lastReadMax)
-    state.lastRead = new Map(found.map((envelope, i) => [keyText(missing[i]!), envelope]));
+  if (!state.readOnly && found.length <= lastReadMax) {
+    const lastRead = (state.lastRead = new Map<KeyText, Uint8Array | undefined>());
+    found.forEach((envelope, i) => lastRead.set(texts[i] ?? keyText(missing[i]!), envelope));
+  }
   found.forEach((envelope, i) => {
     if (envelope !== undefined)
       out[positions[i]!] = new CommittedRecord(collection, missing[i]!, envelope);
@@ -241,7 +245,7 @@ interface ScanSources<Own extends { readonly text: KeyText }, Out> {
   readonly own: readonly Own[];
   /** Undefined if the size of the entries is not known. */
   readonly rowsAtOnce: number | undefined;
-  fromEngine(entry: KvEntry): Out;
+  readonly fromEngine: (entry: KvEntry) => Out;
   fromOwn(own: Own): Out | undefined;
 }
 
@@ -275,10 +279,14 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   let left = request.limit ?? Infinity;
   try {
     if (left <= 0) return;
-    for await (const batch of mergeScan(batches, parts, request.reverse ?? false)) {
-      const rows = batch.rows.length > left ? batch.rows.slice(0, left) : batch.rows;
+    const merged =
+      parts.own.length === 0 ? batches : mergeScan(batches, parts, request.reverse ?? false);
+    for await (const batch of merged) {
+      const isStored = Array.isArray(batch);
+      const all = isStored ? batch.map(parts.fromEngine) : batch.rows;
+      const rows = all.length > left ? all.slice(0, left) : all;
       left -= rows.length;
-      seen?.reach(batch.keyAt(rows.length - 1));
+      seen?.reach(isStored ? keyText(batch[rows.length - 1]!.key) : batch.keyAt(rows.length - 1));
       yield rows;
       state.mustBeOpen();
       if (left === 0) return;

@@ -41,7 +41,6 @@ export class TransactionState {
   lockedKey: KeyText | undefined;
   /** The writes to time series points, if any. */
   points: PendingPoints | undefined;
-  readonly cell: VersionCell;
   readonly priorityLock: PriorityHolder | undefined;
   readonly waitFor: WaitFor;
   /**
@@ -59,6 +58,7 @@ export class TransactionState {
   /** See `Transaction.chargeTo`. */
   memory: Lease | undefined;
   // These are allocated on first use, because most transactions only read.
+  #cell: VersionCell | undefined;
   #guards: Set<KeyText> | undefined;
   #counts: Map<number, number> | undefined;
   #idempotencyRecords: Map<string, IdempotencyRecord> | undefined;
@@ -74,9 +74,12 @@ export class TransactionState {
     this.reads = isSerializable && !this.readOnly ? new ReadSet() : undefined;
     this.priorityLock = options.priorityLock as PriorityHolder | undefined;
     this.waitFor = waitUntil(options.signal);
-    this.cell = { version: provisionalVersion(context) };
     this.view = context.views.hold(options);
     if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
+  }
+
+  get cell(): VersionCell {
+    return (this.#cell ??= { version: provisionalVersion(this.context) });
   }
 
   /** Keys that must not have changed at commit, whatever the isolation. */
@@ -259,5 +262,5 @@ function tooLarge(what: string): Error {
  */
 function provisionalVersion(context: TransactionContext): Timestamp {
   const { random } = context.env;
-  return provisionalFrom | (BigInt(random.u32() & 0xffff) << 32n) | BigInt(random.u32());
+  return provisionalFrom | BigInt((random.u32() & 0xffff) * 2 ** 32 + random.u32());
 }

@@ -11,7 +11,7 @@ export interface HttpResponse extends ClusterResponse {
   /** Default `application/json`, when there is a body. */
   readonly contentType?: string;
   readonly body?: string;
-  /** Used instead of `body` when another node has produced the response. */
+  /** Used instead of `body` for a body that is already encoded, such as the response of another node. */
   readonly bytes?: Uint8Array;
   /** Used instead of `body` for a streamed response, which is read as fast as the client accepts it. */
   readonly stream?: AsyncIterable<string | Uint8Array>;

@@ -52,6 +52,11 @@ describe.each(seeds)('seed %i', (seed) => {
       writeDocumentJson(out, encode({ _a: value, _rev: 1, _key: 'k"', _keys: [value] }), 0);
       const text = stringifyJson(value);
       expect(utf8Decode(out.subarray())).toBe(`{"_key":"k\\"","_a":${text},"_keys":[${text}]}`);
+      out.length = 0;
+      const derived = { collection: 'c', rev: '01', urn: 'urn:u' };
+      writeDocumentJson(out, encode({ a: value, _key: 'é"' }), 0, derived);
+      const entity = { _key: 'é"', _id: 'c/é"', _rev: '01', _urn: 'urn:u', a: value };
+      expect(utf8Decode(out.subarray())).toBe(stringifyJson(entity));
     }
   });
 

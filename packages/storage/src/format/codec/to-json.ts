@@ -11,8 +11,20 @@ const systemNames = new Set(['_key', '_id', '_rev', '_urn']);
 let source: Uint8Array = new Uint8Array(0);
 let at = 0;
 
-/** Writes the encoded document at `start` as JSON, with `_key` first and without the derived attributes. */
-export function writeDocumentJson(out: ByteWriter, bytes: Uint8Array, start: number): void {
+/** The parts of an entity's derived attributes. None of them needs escaping. */
+export interface DerivedParts {
+  readonly collection: string;
+  readonly rev: string;
+  readonly urn: string;
+}
+
+/** Writes the encoded document at `start` as JSON, with `_key` first, followed by the derived attributes if given. */
+export function writeDocumentJson(
+  out: ByteWriter,
+  bytes: Uint8Array,
+  start: number,
+  derived?: DerivedParts,
+): void {
   source = bytes;
   at = start;
   const count = readCount();
@@ -21,8 +33,21 @@ export function writeDocumentJson(out: ByteWriter, bytes: Uint8Array, start: num
     assert(i < count, 'a stored document has a _key');
     at = skipValue(source, skipValue(source, at));
   }
-  out.u8(0x7b);
-  writeAttribute(out);
+  out.text('{"_key":"');
+  const key = (at += '_key'.length + 1);
+  writeText(out);
+  if (derived !== undefined) {
+    at = key;
+    out.text('","_id":"');
+    out.text(derived.collection);
+    out.u8(0x2f);
+    writeText(out);
+    out.text('","_rev":"');
+    out.text(derived.rev);
+    out.text('","_urn":"');
+    out.text(derived.urn);
+  }
+  out.u8(quote);
   at = first;
   for (let i = 0; i < count; i++) {
     if (systemName() !== undefined) at = skipValue(source, skipValue(source, at));
@@ -63,7 +88,7 @@ function writeValue(out: ByteWriter): void {
   }
   const { value, end } = decodeValueAt(source, at);
   at = end;
-  writeAscii(out, typeof value === 'bigint' ? String(value) : JSON.stringify(value));
+  out.text(String(value as number | bigint | boolean | null));
 }
 
 /** Reads the header of a string, an array or a map. */
@@ -78,9 +103,16 @@ function readCount(): number {
 }
 
 function writeString(out: ByteWriter): void {
-  const length = readCount();
-  const [from, end] = [source, at + length];
   out.u8(quote);
+  writeText(out);
+  out.u8(quote);
+}
+
+/** Writes a string without its quotes. */
+function writeText(out: ByteWriter): void {
+  const length = readCount();
+  const from = source;
+  const end = at + length;
   for (let i = at; i < end; i++) {
     out.reserve(end - i);
     const to = out.bytes;
@@ -92,17 +124,11 @@ function writeString(out: ByteWriter): void {
     )
       to[written++] = byte;
     out.length = written;
-    if (i < end) writeAscii(out, escapes[from[i]!]!);
+    if (i < end) out.text(escapes[from[i]!]!);
   }
   at = end;
-  out.u8(quote);
 }
 
 const escapes = Array.from({ length: backslash + 1 }, (_, unit) =>
   JSON.stringify(String.fromCharCode(unit)).slice(1, -1),
 );
-
-function writeAscii(out: ByteWriter, text: string): void {
-  out.reserve(text.length);
-  for (let i = 0; i < text.length; i++) out.bytes[out.length++] = text.charCodeAt(i);
-}

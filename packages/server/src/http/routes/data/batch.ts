@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { isObject, type Value, type ValueObject } from '@themisdb/base';
+import { ByteWriter, isObject, pooledBytes, type Value, type ValueObject } from '@themisdb/base';
 import { getEntities, removeEntities, TimeSlice, writeEntities } from '@themisdb/database';
 import {
   stringifyJson,
@@ -194,7 +194,7 @@ const responseBytesMax = 64 * 1024 * 1024;
 function responseCharge({ memory }: RequestContext): (bytes: number) => void {
   let charged = 0;
   return (bytes) => {
-    // The entities are held as records, as pieces of text, as the joined text, and as its bytes.
+    // The entities are held as records, in a buffer that grows by doubling, and in the frame that is sent.
     const more = Math.max(0, 4 * bytes - charged);
     const isPossible = bytes <= responseBytesMax && memory.used + more <= memory.quota.leaseMax;
     if (!isPossible)
@@ -207,29 +207,35 @@ function responseCharge({ memory }: RequestContext): (bytes: number) => void {
   };
 }
 
-/** The length of text after which the response checks its size and its time slice. */
-const checkedUnits = 64 * 1024;
+/** The number of bytes after which the response checks its size and its time slice. */
+const checkedBytes = 64 * 1024;
+/** The usual size of an item's reference and derived attributes in the response. */
+const itemOverheadBytes = 256;
 
 async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<HttpResponse> {
   const charge = responseCharge(ctx);
-  const results = await getEntities(ctx.session, items, charge);
+  let storedBytes = 0;
+  const results = await getEntities(ctx.session, items, (bytes) => charge((storedBytes = bytes)));
   const slice = new TimeSlice(ctx.session);
-  const parts: string[] = [];
-  let [found, units, checked] = [0, 0, 0];
-  for (const result of results) {
-    const head = `{"ref":${JSON.stringify(items[parts.length])},`;
-    const isFound = !('error' in result);
-    const part = isFound
-      ? `${head}"entity":${stringifyJson(result.document())}}`
-      : `${head}"error":${JSON.stringify(result.error)}}`;
-    parts.push(part);
-    if (isFound) found++;
-    units += part.length;
-    if (units - checked < checkedUnits) continue;
+  const out = new ByteWriter(pooledBytes(storedBytes + items.length * itemOverheadBytes));
+  let [found, checked] = [0, 0];
+  out.text('{"results":[');
+  for (const [i, result] of results.entries()) {
+    out.text(i === 0 ? '{"ref":' : ',{"ref":');
+    out.text(JSON.stringify(items[i]));
+    if ('error' in result) out.text(`,"error":${JSON.stringify(result.error)}`);
+    else {
+      found++;
+      out.text(',"entity":');
+      if (result.writeJson === undefined) out.text(stringifyJson(result.document()));
+      else result.writeJson(out);
+    }
+    out.text('}');
+    if (out.length - checked < checkedBytes) continue;
     // JSON can be six times as long as the stored form.
-    charge((checked = units));
+    charge((checked = out.length));
     if (slice.isOver) await slice.next();
   }
-  const body = `{"results":[${parts.join(',')}],"found":${found},"failed":${items.length - found}}\n`;
-  return { status: 200, body };
+  out.text(`],"found":${found},"failed":${items.length - found}}\n`);
+  return { status: 200, bytes: out.subarray() };
 }

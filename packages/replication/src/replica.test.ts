@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
-import { verify } from '@themisdb/storage';
+import { participantOf, verify } from '@themisdb/storage';
+import { KeySpace, keyText, lockModes, sinceWithoutReads } from '@themisdb/storage/internal';
 import { expectEqual, get, put, soon, strong, withTrio } from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
 
@@ -180,3 +181,39 @@ test('a replica that is elected does not lead before its node knows cluster time
     await group.sleep(200);
     await put(group.replica(next), 'k', 2);
   }));
+
+test('a leader keeps its role until the transactions that hold locks have ended', async () => {
+  const group = new SimGroup(5);
+  await group.run(async () => {
+    await group.start([1, 2, 3]);
+    const leader = await group.leader();
+    const to = leader.nodeId === 1 ? 2 : 1;
+    const shard = participantOf(leader.store);
+    const lock = (holder: string): Promise<unknown> =>
+      shard.lock({
+        holder,
+        session: holder,
+        grant: undefined,
+        sequence: 1,
+        locks: [{ key: keyText(new KeySpace(1).meta('x')), modes: lockModes.update }],
+        releases: [],
+        policy: 'wait',
+        ranges: [],
+        since: sinceWithoutReads,
+        schema: new Map(),
+        isConfirmed: false,
+      });
+    await lock('long');
+    expect(await leader.offerLeadership(to)).toBe(false);
+    expect((await group.leader()).nodeId).toBe(leader.nodeId);
+    await shard.unlock('long');
+
+    await lock('short');
+    const offering = leader.offerLeadership(to);
+    await group.sleep(500);
+    expect((await group.leader()).nodeId).toBe(leader.nodeId);
+    await shard.unlock('short');
+    expect(await offering).toBe(true);
+    expect((await group.leader()).nodeId).toBe(to);
+  });
+});

@@ -32,3 +32,18 @@ test('a node whose first read comes while a shard is down serves the other shard
     }
     await other.close();
   }));
+
+test('a read waits for a shard that its node has not heard of yet, but not for ever', () =>
+  withShards(1, 2, async ({ store, stores, env }) => {
+    const books = await store.createCollection('default', { name: 'books' });
+    const documents = Array.from({ length: 20 }, (_, n) => doc({ _key: `b${n}` }));
+    await runTransaction(store, {}, (t) => t.insertMany(books, documents));
+    const shards = new Map<number, Shard>([[1, participantOf(stores.get(1)!)]]);
+    const behind = new Coordinator({ env, map: equalArcs(1), shards, stores });
+    const count = async (): Promise<number> =>
+      (await runTransaction(behind, { readOnly: true }, (t) => t.count(books))).result;
+    await expect(count()).rejects.toMatchObject({ code: 'NO_LEADER' });
+    env.timers.after(1000, () => behind.addShard(participantOf(stores.get(2)!)));
+    expect(await count()).toBe(20);
+    await behind.close();
+  }));

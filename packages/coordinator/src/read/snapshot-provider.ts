@@ -14,6 +14,9 @@ import { ShardStates } from './shard-states.ts';
 const attemptsMax = 10;
 /** The time for which a snapshot is kept for requests that tolerate stale data. */
 const reuseMs = 1000;
+/** A node that has been away may take this long to learn of the shards that were added meanwhile. */
+const newShardWait = { totalMs: 5000, stepMs: 50 };
+const unknownShards = 'this node does not know all shards of the cluster yet; try again shortly';
 
 /**
  * A snapshot of all shards at one read timestamp. Several transactions may share it, and each must release it
@@ -185,6 +188,7 @@ export class SnapshotProvider {
       if (outage !== undefined) outages.set(id, outage);
     if (outages.size === this.#deps.shards.size) outages.clear();
     for (let attempt = 1; ; attempt++) {
+      const known = this.#deps.shards.size;
       const latest = await this.#round(outages, (shard) => shard.latest());
       const timestamp = highest([atLeast, ...latest.values()]);
       const last = this.#last;
@@ -199,10 +203,22 @@ export class SnapshotProvider {
         );
         return new ClusterSnapshot(this.#withMap(states, outages), timestamp, startedMs).hold();
       } catch (error) {
+        if (attempt === attemptsMax) throw error;
         // A shard changed its leader or its catalog between the rounds.
-        if (!hasCode(error, 'SNAPSHOT_TOO_OLD') || attempt === attemptsMax) throw error;
+        if (hasCode(error, 'SNAPSHOT_TOO_OLD')) continue;
+        const isIncomplete = hasCode(error, 'NO_LEADER') && error.message === unknownShards;
+        if (!isIncomplete || !(await this.#learnsOfShard(known))) throw error;
       }
     }
+  }
+
+  /** Waits until this node knows more than `known` shards, and returns false if that takes too long. */
+  async #learnsOfShard(known: number): Promise<boolean> {
+    const { env, shards } = this.#deps;
+    const { totalMs, stepMs } = newShardWait;
+    for (let ms = 0; ms < totalMs && shards.size === known && !this.#isClosed; ms += stepMs)
+      await env.timers.sleep(stepMs);
+    return shards.size > known;
   }
 
   /** Calls all available shards. A shard without a leader is added to `outages`. */
@@ -255,10 +271,7 @@ export function mapOfStates(
   ranges.sort(byStart);
   const [firstAbsent] = outages.keys();
   for (const gap of gapsOf(ranges)) {
-    if (firstAbsent === undefined)
-      throw themisError('NO_LEADER', {
-        message: 'this node does not know all shards of the cluster yet; try again shortly',
-      });
+    if (firstAbsent === undefined) throw themisError('NO_LEADER', { message: unknownShards });
     for (let { start } = gap; start < gap.end;) {
       const known = last.rangeOf(start);
       const end = known.end < gap.end ? known.end : gap.end;

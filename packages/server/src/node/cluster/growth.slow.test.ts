@@ -1,4 +1,4 @@
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { Operator } from '../../testing/operator.ts';
 import { sleep, type TestNode } from '../../testing/test-cluster.ts';
 
@@ -62,8 +62,7 @@ test('a node returns after all the members that it knew but one have changed, an
   await cluster.stopNode(second);
   await cluster.startNode(second, { roles: 'shard' });
   await cluster.startNode(absent, { 'cluster-shards': 5 });
-  // The node can be ready before it has learned of the new shard, and answers with a retryable NO_LEADER until then.
-  await vi.waitFor(() => operator.expectAllItems(absent), { timeout: 60_000, interval: 200 });
+  await operator.expectAllItems(absent);
 });
 
 test('a lost shard makes no node unready, not even one that restarts meanwhile', async () => {

@@ -1,6 +1,6 @@
 import { hasCode, type Env, type Value, type ValueObject } from '@themisdb/base';
 
-import { ringRangeOfPrefix, sizeOf, tokensEnd, ShardMap } from '@themisdb/sharding';
+import { ShardMap } from '@themisdb/sharding';
 import {
   attemptsMaxDefault,
   runTransaction,
@@ -23,7 +23,6 @@ import {
   type IndexSpec,
   type IndexStatistics,
   type Migration,
-  type OwnedRanges,
   type PriorityLock,
   type ResumeToken,
   type RowEncoder,
@@ -73,9 +72,9 @@ import {
 import { collectionVersion, DistributedEngine, scanCached } from './read/engine.ts';
 import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
-import type { ShardStates } from './read/shard-states.ts';
-import { highest, SnapshotProvider } from './read/snapshot-provider.ts';
-import { statisticsOver } from './read/statistics.ts';
+import { SnapshotProvider } from './read/snapshot-provider.ts';
+import { SnapshotViews } from './read/snapshot-views.ts';
+import { Statistics } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
@@ -123,9 +122,11 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
+  readonly #statistics = new Statistics(this.#replicas);
   readonly #first: ShardStore;
   readonly #snapshots: SnapshotProvider;
   readonly #viewDeps: DistributedViewDeps;
+  readonly #views: SnapshotViews;
   readonly #twoPhaseCommit: TwoPhaseCommit;
   readonly #resolver: Resolver;
   readonly #changes: ChangeWatch;
@@ -155,6 +156,9 @@ export class Coordinator implements Store, ChangeFeed {
       syncCatalog: () => this.syncCatalog(),
       observe: (timestamp) => this.#observe(timestamp),
     };
+    this.#views = new SnapshotViews(this.#viewDeps, first, (timestamp) =>
+      options.firstReplica?.catchUp(timestamp),
+    );
     const committer = new TransactionCommitter({
       ...this.#viewDeps,
       env,
@@ -193,7 +197,7 @@ export class Coordinator implements Store, ChangeFeed {
     });
     this.fragments = new Fragments({
       map: () => this.shardMap,
-      catalogAt: (states) => this.#catalogAt(states),
+      catalogAt: (states) => this.#views.catalogAt(states),
       beginOn: (states, catalog) => {
         const view = new DistributedView(this.#viewDeps, { readOnly: true }, catalog);
         view.borrow(states);
@@ -335,11 +339,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   async beginSnapshot(options: TransactionOptions = {}): Promise<Transaction> {
     this.#first.context.pipeline.mustAcceptWork();
-    const isOnFirst = this.shardCount === 1 && options.asOf === undefined;
-    return this.#beginOn(
-      await (isOnFirst ? this.#pinnedView(options) : this.#namespaceView(options)),
-      options,
-    );
+    return this.#beginOn(await this.#views.open(options), options);
   }
 
   async acquirePriority(
@@ -449,24 +449,20 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   approximateCount(collection: CollectionInfo): number {
-    return this.#countOf(collection.id);
+    return this.#statistics.countOf(collection.id);
   }
 
   indexStatistics(index: IndexInfo): IndexStatistics {
-    const parts = this.#held.map((store) => store.indexStatistics(index));
-    return statisticsOver(parts, (here) => this.#estimate(here));
+    return this.#statistics.ofIndex(index);
   }
 
   async indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress> {
     const done = (await new BuildPositions(this.#first.context).get(index))?.done ?? 0;
-    return { done, total: Math.max(done, this.#countOf(index.collectionId)) };
+    return { done, total: Math.max(done, this.#statistics.countOf(index.collectionId)) };
   }
 
   estimateSearch(index: IndexInfo, query: Value): number | undefined {
-    const parts = this.#held.map((store) => store.estimateSearch(index, query));
-    const known = parts.filter((part) => part !== undefined);
-    if (known.length < parts.length || known.length === 0) return undefined;
-    return this.#estimate(known.reduce((sum, part) => sum + part));
+    return this.#statistics.hitsOf(index, query);
   }
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
@@ -477,7 +473,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   async readChanges(request: ChangesRequest): Promise<ChangesPage> {
     for (let attempt = 1; ; attempt++) {
-      const view = await this.#snapshotView({ readOnly: true });
+      const view = await this.#views.ofAllShards({ readOnly: true });
       try {
         return await readDistributedChanges(this.#context, view, request);
       } catch (error) {
@@ -540,72 +536,6 @@ export class Coordinator implements Store, ChangeFeed {
     this.#changes.wakeAll();
     this.#snapshots.close();
     return Promise.resolve();
-  }
-
-  /** Returns a view of the only shard, which a follower may serve. */
-  async #pinnedView(options: TransactionOptions): Promise<DistributedView> {
-    const view = new DistributedView(this.#viewDeps, options, this.catalog());
-    if (view.tryPin()) return view;
-    try {
-      await view.pin();
-      await view.validate();
-      view.committedCatalog = await this.#catalogAt(view.fixed!);
-      return view;
-    } catch (error) {
-      view.release();
-      throw error;
-    }
-  }
-
-  /**
-   * Returns a view for reading a namespace. A co-located namespace lives on one shard, so the view covers
-   * only that shard. Otherwise it is a snapshot of all shards.
-   */
-  async #namespaceView(options: TransactionOptions): Promise<DistributedView> {
-    const { namespace, asOf } = options;
-    const catalog = this.catalog();
-    if (namespace === undefined || asOf !== undefined || !catalog.isColocated(namespace))
-      return this.#snapshotView(options);
-    const view = new DistributedView(this.#viewDeps, options, catalog);
-    // Have the shard verify all of the namespace's collection definitions up front. Otherwise a later read
-    // could fail on finding that this node's catalog is out of date.
-    for (const { id } of catalog.collections(namespace)) view.use(id);
-    try {
-      await view.pin([ringRangeOfPrefix(namespace)]);
-      await view.validate();
-      return view;
-    } catch (error) {
-      view.release();
-      if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
-      return this.#snapshotView(options);
-    }
-  }
-
-  /** Returns a view of a new snapshot, with the catalog as of that snapshot. */
-  async #snapshotView(options: TransactionOptions): Promise<DistributedView> {
-    const { asOf = 0n, after = 0n, arrivedMs, maxLagMs = 0 } = options;
-    const sinceMs = arrivedMs === undefined ? undefined : arrivedMs - maxLagMs;
-    const snapshot = await this.#snapshots.take({ atLeast: highest([asOf, after]), sinceMs });
-    try {
-      const view = new DistributedView(this.#viewDeps, options, await this.#catalogAt(snapshot));
-      view.adopt(snapshot);
-      return view;
-    } catch (error) {
-      snapshot.release();
-      throw error;
-    }
-  }
-
-  /**
-   * Returns the catalog as of a snapshot. If shard 1 is unavailable, falls back to the local catalog.
-   * That is safe, because each shard checks the versions of the definitions used.
-   */
-  async #catalogAt(snapshot: ShardStates): Promise<CatalogView> {
-    const state = snapshot.states.get(1);
-    if (state === undefined) return this.catalog();
-    if (this.#first.lastCommit < state.timestamp)
-      await this.#options.firstReplica?.catchUp(state.timestamp);
-    return this.#first.context.catalogs.at(state.index) ?? this.catalog();
   }
 
   #beginOn(view: DistributedView, options: TransactionOptions): Transaction {
@@ -679,14 +609,16 @@ export class Coordinator implements Store, ChangeFeed {
       checkInsert: (collection, document) => checkInsert(context, collection, document),
       fillIndex: (index, onProgress) =>
         this.#indexBuilder.fill(index, (done) =>
-          onProgress?.(done, Math.max(done, this.#countOf(index.collectionId))),
+          onProgress?.(done, Math.max(done, this.#statistics.countOf(index.collectionId))),
         ),
       indexLoaded: (index) => this.#indexLoaded(index),
     });
   }
 
   async #indexLoaded(index: IndexInfo): Promise<void> {
-    await Promise.all(this.#held.map((store) => store.context.searchIndexes.loaded(index)));
+    await Promise.all(
+      this.#statistics.held.map((store) => store.context.searchIndexes.loaded(index)),
+    );
   }
 
   /** Runs a schema change. This node must be the leader of shard 1. */
@@ -695,42 +627,7 @@ export class Coordinator implements Store, ChangeFeed {
     return await change(this.#schema);
   }
 
-  /** Every query calls this to validate its cached plan, so it allocates nothing. */
-  #countOf(collectionId: number): number {
-    let here = 0;
-    for (const store of this.#replicas.values())
-      if (holdsData(store)) here += store.context.counters.get(collectionId);
-    return this.#estimate(here);
-  }
-
   get #stores(): readonly ShardStore[] {
     return [...this.#replicas.values()];
   }
-
-  /** This node's replicas that hold data. */
-  get #held(): readonly ShardStore[] {
-    return this.#stores.filter(holdsData);
-  }
-
-  /** Extrapolates from the local replicas to all shards, because hashing spreads entities evenly. */
-  #estimate(here: number): number {
-    let share = 0;
-    for (const store of this.#replicas.values())
-      if (holdsData(store)) share += ringShareOf(store.participant.owned);
-    return here === 0 ? 0 : Math.round(here / share);
-  }
-}
-
-function holdsData({ context, participant }: ShardStore): boolean {
-  return context.pipeline.applied.index > 0 && participant.owned.length > 0;
-}
-
-const ringShares = new WeakMap<OwnedRanges, number>();
-
-/** Returns the fraction of the ring that the ranges cover. It is cached, because arithmetic on bigints is slow. */
-function ringShareOf(owned: OwnedRanges): number {
-  let share = ringShares.get(owned);
-  if (share === undefined)
-    ringShares.set(owned, (share = Number(sizeOf(owned)) / Number(tokensEnd)));
-  return share;
 }

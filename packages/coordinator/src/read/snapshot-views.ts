@@ -1,0 +1,94 @@
+import { hasCode } from '@themisdb/base';
+import { ringRangeOfPrefix } from '@themisdb/sharding';
+import type { Timestamp, TransactionOptions } from '@themisdb/storage';
+import type { CatalogView, ShardStore } from '@themisdb/storage/internal';
+import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
+import type { ShardStates } from './shard-states.ts';
+import { highest } from './snapshot-provider.ts';
+
+/** Waits until this node's replica of shard 1 has applied a timestamp. */
+type CatchUp = (timestamp: Timestamp) => Promise<void> | undefined;
+
+/** Opens views whose read timestamp is fixed before their first read. The caller must release each view. */
+export class SnapshotViews {
+  readonly #deps: DistributedViewDeps;
+  readonly #first: ShardStore;
+  readonly #catchUp: CatchUp;
+
+  constructor(deps: DistributedViewDeps, first: ShardStore, catchUp: CatchUp) {
+    this.#deps = deps;
+    this.#first = first;
+    this.#catchUp = catchUp;
+  }
+
+  /** Returns a view of the fewest shards that can serve the transaction. */
+  open(options: TransactionOptions): Promise<DistributedView> {
+    const isOnFirst = this.#deps.shards.size === 1 && options.asOf === undefined;
+    return isOnFirst ? this.#ofOnlyShard(options) : this.#ofNamespace(options);
+  }
+
+  /** Returns a view of the only shard, which a follower may serve. */
+  async #ofOnlyShard(options: TransactionOptions): Promise<DistributedView> {
+    const view = new DistributedView(this.#deps, options, this.#deps.catalog());
+    if (view.tryPin()) return view;
+    try {
+      await view.pin();
+      await view.validate();
+      view.committedCatalog = await this.catalogAt(view.fixed!);
+      return view;
+    } catch (error) {
+      view.release();
+      throw error;
+    }
+  }
+
+  /**
+   * Returns a view for reading a namespace. A co-located namespace lives on one shard, so the view covers
+   * only that shard. Otherwise it is a snapshot of all shards.
+   */
+  async #ofNamespace(options: TransactionOptions): Promise<DistributedView> {
+    const { namespace, asOf } = options;
+    const catalog = this.#deps.catalog();
+    if (namespace === undefined || asOf !== undefined || !catalog.isColocated(namespace))
+      return this.ofAllShards(options);
+    const view = new DistributedView(this.#deps, options, catalog);
+    // Have the shard verify all of the namespace's collection definitions up front. Otherwise a later read
+    // could fail on finding that this node's catalog is out of date.
+    for (const { id } of catalog.collections(namespace)) view.use(id);
+    try {
+      await view.pin([ringRangeOfPrefix(namespace)]);
+      await view.validate();
+      return view;
+    } catch (error) {
+      view.release();
+      if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
+      return this.ofAllShards(options);
+    }
+  }
+
+  /** Returns a view of a new snapshot, with the catalog as of that snapshot. */
+  async ofAllShards(options: TransactionOptions): Promise<DistributedView> {
+    const { asOf = 0n, after = 0n, arrivedMs, maxLagMs = 0 } = options;
+    const sinceMs = arrivedMs === undefined ? undefined : arrivedMs - maxLagMs;
+    const snapshot = await this.#deps.snapshots.take({ atLeast: highest([asOf, after]), sinceMs });
+    try {
+      const view = new DistributedView(this.#deps, options, await this.catalogAt(snapshot));
+      view.adopt(snapshot);
+      return view;
+    } catch (error) {
+      snapshot.release();
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the catalog as of a snapshot. If shard 1 is unavailable, falls back to the local catalog.
+   * That is safe, because each shard checks the versions of the definitions used.
+   */
+  async catalogAt(snapshot: ShardStates): Promise<CatalogView> {
+    const state = snapshot.states.get(1);
+    if (state === undefined) return this.#deps.catalog();
+    if (this.#first.lastCommit < state.timestamp) await this.#catchUp(state.timestamp);
+    return this.#first.context.catalogs.at(state.index) ?? this.#deps.catalog();
+  }
+}

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../packages/testing/dist/server-process.js';
 
 const [oldCheckout, newCheckout, ...wanted] = process.argv.slice(2);
-const [warmUps, rounds, rows] = [20, Number(process.env.ROUNDS ?? 24), 100_000];
+const [warmUps, rounds, rows] = [40, Number(process.env.ROUNDS ?? 24), 100_000];
 
 /** The CPU time of all threads of a process, in nanoseconds. */
 function cpuOf(pid) {

@@ -7,6 +7,8 @@ import type { ClusterContext, ClusterWorkload, Result } from '../workload.ts';
 
 const size = 256;
 const clientCounts = [1, 16, 64];
+/** Node.js compiles the hot code during the first seconds of load. */
+const warmUp = { clients: 64, seconds: 8 };
 
 /**
  * The same program (bench/etcd-load) loads each system in turn, first through the leader and then
@@ -83,6 +85,7 @@ async function measure(context: ClusterContext, side: Side): Promise<Result[]> {
   const places: [string, readonly string[]][] = [];
   if (side.leader !== undefined) places.push(['at the leader', [side.leader]]);
   if (context.nodes > 1) places.push(['at all nodes', side.all]);
+  await runLoad({ target: side.target, endpoints: side.all, ...warmUp, size });
   for (const [place, endpoints] of places) {
     for (const clients of clientCounts) {
       const before = cpuOf(side.pids);

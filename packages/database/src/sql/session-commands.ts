@@ -157,7 +157,7 @@ async function endTransaction(
   if (block.state === 'none')
     target.notice('WARNING', '25P01', 'there is no transaction in progress');
   const modes = isChained
-    ? ['transaction_isolation', 'transaction_read_only'].map(
+    ? ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'].map(
         (name) => [name, parameters.get(name)] as const,
       )
     : [];

@@ -157,8 +157,6 @@ const withoutEffect = {
   synchronous_commit: 'on',
   lc_messages: 'C',
   default_text_search_config: 'pg_catalog.english',
-  default_transaction_deferrable: 'off',
-  transaction_deferrable: 'off',
   ...Object.fromEntries(
     `async_append bitmapscan gathermerge hashagg hashjoin incremental_sort indexonlyscan indexscan material memoize
     mergejoin nestloop parallel_append parallel_hash partition_pruning partitionwise_aggregate partitionwise_join
@@ -194,6 +192,7 @@ const table: Readonly<Record<string, Definition>> = {
     parse: only('DateStyle', /^(iso(, *(mdy|us))?|mdy)$/i, 'ISO, MDY'),
     isReported: true,
   },
+  default_transaction_deferrable: { initial: 'off', parse: onOff },
   default_transaction_isolation: { initial: 'read committed', parse: isolation },
   default_transaction_read_only: { initial: 'off', parse: onOff, isReported: true },
   extra_float_digits: {
@@ -225,6 +224,7 @@ const table: Readonly<Record<string, Definition>> = {
   },
   TimeZone: { initial: 'UTC', parse: timeZone, isReported: true },
   transaction_isolation: { initial: '', parse: isolation },
+  transaction_deferrable: { initial: '', parse: onOff },
   transaction_read_only: { initial: '', parse: onOff },
 };
 
@@ -240,7 +240,9 @@ const valueLengthMax = 16_384;
 
 /** The settings that last for one transaction, and otherwise follow the setting with the prefix `default_`. */
 const isOfTransaction = (key: string): boolean =>
-  key === 'transaction_isolation' || key === 'transaction_read_only';
+  key === 'transaction_isolation' ||
+  key === 'transaction_read_only' ||
+  key === 'transaction_deferrable';
 
 /** The changed values, by name in lower case. A change replaces the object, so that old states can be restored. */
 export interface SettingValues {

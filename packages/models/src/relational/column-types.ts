@@ -62,13 +62,22 @@ const nonFinite: Readonly<Partial<Record<ColumnType, readonly Value[]>>> = {
   decimal: ['NaN'],
 };
 
+/** The stored forms of the years before 1 and after 9999, which only the columns of SQL hold. */
+const distantYears: Readonly<Partial<Record<ColumnType, RegExp>>> = {
+  date: /^(\/\d{4}|>\d{7})-\d\d-\d\d$/,
+  timestamp: /^(\/\d{4}|>\d{7})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/,
+};
+
 /** Returns the form in which a column stores a value, or undefined if it cannot hold it. */
 export function tryStored(value: Value, column: DeclaredType): Value | undefined {
   // SQL's numeric without a precision is stored as text, which the rules of SQL then validate.
   if (column.type === 'string' && column.sql?.type === 'numeric' && isNumber(value))
     return String(value);
   if (column.sql !== undefined && nonFinite[column.type]?.includes(value) === true) return value;
-  return value === null ? null : columnTypes[column.type].store(value, column);
+  if (value === null) return null;
+  const stored = columnTypes[column.type].store(value, column);
+  if (stored !== undefined || column.sql === undefined || typeof value !== 'string') return stored;
+  return distantYears[column.type]?.test(value) === true ? value : undefined;
 }
 
 /** Returns a UUID in lower case, so that equal UUIDs are equal strings. */

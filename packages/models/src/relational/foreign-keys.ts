@@ -28,7 +28,7 @@ interface ForeignKey {
 /**
  * The rules for the foreign keys from and to a collection. A referenced entity must exist. Depending on
  * `onDelete`, removing it fails, cascades to the referring entities, or sets their columns to null. A null
- * column is never checked (SQL:2016 MATCH SIMPLE). All reads go through the writing transaction, so a
+ * column is not checked, unless the key is MATCH FULL. All reads go through the writing transaction, so a
  * concurrent removal causes a conflict at commit, at any isolation level.
  */
 export function foreignKeyRules(
@@ -97,9 +97,10 @@ async function checkTarget(
   isDeferred: boolean,
 ): Promise<void> {
   const values = valuesAt(key, 'from', after);
-  if (values.includes(null)) return;
+  const hasNull = values.includes(null);
+  if (hasNull && (key.spec.isMatchFull !== true || values.every((value) => value === null))) return;
   if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return;
-  if (await targetExists(transaction, key, matchOf(key, 'from', after))) return;
+  if (!hasNull && (await targetExists(transaction, key, matchOf(key, 'from', after)))) return;
   if (isDeferred) {
     const now = await transaction.get(key.from, after.uuid);
     if (now === undefined || !equalValues(valuesAt(key, 'from', now), values)) return;
@@ -187,13 +188,15 @@ async function releaseTarget(
   if (referring.length === 0) return;
   const successor = after && matchOf(key, 'to', after);
   const patch = makeObject();
-  for (const name of columnsAt(key, 'from')) {
+  const isSet = (_: unknown, i: number): boolean =>
+    after !== undefined || spec.deleteSets?.includes(i) !== false;
+  for (const name of columnsAt(key, 'from').filter(isSet)) {
     const preset = from.columns?.find((column) => column.name === name)?.default;
     patch[name] =
       (action === 'cascade' ? successor?.get(name) : action === 'set default' ? preset : null) ??
       null;
   }
-  const isUnchanged = equalValues(Object.values(patch), values);
+  const isUnchanged = equalValues(Object.values(patch), values.filter(isSet));
   if (action === 'restrict' || isUnchanged) {
     // Unless RESTRICT was declared, another row of the statement may take over the value.
     const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
@@ -283,7 +286,9 @@ function namedViolation(key: ForeignKey, end: End, record: StoredRecord): Error 
     end === 'from'
       ? [
           `insert or update on table "${from}" violates foreign key constraint "${constraint}"`,
-          `${shown} is not present in table "${to}".`,
+          valuesAt(key, end, record).includes(null)
+            ? 'MATCH FULL does not allow mixing of null and nonnull key values.'
+            : `${shown} is not present in table "${to}".`,
         ]
       : [
           `update or delete on table "${to}" violates foreign key constraint "${constraint}" on table "${from}"`,

@@ -237,7 +237,8 @@ function checkForeignKey(
     );
   }
   const { notNull, generated } = spec.columns!.find(({ name }) => name === key.column)!;
-  if (key.onDelete === 'set null' && (notNull === true || generated !== undefined)) {
+  const setsNull = key.onDelete === 'set null' && key.deleteSets?.includes(0) !== false;
+  if (setsNull && (notNull === true || generated !== undefined)) {
     throw invalid(
       'foreignKeys',
       `column ${key.column} is ${notNull ? 'not null' : 'generated'}, so it cannot be set to null on delete`,
@@ -251,7 +252,7 @@ function checkForeignKey(
       'foreignKeys',
       `collection ${JSON.stringify(target)} does not exist in namespace ${namespace}`,
     );
-  if (key.onDelete === 'set null' && key.column === spec.shardKey)
+  if (setsNull && key.column === spec.shardKey)
     throw invalid(
       'foreignKeys',
       `column ${key.column} is the shard key, so it cannot be set to null on delete`,

@@ -1,7 +1,15 @@
 // The constructs of SQL that are not routines, because they accept any type or evaluate their operands lazily. They
 // follow three-valued logic, and compare sort keys, whose order is that of `compareValues`.
 
-import { isArray, isObject, makeObject, type Value } from '@themisdb/base';
+import {
+  crc32c,
+  isArray,
+  isObject,
+  makeObject,
+  Prng,
+  utf8Encode,
+  type Value,
+} from '@themisdb/base';
 import { keyOfPrimaryKey } from '@themisdb/models';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
 import { sqlError, unsupported } from '@themisdb/sql';
@@ -108,6 +116,26 @@ function searchableClauses(clauses: readonly (readonly List[])[]): Value {
   throw unsupported(
     'a text search that can match by a negation alone',
     'Combine the negation with a word by AND, or write NOT (… @@ …).',
+  );
+}
+
+/** The result of a hypothetical-set aggregate for the sort keys of a group's rows, and those of the further row. */
+function hypothetical([name, list, own, descending]: List, context: EvaluationContext): Value {
+  const rows = (list ?? []) as readonly List[];
+  const order = (a: List, b: List): number => {
+    for (const [i, isDescending] of (descending as List).entries()) {
+      const result = compare(a[i]!, b[i]!, context);
+      if (result !== 0) return isDescending === true ? -result : result;
+    }
+    return 0;
+  };
+  context.work(rows.length);
+  const before = rows.filter((row) => order(row, own as List) < (name === 'cume_dist' ? 1 : 0));
+  if (name === 'rank') return before.length + 1;
+  if (name === 'cume_dist') return (before.length + 1) / (rows.length + 1);
+  if (name === 'percent_rank') return before.length / Math.max(1, rows.length);
+  return (
+    1 + before.sort(order).filter((row, i) => i === 0 || order(before[i - 1]!, row) !== 0).length
   );
 }
 
@@ -218,10 +246,30 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
     eager(([time]) => {
       if (typeof time !== 'string' || time.endsWith('infinity'))
         return time === null ? null : time === 'infinity' ? 1e18 : -1e18;
+      // Points lie in the years of four digits.
+      if (!/^\d/.test(time)) return time < '0' ? -1e18 : 1e18;
       return pointTime(`${time.slice(0, 23)}Z`)! + Number(time.slice(23, 26)) / 1000;
     }),
   ],
   ['clauses', eager(([query]) => searchableClauses((query ?? []) as readonly (readonly List[])[]))],
+  ['hypothetical', eager(hypothetical)],
+  [
+    // A number from 0 to 1 that depends only on a seed and a key.
+    'repeatable draw',
+    eager(([seed, key]) => {
+      if (seed === null) throw sqlError('2202G', 'TABLESAMPLE REPEATABLE parameter cannot be null');
+      return new Prng(crc32c(utf8Encode(stringifyJson([seed!, key!])))).float();
+    }),
+  ],
+  [
+    'sampled',
+    eager(([percentage, draw]) => {
+      if (percentage === null) throw sqlError('2202H', 'TABLESAMPLE parameter cannot be null');
+      if (Number(percentage) >= 0 && Number(percentage) <= 100)
+        return 100 * (draw as number) < Number(percentage);
+      throw sqlError('2202H', 'sample percentage must be between 0 and 100');
+    }),
+  ],
   ['tags', without('time', 'value')],
   [
     'attributes',

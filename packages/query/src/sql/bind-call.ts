@@ -112,8 +112,19 @@ export function bindArguments(
   return [...args.slice(0, -1), ...(rest.elements ?? [])].map((node) => bind(node, site));
 }
 
-export function isAggregateCall({ funcname, over }: pg.FuncCall): boolean {
-  return over === undefined && routineKindOf(namesOf(funcname).at(-1)!) === 'aggregate';
+/** Whether a call is that of a hypothetical-set aggregate, such as `rank(3) WITHIN GROUP (ORDER BY x)`. */
+export function isHypothetical({ funcname, agg_within_group }: pg.FuncCall): boolean {
+  return (
+    agg_within_group === true &&
+    /^((dense_|percent_)?rank|cume_dist)$/.test(namesOf(funcname).at(-1)!)
+  );
+}
+
+export function isAggregateCall(call: pg.FuncCall): boolean {
+  return (
+    call.over === undefined &&
+    (isHypothetical(call) || routineKindOf(namesOf(call.funcname).at(-1)!) === 'aggregate')
+  );
 }
 
 /** An aggregate belongs to the innermost query level whose columns it reads. */
@@ -142,10 +153,8 @@ export function bindFuncCall(
     if (site.window !== undefined) return site.window(call, site);
     throw sqlError('42P20', `window functions are not allowed in ${site.clause}`, { location });
   }
-  if (windowFunctionNames.includes(name) && call.agg_within_group !== true)
+  if (windowFunctionNames.includes(name) && !isHypothetical(call))
     throw sqlError('42809', `window function ${name} requires an OVER clause`, { location });
-  if (call.agg_within_group === true && windowFunctionNames.includes(name))
-    throw unsupported(`${name} with WITHIN GROUP`, 'Use it as a window function.', location);
   if (isAggregateCall(call)) return bindAggregateCall(call, site);
   const search = bindSearchCall(name, call, site);
   if (search !== undefined) return search;

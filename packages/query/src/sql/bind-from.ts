@@ -12,6 +12,7 @@ import { mustRelation, tableOver } from './collection-table.ts';
 import { type BindContext, type BoundSelect, type Relation, type Scope } from './context.ts';
 import { compare } from './operators.ts';
 import { Scope as NameScope, type Column, type Names, type Table } from './scope.ts';
+import { sampled } from './table-sample.ts';
 import { namesOf, nodeAs, typeOfNode } from './tree.ts';
 import {
   arrayOf,
@@ -69,6 +70,11 @@ function bindItem(item: pg.Node, site: FromSite): Relation {
   const { context, scope, earlier } = site;
   if ('RangeVar' in item) return bindNamed(item.RangeVar, site);
   if ('JoinExpr' in item) return bindJoin(item.JoinExpr, site);
+  if ('RangeTableSample' in item)
+    return sampled(bindItem(item.RangeTableSample.relation!, site), item.RangeTableSample, {
+      context,
+      scope,
+    });
   if ('RangeFunction' in item) {
     const { nodes, table } = bindFunctions(
       item.RangeFunction,

@@ -1,8 +1,6 @@
 import { sqlError, types, type pg } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, PlanSortKey } from '../plan/node.ts';
-import type { FunctionScanNode } from '../plan/relational.ts';
-import { variablesOf } from '../plan/variables.ts';
 import { isAggregateCall, ownerOfAggregate } from './bind-call.ts';
 import { expandStar } from './bind-expression.ts';
 import { bindFrom } from './bind-from.ts';
@@ -23,6 +21,7 @@ import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from 
 import { groupingSetsOf } from './grouping-sets.ts';
 import { ownKey } from './operators.ts';
 import { Scope as NameScope, valueOf, type Column } from './scope.ts';
+import { SetCalls } from './set-calls.ts';
 import { bindSetOperation, bindValues } from './set-operations.ts';
 import { columnNameOf, locationOf, namesOf, nodeAs, nodesAs, walk } from './tree.ts';
 import {
@@ -31,11 +30,8 @@ import {
   constant,
   dependence,
   isNull,
-  element,
   form,
   literal,
-  typed,
-  variable,
   type Typed,
 } from './typed.ts';
 import { fromBody, rowOf } from './value-lists.ts';
@@ -119,18 +115,28 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
   }
   refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');
   const groupSite = { ...input, clause: 'GROUP BY' };
+  const setCalls = new SetCalls(context);
+  /** The keys of the items of the select list that GROUP BY names. Equal items are separate keys. */
+  const named = new Map<Target, string>();
   const keys = new Map<string, Typed>();
   const prints = new Map<pg.Node, string>();
   const printOf = (item: pg.Node): string => {
     if (prints.has(item)) return prints.get(item)!;
-    const target =
-      findTarget(item, targets, scope, 'GROUP BY') ?? expressionTarget(item, '', scope);
-    const print = target.print();
-    if (!keys.has(print)) keys.set(print, target.bind(groupSite));
+    const found = findTarget(item, targets, scope, 'GROUP BY');
+    const target = found ?? expressionTarget(item, '', scope);
+    if (found !== undefined && !named.has(found))
+      named.set(
+        found,
+        found.print() + ([...named.values()].includes(found.print()) ? named.size : ''),
+      );
+    const print = named.get(target) ?? target.print();
+    if (!keys.has(print))
+      keys.set(print, target.bind({ ...groupSite, setCall: (call) => setCalls.add(call) }));
     prints.set(item, print);
     return print;
   };
   const sets = groupingSetsOf(select.groupClause).map((set) => new Set(set.map(printOf)));
+  nodes.push(...setCalls.nodes);
   const distinctSets = (): Set<string>[] => [
     ...new Map(sets.map((set) => [[...set].sort().join(), set])).values(),
   ];
@@ -147,7 +153,10 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
     clause: 'HAVING',
     window: undefined,
   });
-  const result = finish(select, targets, { ...site, nodes: after }, false);
+  const listed = targets.map((target) =>
+    named.has(target) ? { ...target, bind: () => grouping.key(named.get(target)!) } : target,
+  );
+  const result = finish(select, listed, { ...site, nodes: after }, false);
   return { ...result, nodes: [...nodes, ...grouping.nodes(), ...result.nodes] };
 }
 
@@ -292,11 +301,15 @@ function finish(
   // The subqueries of the other items run only for the rows that LIMIT keeps.
   const late: PlanNode[] = [];
   const mayWait = select.limitCount !== undefined && !hasWindowCall(select.targetList);
+  let hasSetKey = false;
   let values = targets.map((target, at) => {
     const value = target.bind({
       ...given,
       nodes: mayWait && !isKey(at) ? late : nodes,
-      setCall: (call) => sets.add(call),
+      setCall(call) {
+        hasSetKey ||= isKey(at);
+        return sets.add(call);
+      },
     });
     return isKey(at) ? resolved(value, context) : value;
   });
@@ -304,7 +317,10 @@ function finish(
     throw sqlError('0A000', 'invalid UNION/INTERSECT/EXCEPT ORDER BY clause', {
       detail: 'Only result column names can be used, not expressions or functions.',
     });
-  if (sets.nodes.length > 0) nodes.push(...late.splice(0), ...sets.nodes);
+  // As in PostgreSQL, the sets that a sorted DISTINCT ON does not need are expanded for the rows that it keeps.
+  const expansion = sets.nodes.length > 0 ? [...late.splice(0), ...sets.nodes] : [];
+  if (hasSetKey || order.length === 0 || distinctOn.length === 0)
+    nodes.push(...expansion.splice(0));
   // As with pgvector, a search in the index is approximate, and leaves out the rows without a vector.
   const isSearch =
     order.length === 1 &&
@@ -335,6 +351,7 @@ function finish(
       context.filter(binary('==', analytic.add('row_number', arrayOf([]), context), literal(1))),
     );
   }
+  nodes.push(...expansion);
   addLimit(select, keys, given);
   nodes.push(...late);
   const outputs = listed.map(({ name }, i) => ({ name, value: values[i]! }));
@@ -372,7 +389,12 @@ function orderKeys(
   );
 }
 
-function bindLimits({ limitCount, limitOffset }: pg.SelectStmt, site: Site): Select['limits'] {
+function bindLimits(
+  { limitCount, limitOffset, limitOption }: pg.SelectStmt,
+  site: Site,
+): Select['limits'] {
+  if (limitOption === 'LIMIT_OPTION_WITH_TIES' && nodeAs(limitCount, 'A_Const')?.isnull === true)
+    throw sqlError('2201W', 'row count cannot be null in FETCH FIRST ... WITH TIES clause');
   if ((limitCount ?? limitOffset) === undefined) return undefined;
   const bound = (node: pg.Node | undefined, clause: 'LIMIT' | 'OFFSET'): Expression => {
     const given = node === undefined ? constant(null, types.int8) : bind(node, { ...site, clause });
@@ -395,27 +417,4 @@ function addLimit({ limits, limitOption }: Select, keys: readonly PlanSortKey[],
     context.filter(binary('<=', analytic.add('rank', arrayOf([]), context), end)),
   );
   if (offset !== undefined) nodes.push(context.limit(form('limit', [literal(null)]), offset));
-}
-
-/** The set-returning calls of a select list. Those of one level of nesting produce their rows in step. */
-class SetCalls {
-  readonly nodes: (FunctionScanNode & { readonly calls: Expression[] })[] = [];
-  readonly #context: BindContext;
-
-  constructor(context: BindContext) {
-    this.#context = context;
-  }
-
-  add({ expression, type }: Typed): Typed {
-    const context = this.#context;
-    const level =
-      this.nodes.findLastIndex((node) => variablesOf(expression).has(node.variable)) + 1;
-    const node = (this.nodes[level] ??= {
-      type: 'function-scan',
-      id: context.id(),
-      variable: context.variable(),
-      calls: [],
-    });
-    return typed(element(variable(node.variable), node.calls.push(expression) - 1), type);
-  }
 }

@@ -3,12 +3,23 @@ import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, PlanSortKey } from '../plan/node.ts';
 import type { AnalyticFunction, Frame, FrameBound } from '../plan/relational.ts';
 import { bindArguments, windowFunctionNames } from './bind-call.ts';
-import { mustBe, resolved, tryCoerce, unified } from './coerce.ts';
+import { coerce, mustBe, resolved, tryCoerce, unified } from './coerce.ts';
 import { bind, shared, type BindContext, type Site } from './context.ts';
 import { bindAggregate, fingerprint, sortKeysOf } from './grouping.ts';
 import { applyOperator, compare, ownKey, sortKey } from './operators.ts';
 import { nodesAs, unqualified } from './tree.ts';
-import { arrayOf, constant, form, literal, typed, variable, type Typed } from './typed.ts';
+import {
+  arrayOf,
+  connective,
+  constant,
+  form,
+  literal,
+  not,
+  typed,
+  typedForm,
+  variable,
+  type Typed,
+} from './typed.ts';
 
 /** The bits of `WindowDef.frameOptions`. Those of the end of a frame are twice those of its start. */
 const bits = {
@@ -205,6 +216,35 @@ interface SortedBy {
   readonly descending: boolean;
 }
 
+const isInteger = ({ name }: SqlType): boolean => /^int\d$/.test(name);
+
+/** Converts the offset of a RANGE frame to the type in which it is added to the sorted value. */
+function rangeOffset(
+  { type }: Typed,
+  given: Typed,
+  context: BindContext,
+  location: number | undefined,
+): Typed {
+  const wanted =
+    type.category !== 'N'
+      ? types.interval
+      : isInteger(type)
+        ? types.int8
+        : type === types.numeric
+          ? type
+          : types.float8;
+  const offset = tryCoerce(given, wanted, 'implicit', context);
+  if (offset === undefined)
+    throw unsupported(
+      `RANGE with offset PRECEDING/FOLLOWING for column type ${type.displayName} and offset type ${given.type.displayName}`,
+      'Cast the offset value to an appropriate type.',
+      location,
+    );
+  // The sum may exceed the range of bigint.
+  const isSmall = type !== types.int8 && typeof offset.constant === 'number';
+  return isInteger(type) && !isSmall ? coerce(offset, types.numeric, context) : offset;
+}
+
 function bindFrame(
   over: pg.WindowDef,
   order: readonly SortedBy[],
@@ -245,26 +285,37 @@ function bindFrame(
         'Use ROWS or GROUPS.',
         location,
       );
-    const offset = mustBe(
-      category === 'N'
-        ? value.type.length === 2 || value.type === types.int4
-          ? types.int8
-          : value.type
-        : types.interval,
-      given,
-      'RANGE',
-      context,
-    );
-    const limit = applyOperator(
+    const offset = rangeOffset(value, given, context, location);
+    const moved = applyOperator(
       (kind === 'preceding') === descending ? '+' : '-',
       value,
       offset,
       context,
       location,
     );
+    const isNaN = (each: Typed): Typed =>
+      compare('=', each, constant('NaN', types.unknown), context);
+    const hasNaN = category === 'N' && !isInteger(value.type);
+    // Where infinities cancel out, the frame extends to the last number.
+    const farthest = (): Typed =>
+      coerce(
+        constant((side === 1) === descending ? 'Infinity' : '-Infinity', types.unknown),
+        moved.type,
+        context,
+      );
+    const limit = hasNaN
+      ? typedForm('case', moved.type, [
+          connective('and', [isNaN(moved), not(isNaN(value))]),
+          farthest(),
+          moved,
+        ])
+      : moved;
     const { values } = unified([value, limit], 'RANGE', context);
     key = { input: analytic.input(sortKey(values[0]!, context).expression), descending };
-    const isNegative = compare('<', offset, constant('0', types.unknown), context).expression;
+    const isNegative = connective('or', [
+      compare('<', offset, constant('0', types.unknown), context),
+      ...(hasNaN ? [isNaN(offset)] : []),
+    ]).expression;
     const sign = form('case', [
       isNegative,
       literal(-1),

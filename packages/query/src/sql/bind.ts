@@ -61,10 +61,12 @@ export function bindStatement(
 ): BoundStatement {
   const context = new BindContext(schema, binders, declared, values);
   context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
+  const scope: Scope = new NameScope();
+  scope.onColumn = schema.onColumn;
   const { nodes, outputs: given } =
     'SelectStmt' in tree
-      ? bindSelect(tree.SelectStmt, new NameScope(), context)
-      : bindWrite(tree, new NameScope(), context);
+      ? bindSelect(tree.SelectStmt, scope, context)
+      : bindWrite(tree, scope, context);
   const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
   const root = outputs
     ? [...nodes, context.return(arrayOf(outputs.map(({ value }) => value.expression)))]

@@ -35,6 +35,8 @@ export interface SqlSchema {
   userType(name: string, schema: string | undefined): SqlType | undefined;
   /** Called for each literal that is read as an enum or an array of one, except in the views that are expanded. */
   readonly onEnumLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
+  /** Called for each name of a column in a query, except in the views that are expanded. */
+  readonly onColumn?: NameScope['onColumn'];
   /** For the conversion of literals. */
   readonly context: SqlContext;
   /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table, and `sequence_state(oid)`. */

@@ -9,8 +9,8 @@ import type {
   PlanNode,
   PlanSortKey,
 } from '../plan/node.ts';
-import { bindArguments, resolveCall } from './bind-call.ts';
-import { mustBe, resolved } from './coerce.ts';
+import { bindArguments, isHypothetical, resolveCall } from './bind-call.ts';
+import { mustBe, resolved, unified } from './coerce.ts';
 import { bind, shared, type BindContext, type Scope, type Site } from './context.ts';
 import { ownKey } from './operators.ts';
 import type { Column, Grouped, Table } from './scope.ts';
@@ -318,6 +318,11 @@ export class Grouping implements Grouped {
     );
   }
 
+  /** The value of an item of GROUP BY. */
+  key(print: string): Typed {
+    return this.#values.get(print)!;
+  }
+
   expression(node: pg.Node): Typed | undefined {
     if (!this.#hasExpressions || 'A_Const' in node || 'ColumnRef' in node) return undefined;
     return this.#values.get(fingerprint(node, this.#site.scope));
@@ -328,6 +333,7 @@ export class Grouping implements Grouped {
     const print = fingerprint({ FuncCall: call }, scope);
     const known = this.#values.get(print);
     if (known !== undefined) return known;
+    if (isHypothetical(call)) return this.#hypothetical(call);
     scope.grouped = undefined;
     const { name, argument, type, isNullable, countedKey } = bindAggregate(call, {
       ...this.#site,
@@ -341,6 +347,46 @@ export class Grouping implements Grouped {
     const value = typed(expression, type, [], { isNullable });
     this.#values.set(print, value);
     return value;
+  }
+
+  /** Collects the sort keys of a group, and compares them with the direct arguments, which belong to the group. */
+  #hypothetical(call: pg.FuncCall): Typed {
+    const { context, scope } = this.#site;
+    const { agg_filter, location } = call;
+    const name = unqualified(call.funcname, location);
+    const site = { ...this.#site, clause: 'aggregate arguments' };
+    const direct = bindArguments(call, { ...site, nodes: undefined });
+    const items = nodesAs(call.agg_order, 'SortBy');
+    scope.grouped = undefined;
+    const filter = agg_filter && mustBe(types.bool, bind(agg_filter, site), 'FILTER', context);
+    const sorted = items.map(({ node }) => bind(node!, { ...site, guard: filter?.expression }));
+    scope.grouped = this;
+    if (direct.length !== items.length) {
+      const shown = [...direct, ...sorted].map(({ type }) => type.displayName).join(', ');
+      throw sqlError('42883', `function ${name}(${shown}) does not exist`, { location });
+    }
+    const pairs = sorted.map((value, i) => unified([value, direct[i]!], 'WITHIN GROUP', context));
+    const [keys, own] = [0, 1].map((side) =>
+      pairs.flatMap(({ type, values }, i) =>
+        sortKeysOf(typed(values[side]!.expression, type), items[i]!, context),
+      ),
+    ) as [PlanSortKey[], PlanSortKey[]];
+    const tuple = (list: readonly PlanSortKey[]): Expression =>
+      arrayOf(list.map(({ expression }) => expression));
+    const { id } = resolveCall('array_agg', [typed(tuple(keys), types.jsonb)], context).routine;
+    const input = arrayOf([tuple(keys)]);
+    const rows = this.collector.aggregate(
+      sqlAggregateName({ id }),
+      filter === undefined ? input : form('case', [filter.expression, input, literal(null)]),
+    );
+    const descending = literal(keys.map((key) => key.descending));
+    const type = /^(dense_)?rank$/.test(name) ? types.int8 : types.float8;
+    return typed(
+      form('hypothetical', [literal(name), rows, tuple(own), descending]),
+      type,
+      direct,
+      { isNullable: false },
+    );
   }
 
   /** AQL's COUNT_DISTINCT can spill to disk, but counts null as a value. */

@@ -56,10 +56,13 @@ export class Scope<Cte = unknown> {
   names: Names;
   readonly ctes: Map<string, Cte> = new Map();
   grouped: Grouped | undefined;
+  /** Receives each resolved name of a column, also from the inner scopes. */
+  onColumn: ((found: FoundColumn, location: number) => void) | undefined;
 
   constructor(parent?: Scope<Cte>, names: Names = { tables: [], columns: [] }) {
     this.parent = parent;
     this.names = names;
+    this.onColumn = parent?.onColumn;
   }
 
   findCte(name: string): Cte | undefined {
@@ -92,11 +95,13 @@ export class Scope<Cte = unknown> {
     const [column] = matches;
     if (column === undefined)
       return table === undefined ? this.parent?.findColumn(parts, location) : undefined;
-    return {
+    const found = {
       column,
       scope,
       table: table ?? this.names.tables.find(({ columns }) => columns.includes(column)),
     };
+    if (location !== undefined) this.onColumn?.(found, location);
+    return found;
   }
 
   unknownColumn(parts: readonly string[], location: number | undefined): Error {

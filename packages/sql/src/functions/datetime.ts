@@ -12,6 +12,7 @@ import type { RoutineFlags, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { stable, total, volatile, type Library } from '../routines/definition.ts';
 import {
+  datePart,
   dateValue,
   daysOf,
   dayTime,
@@ -26,6 +27,7 @@ import {
   microsPerSecond,
   midnightOf,
   outOfCalendar,
+  timePart,
   timestampValue,
   timeValue,
   toInstant,
@@ -34,8 +36,9 @@ import {
   zonedTimestamp,
   type DayTime,
 } from '../types/calendar.ts';
+import { parseOffset } from '../types/datetime-input.ts';
 import { quotient } from '../types/decimal.ts';
-import { divisionByZero, invalidParameter, roundHalfEven } from '../types/define.ts';
+import { divisionByZero, invalidParameter, quoted, roundHalfEven } from '../types/define.ts';
 import type { Float } from '../types/floats.ts';
 import {
   addIntervals,
@@ -98,7 +101,7 @@ function age(a: string, b: string): Interval {
   if (isInfinite(a) || isInfinite(b)) throw outOfCalendar('timestamp');
   if (a < b) return negated(age(b, a));
   const [late, early] = [civilFromDays(daysOf(a)), civilFromDays(daysOf(b))];
-  const { days, micros } = dayTime(late.day - early.day, microsOf(a, 11) - microsOf(b, 11));
+  const { days, micros } = dayTime(late.day - early.day, dayTimeOf(a).micros - dayTimeOf(b).micros);
   const months = (late.year - early.year) * 12 + late.month - early.month;
   return days < 0
     ? [months - 1, days + daysInMonth(early.year, early.month), micros]
@@ -130,10 +133,9 @@ function truncate(word: string, value: string, zone: TimeZone, type: string): st
   if (days > 0)
     return timestampValue(toInstant({ days: local.days - sinceMonday, micros: 0 }, zone));
   // Centuries and millennia start with a year that ends in 1.
-  const month = monthOf(local.days);
-  return timestampValue(
-    toInstant(firstOfMonth(month - ((month - (months > 120 ? 12 : 0)) % months)), zone),
-  );
+  const first = months > 120 ? 12 : 0;
+  const month = first + Math.floor((monthOf(local.days) - first) / months) * months;
+  return timestampValue(toInstant(firstOfMonth(month), zone));
 }
 
 function bin([months, days, micros]: Interval, value: string, origin: string): string {
@@ -147,9 +149,10 @@ function bin([months, days, micros]: Interval, value: string, origin: string): s
   const day = BigInt(microsPerDay);
   const stride = BigInt(days) * day + BigInt(micros);
   if (stride <= 0n) throw sqlError('22008', 'stride must be greater than zero');
+  if (stride >= 2n ** 63n) throw sqlError('22008', 'interval out of range');
   const start = dayTimeOf(origin);
   const distance =
-    BigInt(daysOf(value) - start.days) * day + BigInt(microsOf(value, 11) - start.micros);
+    BigInt(daysOf(value) - start.days) * day + BigInt(dayTimeOf(value).micros - start.micros);
   const offset = quotient(distance, stride, 'floor') * stride;
   return timestampValue(
     dayTime(start.days + Number(offset / day), start.micros + Number(offset % day)),
@@ -174,10 +177,22 @@ function timeBucket(
   );
 }
 
-export function makeDays(year: number, month: number, day: number): number {
-  if (year === 0 || month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month))
-    throw sqlError('22008', `date field value out of range: ${year}-${month}-${day}`);
+/** A negative year is before Christ. */
+function makeDays(counted: number, month: number, day: number): number {
+  const year = counted < 0 ? counted + 1 : counted;
+  if (counted === 0 || month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month))
+    throw sqlError('22008', `date field value out of range: ${counted}-${month}-${day}`);
   return daysFromCivil({ year, month, day });
+}
+
+/** Unlike in the setting, a bare offset counts eastwards in `make_timestamptz`. */
+function zoneOfArgument(name: string): TimeZone {
+  if (/^\d/.test(name))
+    throw invalidParameter(`invalid input syntax for type numeric time zone: ${quoted(name)}`);
+  if (!/^[+-]\d+(:\d*){0,2}$/.test(name)) return timeZoneOf(name, true);
+  return parseOffset(name, () =>
+    invalidParameter(`numeric time zone ${quoted(name)} out of range`),
+  );
 }
 
 function makeMicros(hour: number, minute: number, given: Float): number {
@@ -301,7 +316,7 @@ function defineDatesAndTimes(library: Library): void {
     timeValue(makeMicros(...args)),
   );
   library.define<[Interval, string]>('time_bucket(interval, date) → date', ([width, date]) =>
-    isInfinite(date) ? date : timeBucket(width, midnightOf(date)).slice(0, 10),
+    isInfinite(date) ? date : datePart(timeBucket(width, midnightOf(date))),
   );
   for (const type of ['date', 'timestamp', 'timestamptz'])
     library.define<[string]>(`isfinite(${type}) → bool`, ([value]) => !isInfinite(value), total);
@@ -355,7 +370,7 @@ function defineTimestamps(library: Library, type: 'timestamp' | 'timestamptz'): 
   library.define<[string]>(
     `age(${type}) → interval`,
     ([value], context) =>
-      age(midnightOf(localNow(context).slice(0, 10)), localTimestamp(value, zoneOf(context))),
+      age(midnightOf(datePart(localNow(context))), localTimestamp(value, zoneOf(context))),
     stable,
   );
   library.define<Pair>(
@@ -409,12 +424,10 @@ function defineTimestamps(library: Library, type: 'timestamp' | 'timestamptz'): 
   library.define<Fields>(
     `make_${type}(int4, int4, int4, int4, int4, float8${type === 'timestamp' ? '' : ', text?'}) → ${type}`,
     ([year, month, day, hour, minute, second, zone], context) => {
-      // Unlike in the setting, a bare offset counts eastwards here.
-      const named = zone?.replace(/^[+-]/, (sign) => (sign === '+' ? '-' : '+'));
       return timestampValue(
         toInstant(
           dayTime(makeDays(year, month, day), makeMicros(hour, minute, second)),
-          named === undefined ? zoneOf(context) : timeZoneOf(named, true),
+          zone === undefined ? zoneOf(context) : zoneOfArgument(zone),
         ),
       );
     },
@@ -468,6 +481,6 @@ export function defineDateTime(library: Library): void {
     { ...volatile, ...total },
   );
   library.define('localtimestamp() → timestamp', (_, context) => localNow(context), current);
-  library.define('current_date() → date', (_, context) => localNow(context).slice(0, 10), current);
-  library.define('localtime() → time', (_, context) => localNow(context).slice(11, 26), current);
+  library.define('current_date() → date', (_, context) => datePart(localNow(context)), current);
+  library.define('localtime() → time', (_, context) => timePart(localNow(context)), current);
 }

@@ -159,13 +159,15 @@ export function power(base: Decimal, exponent: Decimal): Decimal {
   const isWhole = scaleOf(trimScale(exponent)) === 0;
   checkPower(signOf(base), signOf(exponent), isWhole);
   const times = decimalToNumber(exponent);
+  const isOne =
+    decimalToNumber(base) === 1 || (decimalToNumber(base) === -1 && Math.abs(times) === Infinity);
   if (isSpecial(base) || isSpecial(exponent))
-    return decimalToNumber(base) === 1 ? 1 : decimalFromNumber(decimalToNumber(base) ** times);
+    return isOne ? 1 : decimalFromNumber(decimalToNumber(base) ** times);
   if (signOf(base) === 0) return round(times === 0 ? 1 : 0, resultScale(0, base));
   const { units, scale: baseScale } = unpack(base);
   const size = pack(units < 0n ? -units : units, baseScale);
   const weight = approximateLog(size) * times * Math.LOG10E;
-  const isSmallWhole = isWhole && Math.abs(times) < 2 ** 31;
+  const isSmallWhole = isWhole && (times | 0) === times;
   const scale = isSmallWhole ? resultScale(0, base) : resultScale(weight, base, exponent);
   if (isSmallWhole && (String(units).length + baseScale) * Math.abs(times) < powerDigitsMax) {
     const product = pack(units ** BigInt(Math.abs(times)), baseScale * Math.abs(times));

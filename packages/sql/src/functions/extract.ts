@@ -58,6 +58,9 @@ function timeField(unit: string, micros: number): Decimal | undefined {
   }
 }
 
+/** Years, centuries and millennia before Christ count from −1. */
+const withoutZero = (count: number): number => (count > 0 ? count : count - 1);
+
 export function dateField(unit: string, days: number): number | undefined {
   const { year, month, day } = civilFromDays(days);
   const instant = days * millisPerDay;
@@ -69,17 +72,17 @@ export function dateField(unit: string, days: number): number | undefined {
     case 'quarter':
       return Math.ceil(month / 3);
     case 'year':
-      return year;
+      return withoutZero(year);
     case 'decade':
       return Math.floor(year / 10);
     case 'century':
-      return Math.ceil(year / 100);
+      return withoutZero(Math.ceil(year / 100));
     case 'millennium':
-      return Math.ceil(year / 1_000);
+      return withoutZero(Math.ceil(year / 1_000));
     case 'week':
       return isoWeek(instant).week;
     case 'isoyear':
-      return isoWeek(instant).year;
+      return withoutZero(isoWeek(instant).year);
     case 'dow':
       return dayOfWeek(instant);
     case 'isodow':

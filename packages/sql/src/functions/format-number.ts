@@ -12,6 +12,7 @@ import {
   parseDecimal,
   round,
   signOf,
+  unpack,
   type Decimal,
 } from '../types/decimal.ts';
 import type { Float } from '../types/floats.ts';
@@ -61,6 +62,21 @@ function tokensOf(template: string): string[] {
 const isDigit = (token: string): boolean => token === '9' || token === '0';
 const isPoint = (token: string): boolean => token === '.' || token === 'D';
 
+/** As in PostgreSQL, 9.99 rounds to `1.0e+01` if it is a float, and otherwise to `10.0e+00`. */
+function scientific(value: Decimal, fractionDigits: number, isFloat: boolean): string {
+  const { units, scale } = unpack(value);
+  const all = String(units).replace('-', '');
+  const magnitude = units === 0n ? 0 : all.length - 1 - scale;
+  const kept = all.slice(0, fractionDigits + 1).padEnd(fractionDigits + 1, '0');
+  const roundsUp = (all[fractionDigits + 1] ?? '0') >= '5';
+  const digits = roundsUp ? String(BigInt(kept) + 1n) : kept;
+  const carry = digits.length - kept.length;
+  const [exponent, point] = isFloat ? [magnitude + carry, 1] : [magnitude, 1 + carry];
+  const fraction = fractionDigits > 0 ? `.${digits.slice(point, point + fractionDigits)}` : '';
+  const power = `${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
+  return `${signOf(value) < 0 ? '-' : ' '}${digits.slice(0, point)}${fraction}e${power}`;
+}
+
 /** @param precision The significant digits of a floating-point type, beyond which no fraction is shown. */
 function format(given: Decimal, template: string, precision = Infinity): string {
   const tokens = tokensOf(template);
@@ -79,11 +95,7 @@ function format(given: Decimal, template: string, precision = Infinity): string 
   const digitTokens = tokens.filter(isDigit);
   const wanted = digitsAfter(tokens.findIndex(isPoint));
   const before = digitTokens.length - wanted;
-  if (has('EEEE'))
-    return decimalToNumber(given)
-      .toExponential(Math.min(wanted, 100))
-      .replace(/^\d/, ' $&')
-      .replace(/e([+-])(\d)$/, 'e$10$2');
+  if (has('EEEE')) return scientific(given, wanted, precision < Infinity);
   const shifted = multiply(given, pack(1n, -digitsAfter(tokens.indexOf('V'))));
   const places = Math.max(
     0,

@@ -11,6 +11,7 @@ import { defineNumberFormats } from './format-number.ts';
 import { defineJson } from './json.ts';
 import { defineJsonRecords } from './json-records.ts';
 import { defineMath } from './math.ts';
+import { defineDateTimeParsing } from './parse-datetime.ts';
 import { definePatterns } from './patterns.ts';
 import { defineStrings } from './strings.ts';
 import { defineTextSearch } from './text-search.ts';
@@ -34,6 +35,7 @@ export function builtIns(): Library {
     defineDateTime,
     defineExtract,
     defineDateTimeFormats,
+    defineDateTimeParsing,
     defineNumberFormats,
     defineJson,
     defineTextSearch,

@@ -1,16 +1,19 @@
-/** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). None of them backtracks exponentially. */
-import { latin1Decode, type Value } from '@themisdb/base';
+/** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). Each search has a bounded cost. */
+import { latin1Decode, toHex, type Value } from '@themisdb/base';
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import { LRUCache } from 'lru-cache';
 import type { SqlContext } from '../contract.ts';
-import { sqlError, unsupported } from '../errors.ts';
+import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
+import {
+  backtrackingRegex,
+  needsBacktracking,
+  type Matcher,
+  type Regex,
+} from './backtracking-regex.ts';
 import { joined, lower } from './strings.ts';
-
-type Regex = NonNullable<ReturnType<typeof tryCompilePattern>>;
-type Matcher = ReturnType<Regex['matcher']>;
 
 /** The limit on the length of the text times the size of the pattern, as a search cannot be interrupted. */
 const searchSizeMax = 100_000_000;
@@ -44,7 +47,7 @@ const escapes: Readonly<Record<string, string>> = {
   e: '\\x1b',
 };
 
-/** Compiles a regular expression of PostgreSQL's syntax for RE2. */
+/** Compiles a regular expression of PostgreSQL's syntax, for RE2 if that supports it. */
 function regexOf(pattern: string, flags: string, text: string): Regex {
   const key = `${flags.length} ${flags}${pattern}`;
   let regex = regexes.get(key);
@@ -58,14 +61,17 @@ function compileRegex(pattern: string, flags: string): Regex {
   if (invalid !== null)
     throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
   const plain = pattern.replace(/\\[^1-9]/g, '');
-  if (!flags.includes('q') && /\\[1-9]|\(\?<?[=!]/.test(plain))
-    throw unsupported(
-      'a back reference or lookaround in a regular expression',
-      'Expressions must match in linear time: combine several conditions instead.',
-    );
   const spaceless = flags.includes('x')
     ? pattern.replace(/(\\[^]|\[[^\]]*\])|\s+|#.*/g, '$1')
     : pattern;
+  const ignoresCase = flags.lastIndexOf('i') > flags.lastIndexOf('c');
+  const isMultiline = /[nmw]/.test(flags);
+  if (!flags.includes('q') && needsBacktracking(spaceless))
+    return backtrackingRegex(spaceless, {
+      ignoresCase,
+      isMultiline,
+      compileAtom: (atom) => compileRegex(atom, flags.replaceAll('x', '')),
+    });
   const source = flags.includes('q')
     ? pattern.replace(/[^\w\x80-\uffff]/g, '\\$&')
     : spaceless.replace(
@@ -73,14 +79,10 @@ function compileRegex(pattern: string, flags: string): Regex {
         (whole, code?: string, letter?: string) =>
           code === undefined ? (escapes[letter!] ?? whole) : `\\x{${code}}`,
       );
-  const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${/[nmw]/.test(flags) ? '(?m)' : ''}`;
+  const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline ? '(?m)' : ''}`;
   // POSIX prefers the longest match, unless the first quantifier is not greedy.
   const isLongest = !/[*+?}]\?/.test(plain);
-  const regex = tryCompilePattern(
-    modes + source,
-    flags.lastIndexOf('i') > flags.lastIndexOf('c'),
-    isLongest,
-  );
+  const regex = tryCompilePattern(modes + source, ignoresCase, isLongest);
   if (regex === undefined)
     throw sqlError('2201B', 'invalid regular expression: it is malformed or too complex');
   return regex;
@@ -303,6 +305,11 @@ export function definePatterns(library: Library): void {
       ([hex, pattern]) => like(textOf(hex), textOf(pattern)) === (symbol === '~~'),
     );
   library.define<[string, string]>('like_escape(text, text) → text', (args) => likeEscape(...args));
+  library.define<[string, string]>('like_escape(bytea, bytea) → bytea', ([pattern, escape]) =>
+    toHex(
+      Uint8Array.from(likeEscape(textOf(pattern), textOf(escape)), (byte) => byte.charCodeAt(0)),
+    ),
+  );
   library.define<[string, string?]>('similar_to_escape(text, text?) → text', (args) =>
     similarToRegex(...args),
   );

@@ -1,4 +1,9 @@
-/** Conversions between the texts that are the values of the date and time types, and numbers. */
+/**
+ * Conversions between the texts that are the values of the date and time types, and numbers.
+ *
+ * The texts sort correctly, between `-infinity` and `infinity`. For that purpose, a year after 9999 is written as `>` and
+ * seven digits, and the year n BC as `/` and 10000 − n.
+ */
 import type { ThemisError } from '@themisdb/base';
 import { civilFromDays, daysFromCivil, millisPerDay, padded } from '@themisdb/protocol';
 import { sqlError } from '../errors.ts';
@@ -24,15 +29,19 @@ export interface DayTime {
   readonly micros: number;
 }
 
-const daysMin = daysFromCivil({ year: 1, month: 1, day: 1 });
-const daysMax = daysFromCivil({ year: 9_999, month: 12, day: 31 });
+/** The Julian day of 1970-01-01. */
+export const julianEpoch = 2_440_588;
+
+const daysMin = -julianEpoch;
+const dateDaysMax = daysFromCivil({ year: 5_874_897, month: 12, day: 31 });
+const timestampDaysMax = daysFromCivil({ year: 294_276, month: 12, day: 31 });
 
 export function isInfinite(value: string): boolean {
   return value === 'infinity' || value === '-infinity';
 }
 
 export function outOfCalendar(type: string): ThemisError {
-  return sqlError('22008', `${type} out of range`, { hint: 'The years 1 to 9999 are supported.' });
+  return sqlError('22008', `${type} out of range`);
 }
 
 /** Carries whole days from `micros`, which may be negative. */
@@ -58,11 +67,28 @@ function digitsAt(text: string, start: number, length: number): number {
 
 /** The day of a finite date or timestamp. */
 export function daysOf(value: string): number {
+  const first = value[0];
+  const end = first === '/' ? 5 : first === '>' ? 8 : 4;
   return daysFromCivil({
-    year: digitsAt(value, 0, 4),
-    month: digitsAt(value, 5, 2),
-    day: digitsAt(value, 8, 2),
+    year: end === 4 ? digitsAt(value, 0, 4) : digitsAt(value, 1, end - 1) - (end === 5 ? 9_999 : 0),
+    month: digitsAt(value, end + 1, 2),
+    day: digitsAt(value, end + 4, 2),
   });
+}
+
+/** The date of a finite timestamp. */
+export function datePart(timestamp: string): string {
+  return timestamp.slice(0, -17);
+}
+
+/** The time of a finite timestamp. */
+export function timePart(timestamp: string): string {
+  return timestamp.slice(-16, -1);
+}
+
+/** The number of an astronomical year, in which 1 BC is 0, within its era. */
+export function yearOfEra(year: number): number {
+  return year > 0 ? year : 1 - year;
 }
 
 export function microsOf(time: string, start = 0): number {
@@ -73,18 +99,22 @@ export function microsOf(time: string, start = 0): number {
 }
 
 export function dayTimeOf(timestamp: string): DayTime {
-  return { days: daysOf(timestamp), micros: microsOf(timestamp, 11) };
+  return { days: daysOf(timestamp), micros: microsOf(timestamp, timestamp.length - 16) };
 }
 
-/** Formats a day without checking its range. */
-export function dayText(days: number): string {
+/** Formats a day for a client. `time` stands between the date and the era. */
+export function dayText(days: number, time: string = ''): string {
   const { year, month, day } = civilFromDays(days);
-  return `${padded(year, 4)}-${padded(month, 2)}-${padded(day, 2)}`;
+  return `${padded(yearOfEra(year), 4)}-${padded(month, 2)}-${padded(day, 2)}${time}${year > 0 ? '' : ' BC'}`;
 }
 
-export function dateValue(days: number, type = 'date'): string {
-  if (!(days >= daysMin && days <= daysMax)) throw outOfCalendar(type);
-  return dayText(days);
+export function dateValue(days: number, type: 'date' | 'timestamp' = 'date'): string {
+  if (!(days >= daysMin && days <= (type === 'date' ? dateDaysMax : timestampDaysMax)))
+    throw outOfCalendar(type);
+  const { year, month, day } = civilFromDays(days);
+  const sortable =
+    year < 1 ? `/${9_999 + year}` : year > 9_999 ? `>${padded(year, 7)}` : padded(year, 4);
+  return `${sortable}-${padded(month, 2)}-${padded(day, 2)}`;
 }
 
 /** Formats microseconds as `12:00:00.000000`. The hours may exceed 24. */
@@ -124,7 +154,8 @@ export function zonedTimestamp(value: string, zone: TimeZone): string {
 }
 
 export function midnightOf(date: string): string {
-  return isInfinite(date) ? date : `${date}T00:00:00.000000Z`;
+  if (isInfinite(date)) return date;
+  return date.length === 10 ? `${date}T00:00:00.000000Z` : timestampValue(dayTime(daysOf(date), 0));
 }
 
 /** Rounds microseconds to a number of fractional digits of a second, with ties away from zero. */
@@ -132,6 +163,3 @@ export function roundMicros(micros: number, precision: number): number {
   const unit = 10 ** Math.max(0, 6 - precision);
   return Math.sign(micros) * Math.round(Math.abs(micros) / unit) * unit + 0;
 }
-
-/** The Julian day of 1970-01-01. */
-export const julianEpoch = 2_440_588;

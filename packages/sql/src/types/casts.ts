@@ -3,11 +3,13 @@ import { isNumber, type Numeric, type Value } from '@themisdb/base';
 import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
+  datePart,
   dayTime,
   isInfinite,
   localTimestamp,
   microsOf,
   midnightOf,
+  timePart,
   timeValue,
   zonedTimestamp,
 } from './calendar.ts';
@@ -161,8 +163,15 @@ function defineStringCasts(): void {
       (value) => toName(isPadded ? trimPadding(value) : value),
       false,
     );
-    for (const from of [t.name, t.char])
-      define(from, type, type === t.text ? 'implicit' : 'assignment');
+    const fromName = type === t.text ? 'implicit' : 'assignment';
+    define(t.name, type, fromName);
+    define<string>(
+      t.char,
+      type,
+      fromName,
+      (value, context) => t.char.output(value, context),
+      false,
+    );
     define<string>(
       type,
       t.char,
@@ -181,8 +190,8 @@ function defineStringCasts(): void {
 }
 
 function defineTimeCasts(): void {
-  const dateOf = (value: string): string => (isInfinite(value) ? value : value.slice(0, 10));
-  const timeOf = (value: string): Value => (isInfinite(value) ? null : value.slice(11, 26));
+  const dateOf = (value: string): string => (isInfinite(value) ? value : datePart(value));
+  const timeOf = (value: string): Value => (isInfinite(value) ? null : timePart(value));
   const local = (value: string, context: SqlContext): string =>
     localTimestamp(value, timeZoneOf(context.timeZone));
   const zoned = (value: string, context: SqlContext): string =>

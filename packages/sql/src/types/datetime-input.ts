@@ -10,7 +10,6 @@ import {
   microsPerHour,
   microsPerSecond,
   monthNames,
-  outOfCalendar,
   toLocal,
 } from './calendar.ts';
 import { invalidInput, invalidParameter, quoted, roundHalfEven } from './define.ts';
@@ -58,6 +57,7 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
   const numbers: string[] = [];
   let month: number | undefined;
   let meridiem: string | undefined;
+  let isBc = false;
 
   function setClock(hours: string, minutes: string, seconds: string): void {
     if (parts.micros !== undefined) throw malformed();
@@ -71,9 +71,9 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
     const hasDate = parts.days !== undefined || numbers.length + (month === undefined ? 0 : 1) >= 3;
     if ((hasDate || type === 'time') && /^\d{4}(\d\d(\.\d+)?)?$/.test(digits))
       setClock(digits.slice(0, 2), digits.slice(2, 4), digits.slice(4));
-    else if (numbers.length === 0 && month === undefined && /^\d{6}(\d\d)?$/.test(digits))
+    else if (numbers.length === 0 && month === undefined && /^\d{6}(\d{2,5})?$/.test(digits))
       numbers.push(
-        digits.length === 6 ? String(fullYear(digits.slice(0, 2))) : digits.slice(0, 4),
+        digits.length === 6 ? String(fullYear(digits.slice(0, 2))) : digits.slice(0, -4),
         digits.slice(-4, -2),
         digits.slice(-2),
       );
@@ -91,7 +91,7 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
     if (indexOfName(monthNames, word) >= 0 && month === undefined)
       month = indexOfName(monthNames, word) + 1;
     else if (word === 'am' || word === 'pm') meridiem = word;
-    else if (word === 'bc') throw outOfCalendar(type);
+    else if (word === 'bc') isBc = true;
     else if (word === 'epoch') Object.assign(parts, { days: 0, micros: 0, zone: utc });
     else if (word === 'allballs') parts.micros = 0;
     else if (word === 'now')
@@ -128,7 +128,10 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
     } else if (julian !== undefined) {
       parts.days = Number.parseInt(julian) - julianEpoch;
       if (julian.includes('.')) parts.micros = Math.trunc((Number(julian) % 1) * microsPerDay);
-    } else if (offset !== undefined) parts.zone = parseOffset(offset, text);
+    } else if (offset !== undefined)
+      parts.zone = parseOffset(offset, () =>
+        sqlError('22009', `time zone displacement out of range: ${quoted(text)}`),
+      );
     else if (number !== undefined) addNumber(number);
     else if (word !== undefined) addWord(word);
   }
@@ -143,30 +146,37 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
   if (numbers.length !== (month === undefined ? 3 : 2) || parts.days !== undefined)
     throw malformed();
   const isYearFirst = numbers[0]!.length > 2;
-  const year = fullYear(isYearFirst ? numbers.shift()! : numbers.pop()!);
+  const digits = isYearFirst ? numbers.shift()! : numbers.pop()!;
+  const year = isBc ? 1 - Number(digits) : fullYear(digits);
   month ??= Number(numbers.shift());
   const day = Number(numbers[0]);
-  if (year < 1 || month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month))
+  if (
+    (isBc ? year > 0 : year < 1) ||
+    month < 1 ||
+    month > 12 ||
+    day < 1 ||
+    day > daysInMonth(year, month)
+  )
     throw outOfRange();
   parts.days = daysFromCivil({ year, month, day });
   return parts;
 }
 
 /** A year of one or two digits lies between 1970 and 2069. */
-export function fullYear(digits: string): number {
+function fullYear(digits: string): number {
   const year = Number(digits);
   return digits.length > 2 ? year : year + (year < 70 ? 2_000 : 1_900);
 }
 
-function parseOffset(offset: string, text: string): TimeZone {
+/** Parses an offset east of Greenwich, such as `+0530` or `-8`.  */
+export function parseOffset(offset: string, outOfRange: () => Error): TimeZone {
   const digits = offset.slice(1).trim();
   const fields =
     digits.includes(':') || digits.length <= 2
       ? digits.split(':')
       : [digits.slice(0, -2), digits.slice(-2)];
   const [hours = 0, minutes = 0, seconds = 0] = fields.map(Number);
-  if (hours > 15 || minutes > 59 || seconds > 59)
-    throw sqlError('22009', `time zone displacement out of range: ${quoted(text)}`);
+  if (hours > 15 || minutes > 59 || seconds > 59) throw outOfRange();
   return fixedZone(
     offset,
     (offset.startsWith('-') ? -1_000 : 1_000) * (hours * 3_600 + minutes * 60 + seconds),

@@ -1,7 +1,8 @@
-/** date, time, timestamp and timestamptz. Their values are texts of fixed width, which sort correctly. */
+/** date, time, timestamp and timestamptz. Their values are texts that sort correctly. */
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
+  datePart,
   dateValue,
   daysOf,
   dayText,
@@ -11,6 +12,7 @@ import {
   microsOf,
   microsPerDay,
   roundMicros,
+  timePart,
   timestampValue,
   timeValue,
   toInstant,
@@ -46,7 +48,7 @@ export const date: SqlType = defineType<string>({
     if (days === undefined) throw invalidInput('date', text, '22007');
     return dateValue(days);
   },
-  output: (value) => value,
+  output: (value) => (value.length <= 10 ? value : dayText(daysOf(value))),
   receive(bytes) {
     const days = viewOf(bytes, 4).getInt32(0);
     return days === 2 ** 31 - 1
@@ -73,8 +75,10 @@ export const time: SqlType = defineType<string>({
   category: 'D',
   length: 8,
   input(text, context) {
-    const { micros } = parseDateTime(text, 'time', context);
-    if (micros === undefined) throw invalidInput('time', text, '22007');
+    const { days, micros, zone } = parseDateTime(text, 'time', context);
+    // The offset of a region depends on the date.
+    if (micros === undefined || (days === undefined && zone?.name.includes('/') === true))
+      throw invalidInput('time', text, '22007');
     return timeValue(micros);
   },
   output: trimFraction,
@@ -97,8 +101,10 @@ function parseTimestamp(text: string, hasZone: boolean, context: SqlContext): st
   return timestampValue(hasZone ? toInstant(local, zone ?? timeZoneOf(context.timeZone)) : local);
 }
 
-function timestampText(value: string): string {
-  return isInfinite(value) ? value : `${value.slice(0, 10)} ${trimFraction(value.slice(11, 26))}`;
+function timestampText(value: string, offset: string = ''): string {
+  if (isInfinite(value)) return value;
+  const [day, clock] = [datePart(value), ` ${trimFraction(timePart(value))}${offset}`];
+  return day.length === 10 ? day + clock : dayText(daysOf(day), clock);
 }
 
 const timestampForms: Pick<
@@ -117,7 +123,7 @@ const timestampForms: Pick<
   send(value) {
     const micros =
       infinities.get(value) ??
-      BigInt(daysOf(value) - epochDays) * bigMicrosPerDay + BigInt(microsOf(value, 11));
+      BigInt(daysOf(value) - epochDays) * bigMicrosPerDay + BigInt(microsOf(timePart(value)));
     return written(8, (view) => view.setBigInt64(0, micros));
   },
   applyModifier(value, precision) {
@@ -137,7 +143,7 @@ export const timestamp: SqlType = defineType<string>({
   name: 'timestamp',
   displayName: 'timestamp without time zone',
   input: (text, context) => parseTimestamp(text, false, context),
-  output: timestampText,
+  output: (value) => timestampText(value),
 });
 
 export const timestamptz: SqlType = defineType<string>({
@@ -149,10 +155,10 @@ export const timestamptz: SqlType = defineType<string>({
   input: (text, context) => parseTimestamp(text, true, context),
   output(value, { timeZone }) {
     if (isInfinite(value)) return value;
-    if (timeZone === 'UTC') return `${timestampText(value)}+00`;
+    if (timeZone === 'UTC') return timestampText(value, '+00');
     const instant = dayTimeOf(value);
     const offsetMs = timeZoneOf(timeZone).offset(toMillis(instant));
     const { days, micros } = dayTime(instant.days, instant.micros + offsetMs * 1_000);
-    return `${dayText(days)} ${trimFraction(timeValue(micros))}${offsetText(offsetMs)}`;
+    return dayText(days, ` ${trimFraction(timeValue(micros))}${offsetText(offsetMs)}`);
   },
 });

@@ -118,10 +118,17 @@ class IntervalSum {
 }
 
 const amount = String.raw`([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?)`;
-const optional = (letters: string): string =>
-  [...letters].map((letter) => `(?:${amount}${letter})?`).join('');
-const isoDuration = new RegExp(`^P${optional('YMWD')}(?:T${optional('HMS')})?$`);
-const isoUnits = ['year', 'month', 'week', 'day', 'hour', 'minute', 'second'];
+const isoDuration = new RegExp(`^P(?:${amount}[YMWD])*(?:T(?:${amount}[HMS])*)?$`);
+const isoField = new RegExp(`${amount}([YMWDHS])`, 'g');
+const isoUnits: Readonly<Record<string, string>> = {
+  Y: 'year',
+  M: 'month',
+  W: 'week',
+  D: 'day',
+  H: 'hour',
+  S: 'second',
+};
+const clockUnits = ['hour', 'minute', 'second'];
 const tokens = new RegExp(
   String.raw`[\s,@]+|(ago)\s*$|([+-]?)\s*(?:(\d+):(\d+(?:\.\d+)?)(?::(\d+(?:\.\d*)?))?|(\d+)-(\d+)|(\d+(?:\.\d*)?|\.\d+)\s*(?!ago)([a-z]*))`,
   'y',
@@ -148,7 +155,9 @@ export function parseInterval(text: string, typmod = -1): Interval {
   if (text.length > 256) throw malformed();
   const sum = new IntervalSum();
   const iso = text.startsWith('P') ? isoDuration.exec(withDesignators(text)) : null;
-  isoUnits.forEach((unit, i) => iso?.[i + 1] !== undefined && sum.add(Number(iso[i + 1]), unit));
+  for (const [i, part] of (iso?.[0].split('T') ?? []).entries())
+    for (const [, count, letter] of part.matchAll(isoField))
+      sum.add(Number(count), i > 0 && letter === 'M' ? 'minute' : isoUnits[letter!]!);
   const lower = iso === null ? text.toLowerCase() : '';
   const fields = intervalFields(typmod);
   let direction = 1;
@@ -165,7 +174,7 @@ export function parseInterval(text: string, typmod = -1): Interval {
         third === undefined && (second!.includes('.') || fields.join() === 'minute,second');
       const clock = (isShort ? [0, first, second] : [first, second, third ?? 0]).map(Number);
       if (clock[1]! > 59 || clock[2]! >= 61) throw outOfRange();
-      clock.forEach((value, i) => sum.add(sign * value, isoUnits[4 + i]!));
+      clock.forEach((value, i) => sum.add(sign * value, clockUnits[i]!));
       sum.excludeSubseconds();
     } else if (years !== undefined) {
       if (Number(months) > 11) throw outOfRange();
@@ -179,8 +188,10 @@ export function parseInterval(text: string, typmod = -1): Interval {
       sum.add(sign * Number(count), unit);
     }
   }
-  if (sum.isEmpty || sum.hasRepeats) throw malformed();
-  if (sum.overflows) throw outOfRange();
+  // Only a duration of ISO 8601 may repeat a unit.
+  if (sum.isEmpty || (sum.hasRepeats && iso === null)) throw malformed();
+  if (sum.overflows || (direction < 0 && [sum.months, sum.days].includes(-(2 ** 31))))
+    throw outOfRange();
   return makeInterval(direction * sum.months, direction * sum.days, direction * sum.micros);
 }
 

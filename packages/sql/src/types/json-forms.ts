@@ -20,7 +20,7 @@ const fractions = new Set([types.float4, types.float8, types.numeric]);
 function stringOf(type: SqlType, value: Value, context: SqlContext): string {
   const text = type.output(value, context);
   if (type !== types.timestamp && type !== types.timestamptz) return text;
-  return text.replace(' ', 'T').replace(/[+-]\d\d$/, '$&:00');
+  return text.replace(' ', 'T').replace(/[+-]\d\d(?= BC$|$)/, '$&:00');
 }
 
 export function decimalToDocument(value: Decimal): Value {

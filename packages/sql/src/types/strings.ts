@@ -82,7 +82,11 @@ export const name: SqlType = defineType({
 });
 
 export const char: SqlType = defineType<string>({
-  ...textForms((value) => sliceCharacters(value, 0, 1)),
+  input: (text) =>
+    /^\\[0-3][0-7]{2}$/.test(text)
+      ? String.fromCharCode(Number.parseInt(text.slice(1), 8)).replace('\0', '')
+      : String.fromCharCode(...utf8Encode(sliceCharacters(text, 0, 1)).slice(0, 1)),
+  output: (value) => (value > '\x7f' ? `\\${value.charCodeAt(0).toString(8)}` : value),
   oid: 18,
   name: 'char',
   displayName: '"char"',

@@ -1,6 +1,13 @@
 /** The time zones of SQL: names of the IANA database, abbreviations and POSIX offsets. */
 import { isThemisError } from '@themisdb/base';
-import { millisPerDay, padded } from '@themisdb/protocol';
+import {
+  civilDate,
+  dayOfWeek,
+  daysFromCivil,
+  daysInMonth,
+  millisPerDay,
+  padded,
+} from '@themisdb/protocol';
 import { mustZone, zoneNames } from '@themisdb/protocol/time-zone';
 import { LRUCache } from 'lru-cache';
 import { invalidParameter, quoted } from './define.ts';
@@ -84,7 +91,7 @@ export function tryTimeZone(name: string, prefersAbbreviation = false): TimeZone
   if (hours !== undefined) return fixedZone(name.toUpperCase(), hours * 3_600_000);
   let zone = zones.get(name);
   if (zone === undefined) {
-    zone = tryPosixZone(name) ?? tryNamedZone(name);
+    zone = tryPosixZone(name) ?? tryNamedZone(name) ?? tryDaylightZone(name);
     if (zone !== undefined) zones.set(name, zone);
   }
   return zone;
@@ -103,6 +110,42 @@ function tryPosixZone(name: string): TimeZone | undefined {
   const [, sign, hours, minutes = 0, seconds = 0] = match;
   const size = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds);
   return fixedZone(name.toUpperCase(), (sign === '-' ? size : 0 - size) * 1_000);
+}
+
+const change = String.raw`M(1[0-2]|[1-9])\.([1-5])\.([0-6])(?:/(\d{1,2}))?`;
+const daylightZone = new RegExp(
+  String.raw`^([a-z]{3,}[+-]?[\d:]+)[a-z]{3,}([+-]?[\d:]+)?(?:,${change},${change})?$`,
+  'i',
+);
+
+/** A zone with daylight saving time in POSIX notation, such as `CET-1CEST,M3.5.0,M10.5.0/3`. */
+function tryDaylightZone(name: string): TimeZone | undefined {
+  const [, standardName, summerName, ...given] = daylightZone.exec(name) ?? [];
+  const standard = tryPosixZone(standardName ?? '')?.offset(0);
+  if (standard === undefined) return undefined;
+  const summer = tryPosixZone(summerName ?? '')?.offset(0) ?? standard + 3_600_000;
+  // The default rules are those of the United States.
+  const rules =
+    given[0] === undefined ? [3, 2, 0, 2, 11, 1, 0, 2] : given.map((n) => Number(n ?? 2));
+  const localChange = (
+    year: number,
+    [month = 1, week = 1, weekday = 0, hour = 0]: number[],
+  ): number => {
+    const first = daysFromCivil({ year, month, day: 1 });
+    const day = ((weekday + 7 - dayOfWeek(first * millisPerDay)) % 7) + 7 * (week - 1);
+    return (
+      (first + (day < daysInMonth(year, month) ? day : day - 7)) * millisPerDay + hour * 3_600_000
+    );
+  };
+  return {
+    name: name.toUpperCase(),
+    offset(ms) {
+      const { year } = civilDate(ms + standard);
+      const start = localChange(year, rules) - standard;
+      const end = localChange(year, rules.slice(4)) - summer;
+      return (start < end ? ms >= start && ms < end : ms >= start || ms < end) ? summer : standard;
+    },
+  };
 }
 
 function tryNamedZone(name: string): TimeZone | undefined {

@@ -142,6 +142,10 @@ export interface ForeignKeySpec {
   /** Default `restrict`. */
   readonly onDelete?: ReferentialAction | undefined;
   readonly onUpdate?: ReferentialAction | undefined;
+  /** MATCH FULL: the columns of a composite key must be either all null or all set. */
+  readonly isMatchFull?: boolean;
+  /** The positions of the columns of a composite key that `onDelete` sets. By default, it sets all. */
+  readonly deleteSets?: readonly number[];
   /**
    * Whether the foreign key also requires both rows to have the same shard key value, so that it can be
    * checked on a single shard.

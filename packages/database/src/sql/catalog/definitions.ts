@@ -33,7 +33,9 @@ export function constraintDefinition(
     ['UPDATE', key.onUpdate],
     ['DELETE', key.onDelete],
   ].map(([event, action]) => (action ? ` ON ${event} ${action.toUpperCase()}` : ''));
-  return `FOREIGN KEY (${listOf(columns)}) REFERENCES ${target}(${listOf(referenced)})${actions.join('')}`;
+  const match = key.isMatchFull === true ? ' MATCH FULL' : '';
+  const set = key.deleteSets ? ` (${listOf(key.deleteSets.map((i) => columns[i]!))})` : '';
+  return `FOREIGN KEY (${listOf(columns)}) REFERENCES ${target}(${listOf(referenced)})${match}${actions.join('')}${set}`;
 }
 
 /** The text of one key of an index, without its order. */

@@ -190,7 +190,7 @@ export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
     return [
       {
         ...named('unique_constraint', catalog, unique?.index),
-        match_option: 'NONE',
+        match_option: key.isMatchFull === true ? 'FULL' : 'NONE',
         update_rule,
         delete_rule,
       },

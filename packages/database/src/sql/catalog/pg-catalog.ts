@@ -195,7 +195,8 @@ function constraintRows({ relations }: SessionCatalog): SystemRow[] {
         confkey: referenced?.map((column) => numberOf(target!, column)),
         confupdtype: code(key?.onUpdate),
         confdeltype: code(key?.onDelete),
-        confmatchtype: key === undefined ? ' ' : 's',
+        confmatchtype: key === undefined ? ' ' : key.isMatchFull === true ? 'f' : 's',
+        confdelsetcols: key?.deleteSets?.map((i) => numberOf(table, columns[i]!)),
       };
     }),
   );

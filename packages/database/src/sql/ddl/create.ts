@@ -1,6 +1,6 @@
 import { isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
-import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { formatType, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
 import { referencesIn } from '../catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
@@ -140,13 +140,17 @@ export async function createView(
       ? ddl.target({ schemaname: name.schema, relname: name.name }, ['view'])
       : undefined;
   if (old === undefined) ddl.isNew(name);
-  const text = ddl.source.afterAs;
-  // CREATE RECURSIVE VIEW, for example, has a query that differs from its text.
-  if (
-    nodeAs(ddl.parse(text).tree, 'SelectStmt')?.withClause?.recursive !==
-    nodeAs(query, 'SelectStmt')!.withClause?.recursive
-  )
-    throw unsupported('CREATE RECURSIVE VIEW', 'Write WITH RECURSIVE in the query of the view.');
+  // The parser rewrites CREATE RECURSIVE VIEW to a WITH query, which has no location.
+  const isRecursive = nodeAs(query, 'SelectStmt')!.withClause?.location === -1;
+  const [self, list] = [
+    quoteIdentifier(name.name),
+    namesOf(aliases).map(quoteIdentifier).join(', '),
+  ];
+  const text = ddl.source.viewQuery((given) =>
+    isRecursive
+      ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
+      : given,
+  );
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
   const definition = {
     text,

@@ -69,12 +69,16 @@ export function foreignKeyOf(
     throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
   if (referenced.length !== columns.length)
     throw invalid('number of referencing and referenced columns for foreign key disagree');
-  if ((fk_matchtype === 'f' && columns.length > 1) || fk_del_set_cols !== undefined)
-    throw unsupported(
-      fk_del_set_cols ? 'a column list in SET NULL or SET DEFAULT' : 'MATCH FULL',
-      'Add a CHECK constraint, or leave the clause out.',
-      location,
-    );
+  const deleteSets =
+    fk_del_set_cols &&
+    namesOf(fk_del_set_cols).map((column) => {
+      draft.column(column);
+      if (columns.includes(column)) return columns.indexOf(column);
+      throw sqlError(
+        '42P10',
+        `column "${column}" referenced in ON DELETE SET action must be part of foreign key`,
+      );
+    });
   const name = draft.constraintName(constraint, columns, 'fkey');
   for (const [i, column] of columns.entries()) {
     const from = draft.columns.find((each) => each.name === column);
@@ -85,6 +89,12 @@ export function foreignKeyOf(
         `column "${from ? referenced[i] : column}" referenced in foreign key constraint does not exist`,
       );
     mustBeStoredAlike(name, from, to);
+    const event = /[cnd]/.test(fk_upd_action!) ? 'UPDATE' : /[nd]/.test(fk_del_action!) && 'DELETE';
+    if (from.generated !== undefined && event !== false)
+      throw sqlError(
+        '42601',
+        `invalid ON ${event} action for foreign key constraint containing generated column`,
+      );
     if ([fk_upd_action, fk_del_action].includes('d') && from.defaultExpression !== undefined)
       throw unsupported(
         'SET DEFAULT with a computed default',
@@ -107,6 +117,8 @@ export function foreignKeyOf(
       column: first!.references,
     },
     ...(more.length > 0 && { moreColumns: more }),
+    ...(more.length > 0 && fk_matchtype === 'f' && { isMatchFull: true }),
+    ...(more.length > 0 && deleteSets && { deleteSets }),
     onUpdate: actions[fk_upd_action!],
     onDelete: actions[fk_del_action!],
   };

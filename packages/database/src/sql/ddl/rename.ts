@@ -16,6 +16,7 @@ import {
   ownedSequences,
   ownersOf,
   usersOf,
+  viewsOn,
   withNewName,
   withSequenceRenamed,
 } from './dependencies.ts';
@@ -23,6 +24,7 @@ import { moveType, targetType } from './enum-statements.ts';
 import { withRenamedColumn } from './source-text.ts';
 import { TableChange } from './table-change.ts';
 import { columnOfType } from './table-draft.ts';
+import { withColumnRenamed } from './view-columns.ts';
 
 const anyRelation = ['table', 'view', 'sequence'] as const;
 
@@ -112,7 +114,12 @@ export async function rename(
   return (renameType === 'OBJECT_COLUMN' ? renameColumn : renameConstraint)(old, subname!, to, ddl);
 }
 
-function renameColumn(table: CollectionInfo, from: string, to: string, ddl: Ddl): Promise<void> {
+async function renameColumn(
+  table: CollectionInfo,
+  from: string,
+  to: string,
+  ddl: Ddl,
+): Promise<void> {
   const change = new TableChange(table, ddl);
   const { draft } = change;
   const column = draft.column(from);
@@ -122,7 +129,15 @@ function renameColumn(table: CollectionInfo, from: string, to: string, ddl: Ddl)
   draft.renameColumn(from, to);
   if (draft.shardKey === from) draft.shardKey = to;
   change.renamed = { [from]: to };
-  return change.commit();
+  const after = { ...table, ...draft.finish() };
+  const views = viewsOn(table, ddl).flatMap((view) => {
+    const definition = withColumnRenamed(view, [table, after], [from, to], ddl);
+    if (JSON.stringify(definition.sql!.view) === JSON.stringify(view.sql!.view)) return [];
+    ddl.mustManage(view.name);
+    return [{ view, definition }];
+  });
+  await change.commit(false);
+  for (const { view, definition } of views) await ddl.redefine(view, definition);
 }
 
 function renameConstraint(

@@ -35,6 +35,8 @@ export function defineSequence(
   const min = number('minvalue', moved(before?.min), increment > 0n ? 1n : -limit);
   const max = number('maxvalue', moved(before?.max), increment > 0n ? limit - 1n : -1n);
   const start = number('start', before?.start, increment > 0n ? min : max);
+  const cache = number('cache', undefined, 1n);
+  if (cache < 1n) throw invalid(`CACHE (${cache}) must be greater than zero`);
   if (increment === 0n) throw invalid('INCREMENT must not be zero');
   if (min < -limit || max >= limit)
     throw invalid(

@@ -72,14 +72,14 @@ export class SourceText {
     return countWhile(this.#offsets, (start) => start <= offset) - 1;
   }
 
-  /** The query of CREATE VIEW. */
-  get afterAs(): string {
+  /** The query of CREATE VIEW. `complete` turns the text after AS into a statement. */
+  viewQuery(complete: (text: string) => string): string {
     let depth = 0;
     const at = this.#tokens.findIndex(
       ({ text }) =>
         (depth += Number(text === '(') - Number(text === ')')) === 0 && /^as$/i.test(text),
     );
-    return this.#stored(this.#between(at + 1, this.#tokens.length - 1));
+    return this.#stored(complete(this.#between(at + 1, this.#tokens.length - 1)));
   }
 
   /** Includes the opening parentheses that the tokens close. Returns undefined if they leave one open. */

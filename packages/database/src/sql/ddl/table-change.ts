@@ -1,20 +1,16 @@
-import { isThemisError, type Value, type ValueObject } from '@themisdb/base';
-import { sqlColumnType, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
-import {
-  bindStatement,
-  nextvalText,
-  rowExpressionCompiler,
-  sqlTree,
-  tableColumns,
-} from '@themisdb/query';
+import type { Value, ValueObject } from '@themisdb/base';
+import { sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
 import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
-import { columnPairsOf, isUniqueOn, type Catalog, type CollectionInfo } from '@themisdb/storage';
+import { columnPairsOf, isUniqueOn, type CollectionInfo } from '@themisdb/storage';
 import { foreignKeyName } from '../catalog/relations.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
 import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
+import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { changeBreaks, survives } from './view-columns.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -98,6 +94,14 @@ export class TableChange {
             `column "${name}" of relation "${draft.name}" is not an identity column`,
           );
         return;
+      case 'AT_DropExpression':
+        if (draft.column(name).generated !== undefined)
+          return draft.change(name, { generated: undefined }, { expression: undefined });
+        if (missing_ok === true) return;
+        throw sqlError(
+          '55000',
+          `column "${name}" of relation "${draft.name}" is not a stored generated column`,
+        );
       case 'AT_SetIdentity':
         return this.#setIdentity(name, itemsOf(def));
       case 'AT_ValidateConstraint':
@@ -136,7 +140,20 @@ export class TableChange {
         { identity: String.fromCharCode(Number(when)) === 'a' ? 'always' : 'by default' },
       );
     if (nodesAs(options, 'DefElem').some(({ defname }) => defname !== 'generated'))
-      this.#sequenceOptions.set(sequence!, options);
+      this.#addSequenceOptions(sequence!, options);
+  }
+
+  #addSequenceOptions(sequence: string, options: readonly pg.Node[]): void {
+    const { sequences } = this.draft;
+    if (sequences.has(sequence))
+      return void sequences.set(
+        sequence,
+        defineSequence(options, undefined, sequences.get(sequence)),
+      );
+    this.#sequenceOptions.set(sequence, [
+      ...(this.#sequenceOptions.get(sequence) ?? []),
+      ...options,
+    ]);
   }
 
   #addColumn(definition: pg.ColumnDef, mayExist: boolean): void {
@@ -181,6 +198,11 @@ export class TableChange {
       !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
     )
       throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    // The sequence of an identity column has the type of that column.
+    if (before.sql?.identity !== undefined)
+      this.#addSequenceOptions(before.sql.sequence!, [
+        { DefElem: { defname: 'as', arg: { TypeName: typeName! } } },
+      ]);
     if (before.sql === undefined && before.default !== undefined)
       draft.change(name, { default: undefined });
     if (before.generated !== undefined) return void this.#changed.add(name);
@@ -259,11 +281,9 @@ export class TableChange {
         ? `column ${this.#dropped[0]} of table ${name}`
         : `a constraint of table ${name}`;
     const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
-    if (views.length > 0 && this.#dropped.length === 0)
-      throw unsupported(
-        `this change of "${name}", on which ${ddl.shown(views[0]!)} depends,`,
-        'Drop the view, and create it again afterwards.',
-      );
+    const dropsKey = old.sql?.primaryKey !== undefined && after.sql!.primaryKey === undefined;
+    if (views.length > 0 && this.#dropped.length === 0 && !dropsKey)
+      throw changeBreaks(old, views[0]!, ddl);
     const kept = (index: CollectionInfo['indexes'][number]): boolean =>
       !old.sql?.indexes?.some(({ fields }) => fields.join() === index.fields.join()) ||
       after.sql!.indexes!.some(
@@ -293,32 +313,10 @@ export class TableChange {
   }
 }
 
-/** Whether a view has the same columns once a table has its new definition. */
-function survives(view: CollectionInfo, table: CollectionInfo, ddl: Ddl): boolean {
-  const all = ddl.everyCollection.map((each) => (each.name === table.name ? table : each));
-  const catalog = {
-    find: (_, name) => all.find((each) => each.name === name),
-    collections: (_) => all,
-  } satisfies Partial<Catalog> as unknown as Catalog;
-  const query: pg.Node = {
-    SelectStmt: {
-      targetList: [{ ResTarget: { val: { ColumnRef: { fields: [{ A_Star: {} }] } } } }],
-      fromClause: [{ RangeVar: { schemaname: sqlSchemaOf(view), relname: sqlNameOf(view) } }],
-    },
-  };
-  try {
-    const { columns } = bindStatement(query, { ...ddl.schema, catalog }, []);
-    return tableColumns(view).every(({ type }, i) => columns![i]!.type === type);
-  } catch (error) {
-    if (isThemisError(error)) return false;
-    throw error;
-  }
-}
-
 /** The commands that concern only PostgreSQL's storage, planner or roles. */
 export function hasNoEffect({ subtype, def }: pg.AlterTableCmd): boolean {
   if (subtype === 'AT_SetRelOptions') return !optionsOf(itemsOf(def)).has('shard_key');
-  return /^AT_(ChangeOwner|ResetRelOptions|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|SetLogged|ReplicaIdentity|DisableRowSecurity)$/.test(
+  return /^AT_(ChangeOwner|ResetRelOptions|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|Set(Un)?Logged|ReplicaIdentity|DisableRowSecurity)$/.test(
     subtype!,
   );
 }

@@ -153,3 +153,15 @@ SELECT unistr('d\0061t\+000061'), 'abc'::bytea LIKE '_b%', (time '1:00', interva
 WITH RECURSIVE r (n) AS (SELECT 0 UNION ALL SELECT (n + 1) % 3 FROM r) SEARCH BREADTH FIRST BY n SET place CYCLE n SET is_cycle USING path SELECT * FROM r;
 WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT 2 * n + k FROM r, generate_series(0, 1) k WHERE n < 4) SEARCH DEPTH FIRST BY n SET place SELECT array_agg(n ORDER BY place) FROM r;
 SELECT ('abc'::name)[1];
+SELECT x, count(*) OVER (ORDER BY x RANGE BETWEEN 'inf' PRECEDING AND 'inf' PRECEDING), count(*) OVER (ORDER BY x DESC RANGE BETWEEN 'inf' PRECEDING AND 'inf' FOLLOWING) FROM unnest('{-inf,1,inf,NaN,NULL}'::float8[]) x;
+SELECT count(*) OVER (ORDER BY x RANGE 'NaN' PRECEDING) FROM unnest('{1}'::numeric[]) x;
+SELECT x, count(*) OVER (ORDER BY x RANGE BETWEEN 1 PRECEDING AND 4 FOLLOWING) FROM generate_series(9223372036854775804, 9223372036854775806) x;
+SELECT x, lag(x) OVER (ORDER BY x), count(*) OVER (), generate_series(1, 2) FROM generate_series(1, 3) x;
+SELECT DISTINCT ON (x % 2) x, generate_series(1, 2) FROM generate_series(1, 4) x ORDER BY x % 2, x DESC LIMIT 3;
+SELECT unnest(ARRAY[x, 1]), count(*) FROM generate_series(1, 3) x GROUP BY 1;
+SELECT 1 AS one, x AS a, x AS b FROM generate_series(1, 2) x GROUP BY GROUPING SETS (1, (a, b), a);
+SELECT x % 2, rank(x % 2 + 2) WITHIN GROUP (ORDER BY x), dense_rank(1) WITHIN GROUP (ORDER BY x / 4 DESC), percent_rank(2.5) WITHIN GROUP (ORDER BY x), cume_dist(3, NULL) WITHIN GROUP (ORDER BY x, 'a'::text) FILTER (WHERE x > 1) FROM generate_series(1, 9) x GROUP BY ROLLUP (x % 2);
+SELECT 'ab1' ~ '^(?=.*\d)(?!.*\s).{3,}$', regexp_replace('aaBbc', '(.)\1', '<\1>', 'gi'), regexp_match('x$12', '(?<=\$)(1|12)(z)?'), regexp_match('abab', '(a.*?)(?=b)'), regexp_split_to_array('aB😀C', '(?=[A-Z])');
+SELECT 'a' ~ '\1(a)';
+SELECT power(-1, 'inf'::numeric), to_char(-9.996e-400, '9.99EEEE'), '\377'::"char"::text, interval 'P1D1W';
+SELECT to_date('-44 15 III', 'YYYY DD RM'), to_date('2005527', 'IYYYIWID'), to_timestamp('2000 + JUN 1.26 -10', 'YYYY MON SS.FF1 TZH'), timestamp '2005-04-03 12:00' AT TIME ZONE 'CST7CDT,M4.1.0,M10.5.0';

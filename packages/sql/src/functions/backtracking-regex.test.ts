@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { backtrackingRegex } from './backtracking-regex.ts';
+
+const compile = (pattern: string) =>
+  backtrackingRegex(pattern, {
+    ignoresCase: false,
+    isMultiline: false,
+    compileAtom: (atom) => ({ test: (character) => character === atom }),
+  });
+
+test('a search that would take exponential time fails', () => {
+  expect(() => compile('^(a*)*\\1b').test('a'.repeat(40))).toThrow('too much backtracking');
+});
+
+test.each([`${'('.repeat(1_000)}a${')'.repeat(1_000)}\\1`, '((a{255}){255}){255}\\1'])(
+  'a pattern that is too deep or too large is refused (%#)',
+  (pattern) => expect(() => compile(pattern)).toThrow('too complex'),
+);

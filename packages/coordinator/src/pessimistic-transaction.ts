@@ -294,7 +294,13 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const { writeBuffer, guards, constraintReads } = state;
     const wanted = this.#requested.get('wait') ?? new WantedLocks();
     this.#requested.set('wait', wanted);
-    writeBuffer.forEachSince(this.#unlocked, wanted.addRecord, wanted.addEntry);
+    writeBuffer.forEachSince(
+      this.#unlocked,
+      (record) => {
+        if (!this.schema.isLoading(record.parts.collection.id)) wanted.addRecord(record);
+      },
+      wanted.addEntry,
+    );
     const hasRemoved = [...wanted.modes.values()].some((modes) => (modes & lockModes.remove) !== 0);
     const dependents: TextRange[] = [];
     for (const key of guards) wanted.add(key, lockModes.share);

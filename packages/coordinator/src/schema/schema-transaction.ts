@@ -148,6 +148,11 @@ export class SchemaTransaction implements TransactionSchema {
     return !this.isPrivate(id) || (this.#staged.has(id) && id !== this.#loading);
   }
 
+  /** Whether the collection is the copy that a bulk load is filling. */
+  isLoading(id: number): boolean {
+    return id === this.#loading;
+  }
+
   /** Returns the function that restores the current private catalog. */
   mark(): () => void {
     const changes = this.#changes;
@@ -236,8 +241,9 @@ export class SchemaTransaction implements TransactionSchema {
     await this.#host.refresh();
   }
 
-  beginBulkLoad(collection: CollectionInfo): BulkLoad {
+  beginBulkLoad(collection: CollectionInfo, mayRewrite: boolean): BulkLoad {
     return beginBulkLoad(this.#deps.context, this.#host, collection, {
+      mayRewrite,
       rewrite: async (copyInto) => {
         const old = this.catalog().byId(collection.id)!;
         if (!this.isPrivate(old.id)) await this.#host.lockTable(old.id, 'nowait');

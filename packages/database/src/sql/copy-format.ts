@@ -1,6 +1,6 @@
 // The text and CSV formats of COPY. Source: PostgreSQL's manual, "COPY", section "File Formats".
 
-import { ByteWriter } from '@themisdb/base';
+import { ByteWriter, emptyBytes } from '@themisdb/base';
 import { sqlTree } from '@themisdb/query';
 import { decodeText, sqlError, unsupported, type pg } from '@themisdb/sql';
 import { isOn } from './ddl/ddl-context.ts';
@@ -163,11 +163,12 @@ export class RecordReader {
   *read(chunk: Uint8Array | undefined): Generator<Fields, void> {
     let start = 0;
     for (let end; chunk !== undefined && (end = chunk.indexOf(10, start)) >= 0; start = end + 1) {
-      this.#keep(chunk.subarray(start, end));
-      yield* this.#endLine();
+      const fields = this.#endLine(chunk.subarray(start, end));
+      if (fields !== undefined) yield fields;
     }
     if (chunk !== undefined) return this.#keep(chunk.subarray(start));
-    if (this.#rest.length > 0) yield* this.#endLine();
+    const last = this.#rest.length > 0 ? this.#endLine(emptyBytes) : undefined;
+    if (last !== undefined) yield last;
     if (this.#state !== 'between records' && this.#state !== 'ended')
       throw sqlError(
         '22P04',
@@ -177,12 +178,20 @@ export class RecordReader {
 
   #keep(bytes: Uint8Array): void {
     this.#rest.raw(bytes);
+    this.#count(bytes);
+  }
+
+  #count(bytes: Uint8Array): void {
     if ((this.#pendingBytes += bytes.length + 1) > recordBytesMax)
       throw sqlError('54000', `a row of COPY is longer than ${recordBytesMax} bytes`);
   }
 
-  *#endLine(): Generator<Fields, void> {
-    const bytes = this.#rest.bytes.subarray(0, this.#rest.length);
+  /** Takes the last bytes of a line, and returns the record that it completes, if any. */
+  #endLine(tail: Uint8Array): Fields | undefined {
+    const isWhole = this.#rest.length === 0;
+    if (isWhole) this.#count(tail);
+    else this.#keep(tail);
+    const bytes = isWhole ? tail : this.#rest.bytes.subarray(0, this.#rest.length);
     this.#rest.length = 0;
     if (this.#state === 'ended') return void (this.#pendingBytes = 0);
     this.line++;
@@ -192,10 +201,12 @@ export class RecordReader {
       this.#state === 'ended' ||
       !(this.#format.isCsv ? this.#scanCsv(line) : this.#scanText(line))
     )
-      return;
+      return undefined;
     this.#state = 'between records';
     this.#pendingBytes = 0;
-    yield this.#fields.splice(0);
+    const fields = this.#fields;
+    this.#fields = [];
+    return fields;
   }
 
   /** Returns whether the line completes a record. */
@@ -211,7 +222,8 @@ export class RecordReader {
       if (!isLast && line[i] !== delimiter) continue;
       const raw = this.#field + line.slice(start, i);
       this.#fields.push(raw === nullText ? null : unescaped(raw));
-      [this.#field, start] = ['', i + 1];
+      this.#field = '';
+      start = i + 1;
       if (isLast) return true;
     }
   }
@@ -246,6 +258,7 @@ export class RecordReader {
 
 /** Octal and hexadecimal escapes are bytes, so a character can consist of several of them. */
 function unescaped(raw: string): string {
+  if (!raw.includes('\\')) return raw;
   return raw.replace(
     /((?:\\(?:[0-7]{1,3}|x[\da-fA-F]{1,2}))+)|\\([^])/g,
     (_, codes: string | undefined, character: string) =>

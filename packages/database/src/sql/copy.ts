@@ -8,6 +8,7 @@ import {
   qualifiedName,
   quoteIdentifier,
   sqlError,
+  sqlstateOf,
   toSqlError,
   unsupported,
   type ParsedStatement,
@@ -201,6 +202,11 @@ interface Destination {
   readonly collection: string;
 }
 
+interface Line {
+  readonly fields: Fields;
+  readonly line: number;
+}
+
 async function copyFrom(
   target: CopyTarget,
   { insert, columns, name, collection }: Destination,
@@ -210,7 +216,7 @@ async function copyFrom(
   const reader = format.isBinary
     ? new BinaryReader(columns, target.context)
     : new RecordReader(format);
-  const batch: { readonly fields: Fields; readonly line: number }[] = [];
+  const batch: Line[] = [];
   let [count, bytes, isHeader] = [0, 0, format.hasHeader];
   const at = (error: unknown, place: string): unknown => {
     if (!isThemisError(error) || error.details['context'] !== undefined || signal.aborted)
@@ -218,9 +224,7 @@ async function copyFrom(
     const { sqlstate, message, ...facts } = toSqlError(error);
     return sqlError(sqlstate, message, { ...facts, context: `COPY ${name}, ${place}` });
   };
-  const write = async (): Promise<void> => {
-    const rows = batch.splice(0);
-    [count, bytes] = [count + rows.length, 0];
+  const write = async (rows: readonly Line[]): Promise<void> => {
     try {
       for await (const _ of batchesOf(
         target,
@@ -229,8 +233,13 @@ async function copyFrom(
         signal,
       ));
     } catch (error) {
-      // The INSERT does not know the line, so look for a value that cannot be read.
-      for (const { fields, line } of rows)
+      const isDataError = /^2[23]/.test(sqlstateOf(error));
+      if (isDataError && rows.length > 1 && target.block.undoesFailedStatements) {
+        // The INSERT does not know the line, so bisect the batch. One of its halves fails again.
+        await write(rows.slice(0, rows.length >> 1));
+        await write(rows.slice(rows.length >> 1));
+      }
+      for (const { fields, line } of isDataError ? rows : [])
         columns.forEach((column, i) => {
           try {
             if (fields[i] !== null) column.type.input(fields[i]!, target.context);
@@ -238,15 +247,20 @@ async function copyFrom(
             throw at(invalid, `line ${line}, column ${column.name}: "${fields[i]!.slice(0, 100)}"`);
           }
         });
-      throw at(error, `lines ${rows[0]?.line ?? 1} to ${rows.at(-1)?.line ?? 1}`);
+      const [first, last] = [rows[0]?.line ?? 1, rows.at(-1)?.line ?? 1];
+      throw at(error, first === last ? `line ${first}` : `lines ${first} to ${last}`);
     }
   };
   if (!target.block.hasBegun)
     await target.block.begin(target.block.state === 'none' && !target.isInBatch);
   // An empty batch checks the permissions before the client sends anything.
-  await write();
+  await write([]);
   const load = await target.block.beginBulkLoad(collection, signal);
-  const flush = (): Promise<void> => write().then(() => load.afterBatch());
+  const flush = async (): Promise<void> => {
+    [count, bytes] = [count + batch.length, 0];
+    await write(batch.splice(0));
+    await load.afterBatch();
+  };
   const take = async (chunk: Uint8Array | undefined): Promise<void> => {
     throwIfAborted(signal);
     bytes += chunk?.length ?? 0;
@@ -268,6 +282,7 @@ async function copyFrom(
     for await (const chunk of target.copyChannel!.receive(columns.length, format.isBinary))
       await take(chunk);
     await take(undefined);
+    await load.finish();
   } finally {
     load.end();
   }

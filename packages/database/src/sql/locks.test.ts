@@ -249,6 +249,16 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect((await changesOf(fixture, start))[0]).toMatchObject({ operation: 'rewrite' });
     }));
 
+  test.each([2500, 100_000])('rows of a COPY can refer to later ones, with %i writes', (max) =>
+    withAccounts({ shards, limits: { transactionWritesMax: max } }, async ({ a }) => {
+      await a.must('CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree)');
+      const rows = Array.from({ length: 1001 }, (_, i) => `${i}\t${i === 0 ? 1000 : '\\N'}\n`);
+      expect(await a.query('COPY tree FROM STDIN', rows.slice(0, -1))).toBe('ERROR 23503');
+      await a.must('COPY tree FROM STDIN', rows);
+      expect(await a.must('SELECT count(*), max(parent) FROM tree')).toBe('1001|1000');
+    }),
+  );
+
   test('the change feed reports a migration as one transaction, and a rollback leaves no staged data', () =>
     withAccounts({ shards }, async (fixture) => {
       const { a, env, store } = fixture;

@@ -63,6 +63,11 @@ export class TransactionBlock {
     return level.startsWith('read') && mayUse(this.#session.database.env, 'locks');
   }
 
+  /** Whether a failed statement leaves no writes, so that the transaction could continue. */
+  get undoesFailedStatements(): boolean {
+    return mayUse(this.#session.database.env, 'locks');
+  }
+
   /** Whether a read would have the same result outside the transaction, where it is cheaper. */
   get isTransparent(): boolean {
     const isUnchanged =
@@ -112,27 +117,33 @@ export class TransactionBlock {
   }
 
   /**
-   * Lets the following statements insert more rows than a transaction can hold, and returns the function to call
-   * after each. Its `end` must be called in any case.
+   * Lets the following statements insert more rows than a transaction can hold, and lets these rows refer to
+   * later ones. See `BulkLoad`, whose `end` must be called in any case.
    */
   async beginBulkLoad(
     name: string,
     signal: Abortable,
-  ): Promise<{ afterBatch(): Promise<void>; end(): void }> {
+  ): Promise<{ afterBatch(): Promise<void>; finish(): Promise<void>; end(): void }> {
     const session = this.#session;
     const { database, caller, namespace } = session;
     const request = { permission: 'collection:manage', namespace, collection: name } as const;
     const load = await this.#use(({ catalog, schema }) => {
       const table = catalog.find(namespace, name);
-      const mayRewrite =
-        table?.model !== 'timeseries' && database.isAllowed(caller.principal, request);
-      return Promise.resolve(table && mayRewrite ? schema?.beginBulkLoad(table) : undefined);
+      const mayRewrite = database.isAllowed(caller.principal, request);
+      const hasRecords = table !== undefined && table.model !== 'timeseries';
+      return Promise.resolve(hasRecords ? schema?.beginBulkLoad(table, mayRewrite) : undefined);
     });
     return {
       afterBatch: () =>
         this.#use(async (transaction) => {
           await load?.afterBatch(this.#lockWait(signal));
           if (transaction.schema?.hasChanges === true) session.schemaTransaction = transaction;
+        }),
+      finish: () =>
+        this.#use(async (transaction) => {
+          await load?.finish(this.#lockWait(signal), (table) =>
+            session.authorize(transaction).beginStatement(table),
+          );
         }),
       end: () => load?.end(),
     };

@@ -42,9 +42,13 @@ export function foreignKeyRules(
     .filter((key) => key.to.id === collection.id);
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
-    async afterWrite(transaction, { before, after, isDeferred = false }) {
+    async afterWrite(transaction, { before, after, isDeferred = false, postpone }) {
       for (const key of outgoing) {
-        if (after !== undefined) await checkTarget(transaction, key, before, after, isDeferred);
+        if (after === undefined || (await hasTarget(transaction, key, before, after, isDeferred)))
+          continue;
+        // A later batch of a load can still supply a row of the same table.
+        if (postpone === undefined || key.to !== key.from) throw missingTarget(key, after);
+        postpone();
       }
       for (const key of incoming) {
         if (before !== undefined) await releaseTarget(transaction, key, before, after, isDeferred);
@@ -64,7 +68,7 @@ export async function checkReferences(
   row: StoredRecord,
 ): Promise<void> {
   for (const key of keysOf(from, transaction.catalog))
-    await checkTarget(transaction, key, undefined, row, false);
+    if (!(await hasTarget(transaction, key, undefined, row, false))) throw missingTarget(key, row);
 }
 
 function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
@@ -89,25 +93,29 @@ function valuesAt(key: ForeignKey, end: End, record: StoredRecord): Value[] {
   return columnsAt(key, end).map((column) => attribute(record.document(), column));
 }
 
-async function checkTarget(
+/** Whether a write satisfies a foreign key of its table. */
+async function hasTarget(
   transaction: Transaction,
   key: ForeignKey,
   before: StoredRecord | undefined,
   after: StoredRecord,
   isDeferred: boolean,
-): Promise<void> {
+): Promise<boolean> {
   const values = valuesAt(key, 'from', after);
   const hasNull = values.includes(null);
-  if (hasNull && (key.spec.isMatchFull !== true || values.every((value) => value === null))) return;
-  if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return;
-  if (!hasNull && (await targetExists(transaction, key, matchOf(key, 'from', after)))) return;
-  if (isDeferred) {
-    const now = await transaction.get(key.from, after.uuid);
-    if (now === undefined || !equalValues(valuesAt(key, 'from', now), values)) return;
-  }
-  if (key.spec.name !== undefined) throw namedViolation(key, 'from', after);
+  if (hasNull && (key.spec.isMatchFull !== true || values.every((value) => value === null)))
+    return true;
+  if (before !== undefined && equalValues(valuesAt(key, 'from', before), values)) return true;
+  if (!hasNull && (await targetExists(transaction, key, matchOf(key, 'from', after)))) return true;
+  if (!isDeferred) return false;
+  const now = await transaction.get(key.from, after.uuid);
+  return now === undefined || !equalValues(valuesAt(key, 'from', now), values);
+}
+
+function missingTarget(key: ForeignKey, row: StoredRecord): Error {
+  if (key.spec.name !== undefined) return namedViolation(key, 'from', row);
   const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
-  throw violation(
+  return violation(
     key,
     `no ${referencedColumn(key.spec)} in ${key.to.name}${scope} has the value of ${key.from.name}.${key.spec.column}`,
   );

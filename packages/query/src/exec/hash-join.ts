@@ -1,11 +1,11 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
 import { compareValues, type Value } from '@themisdb/base';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { KeyTable } from '../runtime/key-table.ts';
+import { KeySet, KeyTable } from '../runtime/key-table.ts';
 import { keyOf, valuesKey, type ValueKey } from '../runtime/value-key.ts';
 import type { Test } from './filter.ts';
 import { mapRows } from './map-rows.ts';
-import { HeldMemory } from './memory.ts';
+import { estimateBatchBytes, HeldMemory } from './memory.ts';
 import type { Batch, Batches, Operator, Row, Run } from './operator.ts';
 import type { Reader, Source } from './scan.ts';
 import { byFirstKey, ExternalSorter, type Entry } from './spill/external-sorter.ts';
@@ -23,6 +23,8 @@ export interface HashJoinDeps<Item> {
   readonly buildTest: Test | undefined;
   readonly innerKeys: readonly Evaluate[];
   readonly outerKeys: readonly Evaluate[];
+  /** See `HashAccess.isReduced`. */
+  readonly isReduced?: boolean;
   /** Other conditions on joined rows. */
   readonly test: Test | undefined;
 }
@@ -46,13 +48,67 @@ interface SortedTable {
   readonly index: readonly { readonly key: Value; readonly position: number }[];
 }
 
-async function* joinRows<Item>(input: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
+/** The state of a join that lasts for the whole execution. */
+interface Shared {
+  isOpened: boolean;
+  table: Promise<Table | SortedTable> | undefined;
+}
+
+/** Above this number of outer rows, the table is built in full. */
+const readAheadRowsMax = 100_000;
+
+/**
+ * A semi-join reduction: holds the outer rows back until they have ended, and reports their keys before it passes
+ * them on. If they are too many, they are passed on without a report.
+ */
+async function* readAhead(
+  input: Batches,
+  outerKeys: readonly Evaluate[],
+  run: Run,
+  report: (keys: KeySet) => void,
+): Batches {
+  const held = new HeldMemory(run.memory);
+  const batches: Batch[] = [];
+  let [rows, isHolding] = [0, true];
+  try {
+    for await (const batch of input) {
+      batches.push(batch);
+      isHolding &&=
+        (rows += batch.length) <= readAheadRowsMax && held.tryCharge(estimateBatchBytes(batch));
+      if (isHolding) continue;
+      held.release();
+      yield* batches.splice(0);
+    }
+    const keys = new KeySet();
+    for (const batch of batches) {
+      await mapRows(batch, run, (row, context) => keys.add(keyOfRow(outerKeys, row, context)));
+      if (run.checkpoint()) await run.pause();
+    }
+    report(keys);
+    yield* batches;
+  } finally {
+    held.release();
+  }
+}
+
+async function* joinRows<Item>(outers: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
   const { registers, outerKeys, test } = deps;
+  const shared = run.shared<Shared>(deps.nodeId, () => ({ isOpened: false, table: undefined }));
+  let wanted: KeySet | undefined;
+  // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
+  const input =
+    deps.isReduced === true && !shared.isOpened
+      ? readAhead(outers, outerKeys, run, (keys) => (wanted = keys))
+      : outers;
+  shared.isOpened = true;
+  let table: Table | SortedTable | undefined;
   const { pausable } = run;
   const width = registers.length;
   let out: Batch = [];
   for await (const batch of input) {
-    const table = await run.shared(deps.nodeId, () => buildTable(batch[0]!.slice(), deps, run));
+    table ??= await (wanted === undefined
+      ? (shared.table ??= buildTable(batch[0]!.slice(), deps, run))
+      : buildTable(batch[0]!.slice(), deps, run, wanted));
     if (!(table instanceof KeyTable)) return yield* mergeRows(batch, input, table, deps, run);
     const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
     for (const [i, outer] of batch.entries()) {
@@ -85,6 +141,7 @@ async function buildTable<Item>(
   row: Row,
   deps: HashJoinDeps<Item>,
   run: Run,
+  wanted?: KeySet,
 ): Promise<Table | SortedTable> {
   const { registers, reader, buildTest, innerKeys } = deps;
   const { pausable } = run;
@@ -102,8 +159,11 @@ async function buildTable<Item>(
           run.counters.filtered++;
           continue;
         }
+        // The keys of a reduced table are read early, together with the attributes of the filters.
+        const known = wanted && keyOfRow(innerKeys, row, pausable);
+        if (wanted?.has(known!) === false) continue;
         reader.late(items[i]!, row);
-        const key = keyOfRow(innerKeys, row, pausable);
+        const key = known ?? keyOfRow(innerKeys, row, pausable);
         let values = sorter === undefined ? table.get(key) : [];
         if (values === undefined) {
           table.set(key, (values = []));

@@ -174,6 +174,7 @@ function lowerHashJoin(node: ScanNode, lowering: LoweringTools): Operator {
     buildTest: lowering.test(access.buildFilters),
     innerKeys: access.keys.map((key) => lowering.compile(key.inner)),
     outerKeys,
+    isReduced: access.isReduced === true,
     test: lowering.test(node.filters),
   });
 }

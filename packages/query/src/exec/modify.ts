@@ -117,16 +117,7 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<num
 
 async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
   const { collection, options } = deps;
-  const rows: Row[] = [];
-  const documents: ValueObject[] = [];
-  for (const row of batch) {
-    const document = await ignoring(options, run, async () =>
-      documentOf(await valueOf(deps.document!, row, run), 'INSERT'),
-    );
-    if (document === undefined) continue;
-    rows.push(row);
-    documents.push(document);
-  }
+  const { rows, documents } = await documentsOf(batch, deps, run);
   const results =
     documents.length === 1
       ? [await run.transaction.insert(collection, documents[0]!).catch(asError)]
@@ -135,6 +126,28 @@ async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Ba
   if (failed < 0) return finishRows(rows, results, deps, run);
   const { error } = results[failed] as { readonly error: unknown };
   throw await asSqlViolation(error, { collection, written: documents[failed]! }, run);
+}
+
+/** Computes the documents to insert. Rows whose error is ignored are left out. */
+async function documentsOf(
+  batch: Batch,
+  { document: code, options }: ModifyDeps,
+  run: Run,
+): Promise<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
+  if (!options.ignoreErrors) {
+    const values = await mapRows(batch, run, code!);
+    return { rows: batch, documents: values.map((value) => documentOf(value, 'INSERT')) };
+  }
+  const [rows, documents]: [Row[], ValueObject[]] = [[], []];
+  for (const row of batch) {
+    const document = await ignoring(options, run, async () =>
+      documentOf(await valueOf(code!, row, run), 'INSERT'),
+    );
+    if (document === undefined) continue;
+    rows.push(row);
+    documents.push(document);
+  }
+  return { rows, documents };
 }
 
 async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
@@ -151,11 +164,8 @@ async function finishRows(
 ): Promise<Batch> {
   const out: Batch = [];
   for (const [i, result] of results.entries()) {
-    const outcome = await ignoring(deps.options, run, () => {
-      if ('error' in result) throw result.error;
-      return result;
-    });
-    if (outcome !== undefined) out.push(finishRow(rows[i]!, outcome, deps, run));
+    if ('error' in result) ignore(result.error, deps.options, run);
+    else out.push(finishRow(rows[i]!, result, deps, run));
   }
   if (run.checkpoint()) await run.pause();
   return out;
@@ -174,10 +184,15 @@ export async function ignoring<T>(
   try {
     return await write();
   } catch (error) {
-    if (!options.ignoreErrors || !isRefusal(error)) throw error;
-    run.counters.writesIgnored++;
+    ignore(error, options, run);
     return undefined;
   }
+}
+
+/** Counts a rejected write if errors are ignored, and otherwise throws its error. */
+function ignore(error: unknown, options: ModifyOptions, run: Run): void {
+  if (!options.ignoreErrors || !isRefusal(error)) throw error;
+  run.counters.writesIgnored++;
 }
 
 /** Whether an error concerns one write only, rather than the query, transaction or store. */

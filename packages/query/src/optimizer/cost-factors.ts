@@ -46,3 +46,8 @@ export function repeatedCost(cost: number, isIndex: boolean, collectionRows: num
 export function buildCost(rows: number): number {
   return rows * (rows < largeRowsMin ? costs.hash : 1.5);
 }
+
+/** Whether a hash join should read its outer rows first. See `HashAccess.isReduced`. */
+export function mayReduce(outerRows: number, innerRows: number, repeats: number): boolean {
+  return repeats <= 1 && innerRows >= 1000 && outerRows < Math.min(innerRows / 2, 50_000);
+}

@@ -230,6 +230,8 @@ export interface HashAccess {
   /** Conditions on the inner variable only, evaluated while building the table. */
   readonly buildFilters: readonly Expression[];
   readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
+  /** Whether the outer rows are read first, so that the table needs only the rows with their keys. */
+  readonly isReduced?: boolean;
 }
 
 /** `FOR variable IN expression`. */

@@ -263,6 +263,8 @@ export interface CollectionRules {
       readonly after?: StoredRecord | undefined;
       /** Set at the end of an SQL statement, whose later writes may have changed the entity again. */
       readonly isDeferred?: boolean | undefined;
+      /** Set during a bulk load. Requests another check at its end, when the table has all its rows. */
+      readonly postpone?: (() => void) | undefined;
     },
   ): Promise<void>;
 }

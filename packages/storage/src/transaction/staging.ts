@@ -1,5 +1,5 @@
 // The data that a transaction's schema changes write. See `SchemaTransaction` in `@themisdb/coordinator`.
-import { concatBytes, hasCode } from '@themisdb/base';
+import { concatBytes, hasCode, type Awaitable } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
@@ -10,7 +10,7 @@ import type { TransactionContext } from './context.ts';
 import { bufferEntries } from './index-build.ts';
 import { attemptsMaxDefault } from './run.ts';
 import { TransactionState } from './state.ts';
-import { PendingRecord } from './write-buffer.ts';
+import { PendingRecord, type WriteBuffer, type WriteBufferMark } from './write-buffer.ts';
 
 const noEnvelope = new Uint8Array(envelopeBytes);
 
@@ -38,20 +38,53 @@ export async function storeRecords(
   collection: CollectionInfo,
   rows: readonly StoredRecord[],
 ): Promise<void> {
-  for (let attempt = 1; rows.length > 0; attempt++) {
+  if (rows.length === 0) return;
+  await commitStaged(context, async (state) => {
+    const records = (rows as readonly AnyRecord[]).map((row) => {
+      const { uuid } = row;
+      const body = row.checkedBytes().subarray(row.bodyStart);
+      const absent = { committed: undefined, before: undefined };
+      const parts = { collection, uuid, name: '', body, cell: state.cell, ...absent };
+      state.writeBuffer.bytes += body.length + 150;
+      return new PendingRecord(state.recordKey(collection, uuid), parts);
+    });
+    for (const record of records) state.writeBuffer.records.append(record);
+    state.addCount(collection.id, records.length);
+    for (const index of collection.indexes) await indexBufferedRecords(state, index, records);
+  });
+}
+
+/**
+ * Commits the inserts into a hidden collection that another transaction has buffered since a position. That
+ * transaction has already encoded them, and has checked their keys and unique values.
+ */
+export function storeBuffered(
+  context: TransactionContext,
+  source: WriteBuffer,
+  position: WriteBufferMark,
+): Promise<void> {
+  return commitStaged(context, (state) => {
+    const { records, entries } = state.writeBuffer;
+    source.forEachSince(
+      position,
+      (record) => {
+        records.append(record);
+        state.addCount(record.parts.collection.id, 1);
+      },
+      (entry) => entries.append(entry),
+    );
+    state.writeBuffer.bytes = source.bytes - position.bytes;
+  });
+}
+
+async function commitStaged(
+  context: TransactionContext,
+  fill: (state: TransactionState) => Awaitable<void>,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
     const state = new TransactionState(context, { isolation: 'snapshot' });
     try {
-      const records = (rows as readonly AnyRecord[]).map((row) => {
-        const { uuid } = row;
-        const body = row.checkedBytes().subarray(row.bodyStart);
-        const absent = { committed: undefined, before: undefined };
-        const parts = { collection, uuid, name: '', body, cell: state.cell, ...absent };
-        state.writeBuffer.bytes += body.length + 150;
-        return new PendingRecord(state.recordKey(collection, uuid), parts);
-      });
-      for (const record of records) state.writeBuffer.records.append(record);
-      state.addCount(collection.id, records.length);
-      for (const index of collection.indexes) await indexBufferedRecords(state, index, records);
+      await fill(state);
       await context.commit(state);
       return;
     } catch (error) {

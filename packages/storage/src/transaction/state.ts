@@ -35,6 +35,8 @@ export class TransactionState {
   constraintReads: ReadSet | undefined;
   /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
   deferred: (() => Promise<void>)[] | undefined;
+  /** Set during a bulk load. It requests that the rows be checked again at the end of the load. */
+  postponeCheck: (() => void) | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
   awaitedLock: number | undefined;
   /** The key whose lock made the commit fail, with the prefix of its shard. */

@@ -240,6 +240,10 @@ interface Undo<T> {
   readonly previous: T | undefined;
 }
 
+function isAddition({ previous }: Undo<unknown>): boolean {
+  return previous === undefined;
+}
+
 /**
  * Pending items by key. The items are indexed lazily, in three stages. They start in a plain list if they
  * are known to be new, which is all that bulk inserts need. A hash map is built for lookups by key, and a
@@ -315,6 +319,11 @@ export class PendingMap<T extends { readonly text: KeyText }> {
   }
 
   rollbackTo(mark: number): void {
+    // A bulk load empties the buffer after each batch. Dropping the maps is faster than deleting each key.
+    if (mark === 0 && this.#undo.length === this.size && this.#undo.every(isAddition)) {
+      this.#map = this.#sorted = undefined;
+      this.#undo = [];
+    }
     while (this.#undo.length > mark) {
       const { text, previous } = this.#undo.pop()!;
       if (previous === undefined) {

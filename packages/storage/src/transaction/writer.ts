@@ -340,7 +340,8 @@ export class TransactionWriter {
   }
 
   #defer({ afterWrite }: CollectionRules, operation: Operation, result: WriteResult): WriteResult {
-    const write = { operation, before: result.before, after: result.after, isDeferred: true };
+    const { before, after } = result;
+    const write = { operation, before, after, isDeferred: true, postpone: this.#state.postponeCheck };
     if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
     return result;
   }

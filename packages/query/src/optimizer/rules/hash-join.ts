@@ -1,6 +1,7 @@
+import { asAccess } from '../../plan/attribute-access.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { accessChoices } from '../choose-access.ts';
-import { buildCost, costs, repeatedCost } from '../cost-factors.ts';
+import { buildCost, costs, mayReduce, repeatedCost } from '../cost-factors.ts';
 import { estimateAccess, estimatePipeline, selectivityOf } from '../cost.ts';
 import type { HashAccess, Pipeline, ScanNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
@@ -27,9 +28,12 @@ export const hashJoin: Rule = {
       // Building the hash table would read every shard. For a few outer rows, routed lookups are
       // cheaper, because each reads only one shard.
       if (node.routes?.some(isFixed) === false && outerRows < routedRowsMax) continue;
-      if (outerRows < 2 || !isWorthIt(node, joined, outerRows, context)) continue;
+      if (outerRows < 2) continue;
+      const built = tableOf(node, joined, outerRows, context);
+      if (!isWorthIt(node, joined, { outerRows, tableRows: built.rows }, context)) continue;
+      const access = built.isReduced ? { ...joined.access, isReduced: true } : joined.access;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
-      out = [...out.slice(0, i), joined.scan, ...kept, ...out.slice(i + 1 + filters.length)];
+      out = [...out.slice(0, i), { ...joined.scan, access }, ...kept, ...out.slice(i + 1 + filters.length)];
     }
     return out;
   },
@@ -104,10 +108,30 @@ function rowsBefore(pipeline: Pipeline, at: number, context: RuleContext): numbe
   return estimatePipeline(pipeline.slice(0, at), context.statistics).at(-1)?.rows ?? 1;
 }
 
+/** Estimates the size of the hash table, and decides whether to reduce it to the keys of the outer rows. */
+function tableOf(
+  { fanOut }: ScanNode,
+  joined: Joined,
+  outerRows: number,
+  context: RuleContext,
+): { readonly rows: number; readonly isReduced: boolean } {
+  const { buildFilters, keys } = joined.access;
+  const kept = buildFilters.reduce(
+    (rows, filter) => rows * selectivityOf(filter),
+    buildRows(joined, context),
+  );
+  // The outer keys are evaluated twice, which must not repeat a warning.
+  const isReduced =
+    fanOut !== undefined &&
+    keys.every(({ outer }) => asAccess(outer) !== undefined) &&
+    mayReduce(outerRows, kept, context.repeats);
+  return { rows: isReduced ? Math.min(kept, outerRows * fanOut) : kept, isReduced };
+}
+
 function isWorthIt(
   scan: ScanNode,
   joined: Joined,
-  outerRows: number,
+  { outerRows, tableRows }: { readonly outerRows: number; readonly tableRows: number },
   context: RuleContext,
 ): boolean {
   const { statistics } = context;
@@ -117,14 +141,9 @@ function isWorthIt(
     access.type === 'full'
       ? each
       : repeatedCost(each, access.type === 'index', statistics.approximateCount(collection));
-  const built = buildRows(joined, context);
-  if (built > tableRowsMax) return false;
-  const kept = joined.access.buildFilters.reduce(
-    (rows, filter) => rows * selectivityOf(filter),
-    built,
-  );
+  if (buildRows(joined, context) > tableRowsMax) return false;
   const reading = estimateAccess(joined.access.build, scan, statistics).cost;
-  return reading + buildCost(kept) + outerRows * costs.hash < lookup * outerRows;
+  return reading + buildCost(tableRows) + outerRows * costs.hash < lookup * outerRows;
 }
 
 function buildRows({ access, scan }: Joined, context: RuleContext): number {

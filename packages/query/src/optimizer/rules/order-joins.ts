@@ -11,7 +11,7 @@ import {
   variablesOfNode,
 } from '../../plan/variables.ts';
 import { accessChoices } from '../choose-access.ts';
-import { buildCost, costs, repeatedCost, type Estimate } from '../cost-factors.ts';
+import { buildCost, costs, mayReduce, repeatedCost, type Estimate } from '../cost-factors.ts';
 import { estimateNode } from '../cost.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { Selectivity } from '../selectivity.ts';
@@ -25,6 +25,7 @@ const reorderedCostMin = 500;
 const sampledCostMin = 5000;
 /** Estimates are rough, so the written order is kept unless another is this much cheaper. */
 const gainMin = 1.5;
+const sampledGainMin = 1.1;
 /** A correlated subquery has no access paths yet. It will probably use an index or a hash table, at about this cost. */
 const nestedCostMax = 200;
 
@@ -86,7 +87,7 @@ function bestOrder(nodes: Pipeline, inputRows: number, context: RuleContext): Pi
   const isSampled = best.cost >= sampledCostMin && (mayReorder || best.rows >= reorderedCostMin);
   if (isSampled) best = bestOf((search = new OrderSearch(nodes, inputRows, context, true)));
   const written = search.written();
-  const isKept = written.cost < reorderedCostMin || written.cost < gainMin * best.cost;
+  const isKept = written.cost < reorderedCostMin || written.cost < (isSampled ? sampledGainMin : gainMin) * best.cost;
   // The later rules choose the algorithms of the joins by the sampled estimates.
   if (isSampled) return (isKept ? written : best).estimated;
   return isKept ? undefined : best.nodes;
@@ -202,7 +203,7 @@ class OrderSearch {
     const filters = ready.map((filter) => filter.node);
     const share = ready.reduce((product, filter) => product * filter.share, 1);
     const rows = Math.min(1e200, Math.max(1, prefix.rows * this.#alone[i]!.rows * share));
-    const cost = prefix.cost + this.#costOf(i, filters, prefix.rows) + rows * costs.row;
+    const cost = prefix.cost + this.#costOf(i, filters, prefix.rows, rows) + rows * costs.row;
     const estimated =
       node.type === 'scan'
         ? [
@@ -219,7 +220,7 @@ class OrderSearch {
     };
   }
 
-  #costOf(i: number, filters: readonly FilterNode[], outerRows: number): number {
+  #costOf(i: number, filters: readonly FilterNode[], outerRows: number, outRows: number): number {
     const { node } = this.#steps[i]!;
     const alone = this.#alone[i]!;
     if (isNested(node)) return outerRows * Math.min(alone.cost, nestedCostMax);
@@ -230,8 +231,10 @@ class OrderSearch {
     const hasKey = filters.some(({ condition }) => keyOf(condition, node.variable) !== undefined);
     const own = this.#filters[i]!.find(({ needs }) => needs === 1n << BigInt(i));
     const kept = alone.rows * (own?.share ?? 1);
+    const isReduced =
+      hasKey && node.type === 'scan' && mayReduce(outerRows, kept, this.#context.repeats);
     const hashed =
-      alone.cost + buildCost(kept) + outerRows * (hasKey ? 1 : alone.rows) * costs.hash;
+      alone.cost + buildCost(isReduced ? Math.min(kept, outRows) : kept) + outerRows * (hasKey ? 1 : alone.rows) * costs.hash;
     if (node.type === 'derived') return outerRows <= 1 ? alone.cost : hashed;
     const name = [node, ...filters].map(({ id }) => id).join();
     let each = this.#accessCosts.get(name);

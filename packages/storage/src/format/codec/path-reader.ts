@@ -3,8 +3,8 @@ import type { AttributePath } from '../../contract/catalog.ts';
 import type { AttributeReader } from '../../contract/transaction.ts';
 import { decodeValue } from './decode.ts';
 import { getU16, getU32 } from './integers.ts';
-import { skipValue } from './skip.ts';
-import { sameBytes } from './text.ts';
+import { fixedSizes, skipValue } from './skip.ts';
+import { decodeText, sameBytes } from './text.ts';
 
 /**
  * Reads a fixed set of attribute paths from encoded documents in one pass. Names are compared as bytes,
@@ -44,6 +44,15 @@ export function isDerived(name: string | undefined): name is DerivedName {
 /** One nesting level, with the attributes to extract from it. */
 interface Node {
   readonly wanted: readonly Wanted[];
+  /** By the `slotOf` a name: 0 if it is not wanted, and otherwise one more than the first candidate's position. */
+  readonly slots: Uint8Array;
+}
+
+const slotsCount = 64;
+
+/** A hash that is cheap enough to compute for every attribute. Column names often share a prefix, so it uses the end. */
+function slotOf(bytes: Uint8Array, end: number, length: number): number {
+  return length === 0 ? 0 : (length + 5 * bytes[end - 1]! + bytes[end - 1 - (length >> 1)]!) & (slotsCount - 1);
 }
 
 interface Wanted {
@@ -74,7 +83,11 @@ function buildNode(pending: readonly Pending[], depth: number): Node {
     if (!byName.has(name)) byName.set(name, []);
     byName.get(name)!.push(each);
   }
-  return { wanted: [...byName].map(([name, here]) => buildWanted(name, here, depth)) };
+  const wanted = [...byName].map(([name, here]) => buildWanted(name, here, depth));
+  const slots = new Uint8Array(slotsCount);
+  for (const [i, { name }] of wanted.entries())
+    slots[slotOf(name, name.length, name.length)] ||= Math.min(255, i + 1);
+  return { wanted, slots };
 }
 
 function buildWanted(name: string, here: readonly Pending[], depth: number): Wanted {
@@ -110,7 +123,7 @@ function readNode(
     count = getU32(bytes, at);
     at += 4;
   } else return;
-  const wanted = node.wanted;
+  const { wanted, slots } = node;
   let open = wanted.length;
   for (; count > 0 && open > 0; count--) {
     const header = bytes[at++]!;
@@ -120,12 +133,14 @@ function readNode(
       at += header === 0xd9 ? 1 : header === 0xda ? 2 : 4;
     }
     const value = at + length;
-    const found = find(wanted, bytes, at, length);
+    const slot = slots[slotOf(bytes, value, length)]!;
+    const found = slot === 0 ? undefined : find(wanted, slot - 1, bytes, at, length);
     if (found !== undefined) {
       take(bytes, value, found, target, offset);
-      open--;
+      if (--open === 0) return;
     }
-    at = open > 0 ? skipValue(bytes, value) : value;
+    const size = fixedSizes[bytes[value]!]!;
+    at = size === 0 ? skipValue(bytes, value) : value + size;
   }
 }
 
@@ -135,11 +150,12 @@ function longNameLength(bytes: Uint8Array, header: number, at: number): number {
 
 function find(
   wanted: readonly Wanted[],
+  first: number,
   bytes: Uint8Array,
   at: number,
   length: number,
 ): Wanted | undefined {
-  for (let i = 0; i < wanted.length; i++) {
+  for (let i = first; i < wanted.length; i++) {
     const candidate = wanted[i]!;
     if (sameBytes(candidate.name, bytes, at, length)) return candidate;
   }
@@ -153,9 +169,16 @@ function take(
   target: Value[],
   offset: number,
 ): void {
-  if (wanted.ends.length > 0) {
-    const value = decodeValue(bytes, at);
-    for (const position of wanted.ends) target[offset + position] = value;
+  const { ends } = wanted;
+  if (ends.length > 0) {
+    const type = bytes[at]!;
+    const value =
+      type < 0x80
+        ? type
+        : (type & 0xe0) === 0xa0
+          ? decodeText(bytes, at + 1, type & 0x1f)
+          : decodeValue(bytes, at);
+    for (let i = 0; i < ends.length; i++) target[offset + ends[i]!] = value;
   }
   if (wanted.expansions.length > 0) {
     const array = decodeValue(bytes, at);

@@ -1,6 +1,14 @@
 import { themisError } from '@themisdb/protocol';
 import { getU16, getU32 } from './integers.ts';
 
+/** By the first byte of a value: its encoded size, or 0 if that byte does not determine it. */
+export const fixedSizes: Uint8Array = Uint8Array.from({ length: 256 }, (_, type) => {
+  if (type < 0x80 || type >= 0xe0 || type === 0xc0 || type === 0xc2 || type === 0xc3) return 1;
+  if (type >= 0xa0 && type < 0xc0) return 1 + (type & 0x1f);
+  if (type >= 0xcc && type <= 0xd3) return 1 + (1 << (type & 3));
+  return type === 0xcb ? 9 : 0;
+});
+
 /** The offset after the value that starts at `start`, found without decoding it. */
 export function skipValue(bytes: Uint8Array, start: number): number {
   let at = start;

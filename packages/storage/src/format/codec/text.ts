@@ -21,6 +21,7 @@ function shortAscii(b: Uint8Array, start: number, length: number): string | unde
   for (let i = start; i < end; i++) all |= b[i]!;
   if (all >= 0x80) return undefined;
   if (length < 8) return under8(b, start, length);
+  if (length === 10) return ten(b, start);
   if (length < joinedLengthMin) return eight(b, start) + under8(b, start + 8, length - 8);
   return latin1Slice(b, start, end);
 }
@@ -39,6 +40,11 @@ function eight(b: Uint8Array, i: number): string {
     b[i + 6]!,
     b[i + 7]!,
   );
+}
+
+/** Dates have this length. */
+function ten(b: Uint8Array, i: number): string {
+  return fromCodes(b[i]!, b[i + 1]!, b[i + 2]!, b[i + 3]!, b[i + 4]!, b[i + 5]!, b[i + 6]!, b[i + 7]!, b[i + 8]!, b[i + 9]!);
 }
 
 function under8(b: Uint8Array, i: number, length: number): string {

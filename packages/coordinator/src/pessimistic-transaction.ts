@@ -158,6 +158,14 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       for (const shard of this.#deps.shards.keys()) this.#essential.add(shard);
   }
 
+  onTable(collectionId: number): ReturnType<TransactionLocks['onTable']> {
+    return this.#holder.onTable(collectionId);
+  }
+
+  get awaitsRow(): boolean {
+    return this.#holder.awaited.some(({ key }) => spaceOf(keyBytes(key)) !== space.meta);
+  }
+
   override lockRow(
     collection: CollectionInfo,
     uuid: Uuid,

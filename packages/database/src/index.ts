@@ -81,13 +81,8 @@ export type { Cursors, Page } from './session/cursors.ts';
 export { runQuery, type ResultFormat, type SessionQuery } from './queries/run-query.ts';
 export { tryConsistencyLevel } from './access/consistency-level.ts';
 export type { Portal, SqlColumns, SqlRow } from './sql/portal.ts';
-export {
-  SqlSession,
-  type ResultSink,
-  type RowSink,
-  type SchemaChangeRequest,
-  type SqlSessionOptions,
-} from './sql/session.ts';
+export { SqlSession, type ResultSink, type RowSink } from './sql/session.ts';
+export type { SchemaChangeRequest, SqlSessionOptions } from './sql/session-options.ts';
 export { isSchemaChange, runSql, withPosition } from './sql/run-sql.ts';
 export { TimeSeries } from './series/time-series.ts';
 export { Session, type ResultForRev, type Written } from './session/session.ts';

@@ -100,5 +100,10 @@ export { beingChanged } from './catalog/migrations.ts';
 export { afterInternalStep } from './catalog/schema-version.ts';
 export { lockLeaseMs, tableKey } from './participant/lock-table.ts';
 export { lockModes, modeOfWrite, type LockModes } from './transaction/lock-modes.ts';
-export { bufferedRecordsOf, indexBufferedRecords, storeBuffered, storeRecords } from './transaction/staging.ts';
+export {
+  bufferedRecordsOf,
+  indexBufferedRecords,
+  storeBuffered,
+  storeRecords,
+} from './transaction/staging.ts';
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';

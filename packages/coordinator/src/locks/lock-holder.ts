@@ -67,6 +67,8 @@ interface OnShard {
   releasing: Promise<unknown> | undefined;
   /** The sessions for which the running request waits. */
   blockers: readonly string[];
+  /** The locks of the running request. */
+  requested?: readonly KeyLock[] | undefined;
 }
 
 const locksPerRequestMax = 5000;
@@ -105,6 +107,27 @@ export class LockHolder {
   /** The position for `releaseTo`, which is also the number of locks that were requested. */
   get mark(): number {
     return this.#log.length;
+  }
+
+  /** The locks of the requests that have been told to wait. */
+  get awaited(): readonly KeyLock[] {
+    return [...this.#shards.values()].flatMap(({ blockers, requested = [] }) =>
+      blockers.length === 0 ? [] : requested,
+    );
+  }
+
+  /** Implements `TransactionLocks.onTable`. */
+  onTable(id: number): { readonly mode: LockMode; readonly isGranted: boolean }[] {
+    let [held, awaited] = [0, 0];
+    for (const [shard, here] of this.#shards) {
+      const key = tableKey(new KeySpace(shard), id);
+      held |= here.held.get(key) ?? 0;
+      if (here.blockers.length > 0)
+        awaited |= here.requested?.find((lock) => lock.key === key)?.modes ?? 0;
+    }
+    return (Object.keys(lockModes) as LockMode[])
+      .filter((mode) => ((held | awaited) & lockModes[mode]) !== 0)
+      .map((mode) => ({ mode, isGranted: (awaited & lockModes[mode]) === 0 }));
   }
 
   holds(shard: number, key: KeyText, modes: LockModes): boolean {
@@ -209,6 +232,7 @@ export class LockHolder {
   ): Promise<LockResult & Acquired> {
     const here = this.#on(shard);
     const limit = new WaitLimit(this.#deps.env, signal, timeoutMs);
+    here.requested = request.locks;
     try {
       for (;;) {
         const result = await limit.race(this.#send(shard, request));
@@ -229,6 +253,7 @@ export class LockHolder {
       throw error;
     } finally {
       limit.end();
+      here.requested = undefined;
       if (here.blockers.length > 0) this.#report(here, []);
     }
   }

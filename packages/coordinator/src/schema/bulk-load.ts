@@ -1,6 +1,12 @@
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { BulkLoad, CollectionInfo, LockWait, StoredRecord, Transaction } from '@themisdb/storage';
+import type {
+  BulkLoad,
+  CollectionInfo,
+  LockWait,
+  StoredRecord,
+  Transaction,
+} from '@themisdb/storage';
 import {
   storeBuffered,
   storeRecords,

@@ -13,6 +13,19 @@ test('only whole integers of type int4 after an equals sign become parameters', 
 });
 
 test.each([
+  ['UPDATE t SET n = n + -5 WHERE id = 7', 'UPDATE t SET n = n + $1 WHERE id = $2', [-5, 7]],
+  [
+    'INSERT INTO t (a, b2, c) VALUES (1, -0, NULL);',
+    'INSERT INTO t (a, b2, c) VALUES ($1, $2, NULL);',
+    [1, 0],
+  ],
+])('%s shares its statement', (given, text, params) => {
+  expect(withLiteralParameters(given)).toEqual({ text, params });
+});
+
+test.each([
+  'insert into t values (1::numeric(5, 2))',
+  'insert into t values (1, --2)',
   `select 'a = 1 '`,
   'select a = 1 -- b = 2',
   'select a = 1; select 2',

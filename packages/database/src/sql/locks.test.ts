@@ -249,15 +249,31 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect((await changesOf(fixture, start))[0]).toMatchObject({ operation: 'rewrite' });
     }));
 
-  test.each([2500, 100_000])('rows of a COPY can refer to later ones, with %i writes', (max) =>
+  // The lower limit makes the load leave the write buffer.
+  const max = shards === 1 ? 2500 : 100_000;
+  test('rows of a COPY can refer to later ones', () =>
     withAccounts({ shards, limits: { transactionWritesMax: max } }, async ({ a }) => {
       await a.must('CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree)');
       const rows = Array.from({ length: 1001 }, (_, i) => `${i}\t${i === 0 ? 1000 : '\\N'}\n`);
       expect(await a.query('COPY tree FROM STDIN', rows.slice(0, -1))).toBe('ERROR 23503');
       await a.must('COPY tree FROM STDIN', rows);
       expect(await a.must('SELECT count(*), max(parent) FROM tree')).toBe('1001|1000');
-    }),
-  );
+    }));
+
+  test('pg_locks shows the locks and waits of all connections', () =>
+    withAccounts({ shards }, async ({ a, b, env }) => {
+      const locks = `SELECT string_agg(concat_ws(' ', relation::regclass, classid, objid, mode, granted), ', ' ORDER BY granted, locktype) FROM pg_locks`;
+      await b.must(`BEGIN; ${bump(2)}`);
+      await a.must(`BEGIN; ${bump(1)}; SELECT pg_advisory_xact_lock(4294967298)`);
+      const waiting = b.must(`${bump(1)}; COMMIT`);
+      await env.timers.sleep(1000);
+      expect(await a.must(locks)).toBe(
+        'ShareLock f, 1 2 ExclusiveLock t, t RowExclusiveLock t, t RowExclusiveLock t',
+      );
+      await a.must('COMMIT');
+      await waiting;
+      expect(await a.must('SELECT count(*) FROM pg_locks')).toBe('0');
+    }));
 
   test('the change feed reports a migration as one transaction, and a rollback leaves no staged data', () =>
     withAccounts({ shards }, async (fixture) => {

@@ -22,6 +22,8 @@ import {
 } from './portal.ts';
 import { unknownSetting, type SqlSettings } from './settings.ts';
 import type { PreparedStatement, SqlScope } from './statement.ts';
+import type { PortalRegistry } from './portal-registry.ts';
+import type { StatementRegistry } from './statement-registry.ts';
 import type { TransactionBlock } from './transaction-block.ts';
 
 /** What the commands need of their session. */
@@ -32,14 +34,8 @@ export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'ad
   commit(): Awaitable<void>;
   rollback(): void;
   discardTemporary(): Promise<void>;
-  addStatement(name: string, statement: SessionStatement): void;
-  statementNamed(name: string): SessionStatement;
-  /** Without a name, closes all. */
-  closeStatement(name?: string): void;
-  addPortal(name: string, portal: Portal): void;
-  portalNamed(name: string, noun?: string): Portal;
-  /** Without a name, closes all that are not running. */
-  closePortal(name?: string): void;
+  readonly statements: StatementRegistry;
+  readonly portals: PortalRegistry;
 }
 
 type Run = (params: readonly Value[], signal: Abortable) => Awaitable<string | RowSource>;
@@ -203,8 +199,8 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
   if (what === 'ALL') {
     if (target.block.state !== 'none')
       throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
-    target.closePortal();
-    target.closeStatement();
+    target.portals.close();
+    target.statements.close();
     target.advisoryLocks?.releaseAll('session');
     target.parameters.resetAll();
   }
@@ -251,7 +247,7 @@ async function execute(
   parsed: ParsedStatement,
   { name = '', params = [] }: pg.ExecuteStmt,
 ): Promise<PreparedStatement> {
-  const statement = target.statementNamed(name);
+  const statement = target.statements.named(name);
   const { parameterTypes, columns } = statement.prepared;
   if (params.length !== parameterTypes.length) {
     throw sqlError('42601', `wrong number of parameters for prepared statement "${name}"`, {
@@ -327,7 +323,7 @@ async function declareCursor(
       if (!isHeld && !target.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
       const portal = new Portal(statement, params);
       if (isHeld) portal.hold = 'wanted';
-      target.addPortal(portalname, portal);
+      target.portals.add(portalname, portal);
       await target.start(portal);
       return 'DECLARE CURSOR';
     },
@@ -345,7 +341,7 @@ function fetch(
     throw sqlError('55000', 'cursor can only scan forward', {
       hint: 'Use FETCH FORWARD with a positive count.',
     });
-  const cursor = (): Portal => target.portalNamed(portalname, 'cursor');
+  const cursor = (): Portal => target.portals.named(portalname, 'cursor');
   return command(
     async (_, signal) => {
       const rows = rowsOf(
@@ -392,7 +388,7 @@ export function prepareCommand(
   if ('PrepareStmt' in tree) {
     const { name, query, argtypes = [] } = tree.PrepareStmt;
     return command(async () => {
-      target.addStatement(
+      target.statements.add(
         name!,
         await target.prepareParsed(source, { ...parsed, tree: query! }, argtypes.map(declaredType)),
       );
@@ -402,16 +398,16 @@ export function prepareCommand(
   if ('DeallocateStmt' in tree) {
     const { name } = tree.DeallocateStmt;
     return command(() => {
-      if (name !== undefined) target.statementNamed(name);
-      target.closeStatement(name);
+      if (name !== undefined) target.statements.named(name);
+      target.statements.close(name);
       return name === undefined ? 'DEALLOCATE ALL' : 'DEALLOCATE';
     });
   }
   if (!('ClosePortalStmt' in tree)) return undefined;
   const { portalname: name } = tree.ClosePortalStmt;
   return command(() => {
-    if (name !== undefined) target.portalNamed(name, 'cursor');
-    target.closePortal(name);
+    if (name !== undefined) target.portals.named(name, 'cursor');
+    target.portals.close(name);
     return name === undefined ? 'CLOSE CURSOR ALL' : 'CLOSE CURSOR';
   });
 }

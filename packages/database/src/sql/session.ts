@@ -9,41 +9,34 @@
  * - DDL, and a statement that takes locks, always run in a transaction.
  */
 import {
-  Cancellation,
   hasCode,
   isThemisError,
   mayUse,
-  throwIfAborted,
   toHex,
   type Awaitable,
   type Lease,
   type TimerHandle,
-  type Value,
 } from '@themisdb/base';
 import { temporarySchemaName } from '@themisdb/models';
-import { memoryExhausted, type SqlResponse } from '@themisdb/protocol';
+import { memoryExhausted } from '@themisdb/protocol';
 import {
   sqlError,
   sqlstateOf,
   toSqlError,
-  types,
   type ParsedStatement,
   type pg,
   type SqlContext,
-  type SqlType,
 } from '@themisdb/sql';
-import type { Consistency, Transaction } from '@themisdb/storage';
-import { LRUCache } from 'lru-cache';
-import type { Caller } from '../access/caller.ts';
+import type { Transaction } from '@themisdb/storage';
 import { tryConsistencyLevel } from '../access/consistency-level.ts';
-import { holderOf, type Owner, type Principal } from '../access/principal.ts';
-import type { OpenDatabase } from '../session/open-database.ts';
+import { holderOf } from '../access/principal.ts';
 import { Session } from '../session/session.ts';
 import type { SessionCatalog } from './catalog/session-catalog.ts';
 import { SessionAdvisoryLocks } from './catalog/advisory-locks.ts';
+import { lockOwnersOf } from './catalog/pg-locks.ts';
 import type { CopyChannel } from './copy.ts';
 import { isImmediate } from './ddl/run-ddl.ts';
-import { withLiteralParameters } from './literal-parameters.ts';
+import { PortalRegistry } from './portal-registry.ts';
 import {
   fixedRows,
   Portal,
@@ -58,7 +51,11 @@ import {
   prepareCommand,
   type CommandTarget,
 } from './session-commands.ts';
+import type { SqlSessionOptions } from './session-options.ts';
 import { durationMs, messageLevels, SqlSettings } from './settings.ts';
+import { StatementCache, type Declared } from './statement-cache.ts';
+import { StatementCaller } from './statement-caller.ts';
+import { StatementRegistry } from './statement-registry.ts';
 import {
   prepareStatement,
   sqlCatalogOf,
@@ -67,31 +64,6 @@ import {
 } from './statement.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
 import { TransactionBlock } from './transaction-block.ts';
-
-export interface SchemaChangeRequest {
-  readonly text: string;
-  readonly timeZone: string;
-  readonly searchPath: string;
-  readonly temporarySchema: string;
-  readonly signal: AbortSignal;
-}
-
-export interface SqlSessionOptions extends Owner {
-  readonly database: OpenDatabase;
-  /** The name under which the client has logged in. */
-  readonly user: string;
-  readonly backendPid: number;
-  /** The settings with which the session starts. */
-  readonly settings: Iterable<readonly [string, string]>;
-  readonly parse: (text: string) => Awaitable<readonly ParsedStatement[]>;
-  /** Runs a statement on the leader of shard 1. See `isImmediate`. */
-  readonly changeSchema: (request: SchemaChangeRequest) => Promise<SqlResponse>;
-  /** Awaited before a statement that drops or truncates something. */
-  readonly auditErasure: (text: string) => Promise<void>;
-  /** Must close the connection, because the session has lost an advisory lock. */
-  readonly onFatal: (error: Error) => void;
-  readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
-}
 
 /** Receives rows. It returns a promise to make the statement wait for a slow client. */
 export type RowSink = (rows: readonly SqlRow[], portal: Portal) => Promise<void> | undefined;
@@ -104,49 +76,6 @@ export interface ResultSink {
   complete(commandTag: string): void;
 }
 
-type Declared = readonly (SqlType | undefined)[];
-
-const cachedMax = 128;
-const cachedTextLengthMax = 8_192;
-const portalsMax = 1_000;
-/** An estimate of the memory that the tree and the plan of a statement take. */
-const statementBytes = ({ source }: SessionStatement): number => 2_048 + 64 * source.length;
-
-/** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
-class StatementCaller implements Caller {
-  readonly namespace: string;
-  readonly principal: Principal;
-  readonly transactionId: undefined;
-  readonly idempotency: undefined;
-  consistency: Consistency | undefined;
-  cancellation: Cancellation = new Cancellation();
-
-  constructor({ namespace, principal }: Owner) {
-    this.namespace = namespace;
-    this.principal = principal;
-  }
-
-  get signal(): AbortSignal {
-    return this.cancellation.signal;
-  }
-
-  checkDeadline(): void {
-    throwIfAborted(this.cancellation);
-  }
-
-  wait<Result>(turn: Promise<Result>): Promise<Result> {
-    const { cancellation } = this;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(cancellation.reason as Error);
-      cancellation.addEventListener('abort', giveUp);
-      if (cancellation.aborted) giveUp();
-      void turn
-        .then(resolve, reject)
-        .finally(() => cancellation.removeEventListener('abort', giveUp));
-    });
-  }
-}
-
 export class SqlSession implements SqlScope, CommandTarget {
   readonly session: Session;
   readonly backendPid: number;
@@ -156,19 +85,13 @@ export class SqlSession implements SqlScope, CommandTarget {
   readonly block: TransactionBlock;
   readonly context: SqlContext;
   readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly statements: StatementRegistry;
+  readonly portals: PortalRegistry = new PortalRegistry(() => this.#lease());
   copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
-  readonly #statements = new Map<string, SessionStatement>();
-  readonly #portals = new Map<string, Portal>();
-  readonly #cached = new LRUCache<string, SessionStatement>({
-    max: cachedMax,
-    maxSize: 8 * cachedTextLengthMax,
-    sizeCalculation: (_, key) => key.length + 1,
-  });
+  readonly #cache: StatementCache;
   readonly #memory: Lease;
-  #running: Portal | undefined;
-  #cachedPath: string | undefined;
   /** Whether the transaction has changed data or the schema. */
   #hasWritten = false;
   #isLast = false;
@@ -186,6 +109,14 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.#options = options;
     this.#caller = new StatementCaller(options);
     this.#memory = this.#lease();
+    this.statements = new StatementRegistry(this.#memory);
+    this.#cache = new StatementCache({
+      parse: options.parse,
+      prepare: (text, parsed, declared) => this.prepareParsed(text, parsed, declared),
+      searchPath: () => parameters.get('search_path'),
+      isCurrent: ({ catalogVersion }) =>
+        catalogVersion === this.session.schema.catalog().version && this.block.state !== 'failed',
+    });
     this.backendPid = options.backendPid;
     this.session = new Session(database, this.#caller);
     this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
@@ -237,6 +168,7 @@ export class SqlSession implements SqlScope, CommandTarget {
       },
       catalog: this.catalog,
     };
+    lockOwnersOf(database).add(this);
   }
 
   /** As ReadyForQuery reports it: idle, in a transaction block, or in a failed one. */
@@ -287,22 +219,17 @@ export class SqlSession implements SqlScope, CommandTarget {
 
   /** Runs the statements of a simple query, and finishes the batch. */
   async query(text: string, sink: ResultSink): Promise<void> {
-    this.closeStatement('');
-    this.closePortal('');
-    const lookup = withLiteralParameters(text);
-    let known =
-      lookup &&
-      (this.#cachedStatement(`=${lookup.text}`) ??
-        (await this.#tryPrepareLookup(lookup.text, lookup.params.length)));
-    const params = known === undefined ? [] : lookup!.params;
-    known ??= this.#cachedStatement(` ${text}`);
+    this.statements.close('');
+    this.portals.close('');
+    const cached = this.#cache.forQuery(text);
+    const { statement: known, params } = cached instanceof Promise ? await cached : cached;
     const all = known === undefined ? await this.#options.parse(text) : [known.parsed];
     if (all.length === 0) sink.complete('');
     for (let i = 0; i < all.length; i++) {
       const statement = known ?? (await this.prepareParsed(text, all[i]!, []));
       if (statement.prepared.parameterTypes.length > params.length)
         throw sqlError('42P02', 'there is no parameter $1');
-      if (known === undefined && all.length === 1) this.#cache(` ${text}`, statement);
+      if (known === undefined && all.length === 1) this.#cache.addQuery(text, statement);
       const portal = new Portal(statement, params);
       const isLast = i === all.length - 1;
       try {
@@ -318,55 +245,9 @@ export class SqlSession implements SqlScope, CommandTarget {
     if (finishing !== undefined) await finishing;
   }
 
-  /** If the text with parameters is invalid, the original text is prepared instead and reports its own error. */
-  async #tryPrepareLookup(text: string, count: number): Promise<SessionStatement | undefined> {
-    try {
-      const [parsed] = await this.#options.parse(text);
-      return this.#cache(
-        `=${text}`,
-        await this.prepareParsed(
-          text,
-          parsed!,
-          Array.from({ length: count }, () => types.int4),
-        ),
-      );
-    } catch (error) {
-      if (isThemisError(error)) return undefined;
-      throw error;
-    }
-  }
-
   /** Prepares a text of at most one statement. */
-  async prepare(text: string, declared: Declared): Promise<SessionStatement> {
-    const key = `${declared.map((type) => type?.oid ?? 0).join()} ${text}`;
-    const cached = this.#cachedStatement(key);
-    if (cached !== undefined) return cached;
-    const all = await this.#options.parse(text);
-    if (all.length > 1)
-      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
-    return this.#cache(key, await this.prepareParsed(text, all[0], declared));
-  }
-
-  #cachedStatement(key: string): SessionStatement | undefined {
-    this.#followSearchPath();
-    const statement = this.#cached.get(key);
-    const isCurrent = statement?.catalogVersion === this.session.schema.catalog().version;
-    return isCurrent && this.block.state !== 'failed' ? statement : undefined;
-  }
-
-  /** The cached statements are valid for one search path. */
-  #followSearchPath(): void {
-    const path = this.parameters.get('search_path');
-    if (path !== this.#cachedPath) this.#cached.clear();
-    this.#cachedPath = path;
-  }
-
-  #cache(key: string, statement: SessionStatement): SessionStatement {
-    const isStable = statement.isSessionCommand
-      ? statement.parsed !== undefined && 'TransactionStmt' in statement.parsed.tree
-      : true;
-    if (isStable && key.length <= cachedTextLengthMax) this.#cached.set(key, statement);
-    return statement;
+  prepare(text: string, declared: Declared): Promise<SessionStatement> {
+    return this.#cache.prepare(text, declared);
   }
 
   async prepareParsed(
@@ -426,7 +307,7 @@ export class SqlSession implements SqlScope, CommandTarget {
     header?: Pick<ResultSink, 'columns'>,
   ): Promise<string | undefined> {
     this.mustBeUsable(portal.statement.parsed);
-    this.#running = portal;
+    this.portals.running = portal;
     this.#caller.cancellation = portal.cancellation;
     this.#isLast = isLast;
     this.#executed++;
@@ -458,7 +339,7 @@ export class SqlSession implements SqlScope, CommandTarget {
         : error;
     } finally {
       timer?.cancel();
-      this.#running = undefined;
+      this.portals.running = undefined;
     }
   }
 
@@ -564,8 +445,8 @@ export class SqlSession implements SqlScope, CommandTarget {
   }
 
   async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
-    for (const portal of this.#portals.values()) {
-      if (!portal.isLive || portal === this.#running || !matches(portal)) continue;
+    for (const portal of this.portals.values()) {
+      if (!portal.isLive || portal === this.portals.running || !matches(portal)) continue;
       const { cancellation } = this.#caller;
       cancellation.addEventListener('abort', () => portal.cancellation.abort(cancellation.reason));
       const materialize = (): Promise<void> => portal.materialize(() => this.#lease());
@@ -621,7 +502,7 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.#executed = 0;
     if (this.block.state === 'none') this.rollback();
     else {
-      this.#closePortals((portal) => portal.cancellation.aborted);
+      this.portals.closeWhere((portal) => portal.cancellation.aborted);
       this.block.fail();
     }
   }
@@ -631,16 +512,16 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.block.state = 'none';
     const actions = this.#hasWritten ? commitActions(this.catalog) : [];
     let hasWork = this.block.hasBegun || actions.length > 0;
-    for (const { hold } of this.#portals.values()) hasWork ||= hold === 'wanted';
+    for (const { hold } of this.portals.values()) hasWork ||= hold === 'wanted';
     return hasWork ? this.#commitTransaction(actions) : this.#endTransaction(true);
   }
 
   async #commitTransaction(actions: readonly string[]): Promise<void> {
     for (const text of actions) await this.#runInternal(text);
     await this.#materialize(({ hold }) => hold === 'wanted');
-    this.#closePortals(({ hold }) => hold === 'no');
+    this.portals.closeWhere(({ hold }) => hold === 'no');
     await this.block.commit();
-    for (const portal of this.#portals.values()) if (portal.hold === 'wanted') portal.hold = 'held';
+    for (const portal of this.portals.values()) if (portal.hold === 'wanted') portal.hold = 'held';
     this.#endTransaction(true);
   }
 
@@ -651,7 +532,7 @@ export class SqlSession implements SqlScope, CommandTarget {
   }
 
   #endTransaction(isCommitted: boolean): void {
-    this.#closePortals(({ hold }) => hold !== 'held');
+    this.portals.closeWhere(({ hold }) => hold !== 'held');
     this.parameters.endTransaction(isCommitted);
     this.#startMs = undefined;
     this.#hasQueried = false;
@@ -682,75 +563,13 @@ export class SqlSession implements SqlScope, CommandTarget {
     });
   }
 
-  addStatement(name: string, statement: SessionStatement): void {
-    if (name === '') return void this.#statements.set(name, statement);
-    if (this.#statements.has(name))
-      throw sqlError('42P05', `prepared statement "${name}" already exists`);
-    if (!this.#memory.tryAdd(statementBytes(statement) + 2 * name.length))
-      throw sqlError('53200', 'out of memory for prepared statements', {
-        hint: 'Close some with DEALLOCATE.',
-      });
-    this.#statements.set(name, statement);
-  }
-
-  statementNamed(name: string): SessionStatement {
-    const statement = this.#statements.get(name);
-    if (statement !== undefined) return statement;
-    throw sqlError(
-      '26000',
-      `${name === '' ? 'unnamed prepared statement' : `prepared statement "${name}"`} does not exist`,
-    );
-  }
-
-  closeStatement(name?: string): void {
-    if (name === undefined)
-      return this.#statements.forEach((_, each) => each === '' || this.closeStatement(each));
-    const statement = this.#statements.get(name);
-    if (statement !== undefined && name !== '')
-      this.#memory.add(-statementBytes(statement) - 2 * name.length);
-    this.#statements.delete(name);
-  }
-
-  addPortal(name: string, portal: Portal): void {
-    if (name === '') this.closePortal(name);
-    else if (this.#portals.has(name)) throw sqlError('42P03', `cursor "${name}" already exists`);
-    else if (this.#portals.size >= portalsMax)
-      throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
-    else portal.keep(this.#lease(), 2 * name.length);
-    this.#portals.set(name, portal);
-  }
-
-  /** Creates a portal. Its parameters have the types of the statement. */
-  bind(name: string, statement: SessionStatement, params: readonly Value[]): Portal {
-    const portal = new Portal(statement, params);
-    this.addPortal(name, portal);
-    return portal;
-  }
-
-  portalNamed(name: string, noun = 'portal'): Portal {
-    const portal = this.#portals.get(name);
-    if (portal === undefined) throw sqlError('34000', `${noun} "${name}" does not exist`);
-    return portal;
-  }
-
-  closePortal(name?: string): void {
-    if (name === undefined) return this.#closePortals(() => true);
-    const portal = this.#portals.get(name);
-    if (portal !== this.#running) portal?.close();
-    this.#portals.delete(name);
-  }
-
-  #closePortals(matches: (portal: Portal) => boolean): void {
-    for (const [name, portal] of this.#portals) if (matches(portal)) this.closePortal(name);
-  }
-
   #lease(): Lease {
     return this.#options.database.queries.memory.lease(holderOf(this.#options.principal));
   }
 
   /** Cancels the running statement, if any. */
   cancel(reason: Error): void {
-    this.#running?.cancellation.abort(reason);
+    this.portals.running?.cancellation.abort(reason);
   }
 
   /**
@@ -759,17 +578,18 @@ export class SqlSession implements SqlScope, CommandTarget {
    * @param denial If the caller has lost a permission, the error with which all portals end.
    */
   invalidate(denial?: Error): void {
-    this.#cached.clear();
+    this.#cache.clear();
     if (denial === undefined) return;
     this.cancel(denial);
-    for (const portal of this.#portals.values()) portal.cancellation.abort(denial);
+    for (const portal of this.portals.values()) portal.cancellation.abort(denial);
   }
 
   /** Rolls back, and releases everything. No statement may be running. */
   close(): void {
-    this.closePortal();
+    this.portals.close();
     this.rollback();
     this.advisoryLocks.close();
     this.#memory.close();
+    lockOwnersOf(this.session.database).delete(this);
   }
 }

@@ -37,6 +37,8 @@ export class TransactionBlock {
   state: 'none' | 'explicit' | 'failed' = 'none';
   /** Identifies the session in the detection of deadlocks. */
   readonly lockSession: string;
+  /** The locks of the database's transaction, once a statement has used it. */
+  locks: Transaction['locks'];
   readonly #deps: TransactionBlockDeps;
   readonly #session: Session;
   readonly #settings: SqlSettings;
@@ -153,6 +155,7 @@ export class TransactionBlock {
     const { caller, database } = this.#session;
     if (this.#open!.state === 'expired') return Promise.reject(expired());
     return database.transactions.use(caller, this.#open!.id, (transaction) => {
+      this.locks = transaction.locks;
       const all = this.#savepoints;
       for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
         all[i]!.writes = transaction.savepoint();
@@ -187,7 +190,7 @@ export class TransactionBlock {
 
   #end(): OpenTransaction | undefined {
     const open = this.#open;
-    this.#open = this.#session.schemaTransaction = undefined;
+    this.#open = this.locks = this.#session.schemaTransaction = undefined;
     this.#savepoints = [];
     return open;
   }

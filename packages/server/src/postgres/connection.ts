@@ -154,8 +154,8 @@ export class Connection {
   async #parse(body: Uint8Array): Promise<void> {
     const { name, text, typeOids } = decodeParse(body);
     this.#source = text;
-    if (name === '') this.#session.closeStatement(name);
-    this.#session.addStatement(
+    if (name === '') this.#session.statements.close(name);
+    this.#session.statements.add(
       name,
       await this.#session.prepare(
         text,
@@ -174,7 +174,7 @@ export class Connection {
       parameters,
       resultFormats,
     } = decodeBind(body);
-    const statement = session.statementNamed(name);
+    const statement = session.statements.named(name);
     const { parameterTypes, columns } = statement.prepared;
     if (parameterFormats.length > 1 && parameterFormats.length !== parameters.length)
       throw protocolViolation(
@@ -200,15 +200,15 @@ export class Connection {
         ? type.receive(bytes)
         : type.input(decodeText(bytes), session.context);
     });
-    session.bind(portal, statement, params).formats = resultFormats;
+    session.portals.bind(portal, statement, params).formats = resultFormats;
     this.#wire.out.empty('BindComplete');
   }
 
   #describe(body: Uint8Array): void {
     const { out } = this.#wire;
     const { isPortal, name } = decodeTarget(body);
-    const portal = isPortal ? this.#session.portalNamed(name) : undefined;
-    const { columns, parameterTypes } = (portal?.statement ?? this.#session.statementNamed(name))
+    const portal = isPortal ? this.#session.portals.named(name) : undefined;
+    const { columns, parameterTypes } = (portal?.statement ?? this.#session.statements.named(name))
       .prepared;
     if (!isPortal) out.parameterDescription(parameterTypes);
     if (columns === undefined) out.empty('NoData');
@@ -217,7 +217,7 @@ export class Connection {
 
   async #execute(body: Uint8Array): Promise<void> {
     const { portal: name, rowsMax } = decodeExecute(body);
-    const portal = this.#session.portalNamed(name);
+    const portal = this.#session.portals.named(name);
     this.#admit();
     this.#source = portal.statement.source;
     const tag = await this.#session.execute(
@@ -232,8 +232,8 @@ export class Connection {
 
   #close(body: Uint8Array): void {
     const { isPortal, name } = decodeTarget(body);
-    if (isPortal) this.#session.closePortal(name);
-    else this.#session.closeStatement(name);
+    if (isPortal) this.#session.portals.close(name);
+    else this.#session.statements.close(name);
     this.#wire.out.empty('CloseComplete');
   }
 

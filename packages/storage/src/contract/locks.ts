@@ -42,6 +42,12 @@ export interface TransactionLocks {
   runStatement<Result>(work: () => Promise<Result>, wait: LockWait): Promise<Result>;
   /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
   lockTable(collection: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void>;
+  /** Returns the locks that are held or awaited on a table as a whole. */
+  onTable(
+    collectionId: number,
+  ): readonly { readonly mode: LockMode; readonly isGranted: boolean }[];
+  /** Whether the running statement is known to wait for a row. A wait becomes known within half a second. */
+  readonly awaitsRow: boolean;
 }
 
 /** The advisory locks of one session. The leader of shard 1 keeps them. */

@@ -77,16 +77,17 @@ export async function acquireLocks(
   }
   if (!isCurrent()) return result('waiting');
   mustOwnKeys();
-  const { recent, clock } = context;
+  const { recent, clock, views } = context;
   const { since } = request;
   const isStale = !matchesSchema(pipeline.catalog, request.schema);
-  const isChanged =
-    recent.isForgotten(since) ||
-    locks.some(({ key }) => !skipped.includes(key) && recent.changedSince(key, since)) ||
-    ranges.some((range) => recent.rangeChangedSince(range, since));
-  if (!isStale && !isChanged) return result('unchanged');
-  // The caller's next snapshot must have the change, because a lock that is held is not checked again.
-  await pipeline.visibleUpTo(clock.now());
+  const isChangedSince = (index: number): boolean =>
+    recent.isForgotten(index) ||
+    locks.some(({ key }) => !skipped.includes(key) && recent.changedSince(key, index)) ||
+    ranges.some((range) => recent.rangeChangedSince(range, index));
+  if (!isStale && !isChangedSince(since)) return result('unchanged');
+  // The caller's next snapshot must have the change, because a lock that is held is not checked again. After a
+  // wait for a lock, the change is usually visible, and the commits of other rows need not be awaited.
+  if (isStale || isChangedSince(views.current.index)) await pipeline.visibleUpTo(clock.now());
   return result(isStale ? 'stale' : 'changed');
 }
 

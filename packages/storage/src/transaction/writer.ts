@@ -341,7 +341,13 @@ export class TransactionWriter {
 
   #defer({ afterWrite }: CollectionRules, operation: Operation, result: WriteResult): WriteResult {
     const { before, after } = result;
-    const write = { operation, before, after, isDeferred: true, postpone: this.#state.postponeCheck };
+    const write = {
+      operation,
+      before,
+      after,
+      isDeferred: true,
+      postpone: this.#state.postponeCheck,
+    };
     if (afterWrite) this.#state.deferred!.push(() => afterWrite(this.#transaction, write));
     return result;
   }

@@ -17,6 +17,8 @@ export class SessionAdvisoryLocks {
   #locks: AdvisoryLocks | undefined;
   readonly #held = new Map<string, AdvisoryLock & { session: number; transaction: number }>();
 
+  #awaited: AdvisoryLock | undefined;
+
   constructor(open: () => AdvisoryLocks) {
     this.#open = open;
   }
@@ -25,12 +27,24 @@ export class SessionAdvisoryLocks {
     return this.#held.size === 0;
   }
 
+  /** The locks that the session holds or awaits. */
+  get all(): readonly (AdvisoryLock & { readonly isGranted: boolean })[] {
+    const held = [...this.#held.values()].map((lock) => ({ ...lock, isGranted: true }));
+    return this.#awaited === undefined ? held : [...held, { ...this.#awaited, isGranted: false }];
+  }
+
   /** Without `wait`, returns false if the lock is not free. */
   async acquire(lock: AdvisoryLock, wait: LockWait | undefined): Promise<boolean> {
     if (!this.#held.has(keyOf(lock))) {
       if (this.#held.size >= locksMax)
         throw sqlError('53200', `a session can hold at most ${locksMax} advisory locks`);
-      if (!(await (this.#locks ??= this.#open()).acquire(lock.name, lock.mode, wait))) return false;
+      this.#awaited = wait && lock;
+      try {
+        if (!(await (this.#locks ??= this.#open()).acquire(lock.name, lock.mode, wait)))
+          return false;
+      } finally {
+        this.#awaited = undefined;
+      }
       this.#held.set(keyOf(lock), { ...lock, session: 0, transaction: 0 });
     }
     this.#held.get(keyOf(lock))![lock.isOfTransaction ? 'transaction' : 'session']++;

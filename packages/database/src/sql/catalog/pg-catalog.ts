@@ -7,6 +7,7 @@ import { columnPairsOf, type ReferentialAction, type SqlSequence } from '@themis
 import { defaultText, indexDefinition, viewDefinition } from './definitions.ts';
 import { extensionRows } from './extensions.ts';
 import { databaseOid, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
+import { lockRows } from './pg-locks.ts';
 import { dependencyRows } from './pg-depend.ts';
 import { collationOf, layoutOf, typeRows } from './pg-type.ts';
 import type { Relation, Relations } from './relations.ts';
@@ -399,6 +400,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
       source: 'session',
       pending_restart: false,
     })),
+  pg_locks: ({ session, relations }) => lockRows(session, relations.all),
   pg_stat_activity: ({ session: { namespace }, statement, userName }) => [
     {
       datid: databaseOid(namespace),

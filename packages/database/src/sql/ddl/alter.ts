@@ -6,6 +6,7 @@ import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/stora
 import { metricOfOperatorClass } from '../catalog/extensions.ts';
 import type { Index } from '../catalog/relations.ts';
 import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import { addIndex } from './draft-indexes.ts';
 import { hasNoEffect, TableChange } from './table-change.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -68,7 +69,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return void (await ddl.collections.createIndex(table.name, plain));
   const change = new TableChange(table, ddl);
-  change.draft.addIndex(create);
+  addIndex(change.draft, create);
   if (concurrent !== true) return change.commit();
   // The online build lets writers continue, and the migration then finds the index ready.
   const built = change.draft.finish().sql.indexes!.at(-1)!;

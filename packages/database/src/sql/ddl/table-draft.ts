@@ -12,7 +12,6 @@ import {
   columnStorage,
   enumOf,
   formatType,
-  quoteIdentifier,
   sqlError,
   types,
   unsupported,
@@ -21,7 +20,6 @@ import {
 } from '@themisdb/sql';
 import {
   columnPairsOf,
-  fieldOfColumn,
   type CollectionInfo,
   type ColumnSpec,
   type ForeignKeySpec,
@@ -29,26 +27,20 @@ import {
   type SqlComment,
   type SqlDefinition,
   type SqlIndex,
-  type SqlIndexKey,
   type SqlSequence,
 } from '@themisdb/storage';
 import { foreignKeyName } from '../catalog/relations.ts';
 import { inExpression, type QualifiedName } from '../catalog/stored-text.ts';
-import {
-  isOn,
-  optionsOf,
-  qualifiedNameOf,
-  relationNameOf,
-  storageNames,
-  type Ddl,
-} from './ddl-context.ts';
+import { qualifiedNameOf, relationNameOf, storageNames, type Ddl } from './ddl-context.ts';
+import { compileColumn, compileIndex } from './draft-compiler.ts';
+import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
-type DraftIndex = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
+export type DraftIndex = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
 
 const serialTypes: Readonly<Record<string, SqlType>> = {
   smallserial: types.int2,
@@ -283,7 +275,7 @@ export class TableDraft {
     if (contype === 'CONSTR_FOREIGN')
       this.#pendingKeys.push({ constraint, columns: listed(constraint.fk_attrs) });
     else if (contype === 'CONSTR_PRIMARY' || contype === 'CONSTR_UNIQUE')
-      this.#addKey(constraint, listed(constraint.keys));
+      addKey(this, constraint, listed(constraint.keys));
     else if (contype === 'CONSTR_CHECK') {
       const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
       this.checks.push({
@@ -296,127 +288,6 @@ export class TableDraft {
         'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
         location,
       );
-  }
-
-  #addKey(constraint: pg.Constraint, columns: readonly string[]): void {
-    const { contype, indexname, nulls_not_distinct, location } = constraint;
-    const isPrimary = contype === 'CONSTR_PRIMARY';
-    if (indexname !== undefined) return this.#adoptIndex(indexname, constraint);
-    if (isPrimary && this.primaryKey !== undefined)
-      throw sqlError('42P16', `multiple primary keys for table "${this.name}" are not allowed`, {
-        location,
-      });
-    for (const [i, name] of columns.entries()) {
-      if (!this.columns.some((column) => column.name === name))
-        throw sqlError('42703', `column "${name}" named in key does not exist`, { location });
-      if (columns.indexOf(name) !== i)
-        throw sqlError(
-          '42701',
-          `column "${name}" appears twice in ${isPrimary ? 'primary key' : 'unique'} constraint`,
-          { location },
-        );
-      if (isPrimary) this.change(name, { notNull: true });
-    }
-    const name = this.constraintName(
-      constraint,
-      isPrimary ? [] : columns,
-      isPrimary ? 'pkey' : 'key',
-    );
-    this.#mustBeFreeIndexName(name);
-    const keys = columns.map((each) => ({ column: each, text: quoteIdentifier(each) }));
-    this.indexes.push({
-      name,
-      keys,
-      isUnique: true,
-      nullsNotDistinct: nulls_not_distinct,
-      constraint: isPrimary ? 'primary' : 'unique',
-    });
-  }
-
-  /** Replaces a unique index by a constraint on the same columns. */
-  #adoptIndex(name: string, { indexname: _, ...constraint }: pg.Constraint): void {
-    const { location } = constraint;
-    const index = this.indexes.find((each) => each.name === name);
-    if (index === undefined)
-      throw sqlError('42704', `index "${name}" does not exist`, { location });
-    if (index.constraint !== undefined)
-      throw sqlError('55000', `index "${name}" is already associated with a constraint`, {
-        location,
-      });
-    if (
-      !index.isUnique ||
-      index.predicate !== undefined ||
-      index.keys.some(({ column }) => column === undefined)
-    )
-      throw sqlError('42809', `"${name}" is not a unique index on columns of the whole table`, {
-        location,
-      });
-    this.indexes = this.indexes.filter((each) => each !== index);
-    const adopted = {
-      conname: name,
-      ...constraint,
-      nulls_not_distinct: index.nullsNotDistinct === true,
-    };
-    this.#addKey(
-      adopted,
-      index.keys.map(({ column }) => column!),
-    );
-  }
-
-  #mustBeFreeIndexName(name: string): void {
-    const found = this.ddl.relations.named({ schema: this.schema, name });
-    const isOwn =
-      found !== undefined && 'table' in found && found.table.collection.id === this.old?.id;
-    if (name === this.name || (found !== undefined && !isOwn))
-      throw sqlError('42P07', `relation "${name}" already exists`);
-  }
-
-  addIndex({
-    idxname,
-    indexParams,
-    unique = false,
-    whereClause,
-    nulls_not_distinct,
-    options,
-  }: pg.IndexStmt): void {
-    const { source } = this.ddl;
-    const keys = nodesAs(indexParams, 'IndexElem').map(
-      ({ name, expr, collation, ordering, nulls_ordering }): SqlIndexKey => {
-        if (collation !== undefined) mustBePlainCollation({ collname: collation });
-        const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
-        if (column !== undefined && !this.columns.some((each) => each.name === column))
-          throw sqlError('42703', `column "${column}" does not exist`);
-        const nullsFirst =
-          nulls_ordering === 'SORTBY_NULLS_DEFAULT'
-            ? undefined
-            : nulls_ordering === 'SORTBY_NULLS_FIRST';
-        return {
-          column,
-          text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
-          isDescending: ordering === 'SORTBY_DESC',
-          nullsFirst,
-        };
-      },
-    );
-    if (whereClause !== undefined && nulls_not_distinct === true)
-      throw unsupported(
-        'NULLS NOT DISTINCT in a partial index',
-        'Index coalesce(column, …) instead.',
-      );
-    const parts = nodesAs(indexParams, 'IndexElem').map(
-      ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
-    );
-    const name =
-      idxname ?? this.ddl.freeName(this, parts, 'idx', (each) => this.hasConstraint(each));
-    const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
-    this.indexes.push({
-      name,
-      keys,
-      predicate: whereClause && source.of(whereClause),
-      isUnique: unique,
-      nullsNotDistinct: nulls_not_distinct,
-      isGlobal,
-    });
   }
 
   #reads(text: string | undefined, column: string): boolean {
@@ -492,14 +363,14 @@ export class TableDraft {
 
   /** Compiles the definition. The sequences of its columns must exist by now. */
   finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
-    this.columns = this.columns.map((column) => this.#compileColumn(column));
+    this.columns = this.columns.map((column) => compileColumn(this, column));
     const { primaryKey, shardKey, comment, name } = this;
     if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
       throw sqlError(
         '0A000',
         `the primary key of "${name}" must include its shard key "${shardKey}"`,
       );
-    const indexes = this.indexes.map((index) => this.#compileIndex(index));
+    const indexes = this.indexes.map((index) => compileIndex(this, index));
     const checks = this.checks.map((check) => {
       const { text } = this.compile(check.text, { kind: 'check constraint' });
       if (text === undefined)
@@ -538,64 +409,6 @@ export class TableDraft {
       ? undefined
       : comments.filter(({ name }) => this.hasConstraint(name));
   }
-
-  #compileColumn(column: ColumnSpec): ColumnSpec {
-    const text = column.sql?.expression;
-    if (text === undefined) return column;
-    if (column.generated === undefined) {
-      const { constant, text: computed } = this.compile(text, {
-        kind: 'DEFAULT expression',
-        column,
-      });
-      return {
-        ...column,
-        default: constant ?? undefined,
-        defaultExpression: constant === undefined ? computed : undefined,
-      };
-    }
-    const {
-      text: generated,
-      isImmutable,
-      columns,
-    } = this.compile(text, { kind: 'column generation expression', column });
-    if (!isImmutable) throw sqlError('42P17', 'generation expression is not immutable');
-    const other = columns.find((name) => this.column(name).generated !== undefined);
-    if (other !== undefined)
-      throw sqlError(
-        '42P17',
-        `cannot use generated column "${other}" in column generation expression`,
-      );
-    return { ...column, generated };
-  }
-
-  #compileIndex(index: DraftIndex): SqlIndex {
-    const { keys, isUnique, constraint } = index;
-    const { schema } = this.ddl;
-    const predicate =
-      index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
-    const fields = keys.map(({ column, text }) => {
-      const type = column === undefined ? undefined : sqlColumnType(this.column(column));
-      if (type?.type.isComparable === false)
-        throw sqlError(
-          '42704',
-          `data type ${type.type.displayName} has no default operator class for access method "btree"`,
-        );
-      const partial = this.compile(text, { kind: 'index expression', predicate });
-      if (!partial.isImmutable)
-        throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
-      // An index without uniqueness may hold more rows than its predicate asks for, and so serves more queries.
-      if (predicate !== undefined && isUnique) return `(${partial.text})`;
-      return column !== undefined && isIndexedAsStored(this.column(column))
-        ? fieldOfColumn(column)
-        : `(${this.compile(text, { kind: 'index expression' }).text})`;
-    });
-    // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
-    const isEnforcing =
-      isUnique &&
-      (constraint !== 'primary' ||
-        keys.some(({ column }) => !isIndexedAsStored(this.column(column!))));
-    return { ...index, fields: [...new Set(fields)], isEnforcing };
-  }
 }
 
 /** Writes a string literal as PostgreSQL shows it in a default. */
@@ -605,12 +418,6 @@ function typedLiteral(value: string, literal: string, type: SqlType): string {
       ? /^\d{1,9}$/.test(value)
       : type === types.bool && /^(true|false)$/.test(value);
   return isPlain ? value : `${literal}::${formatType(type, -1)}`;
-}
-
-/** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */
-function isIndexedAsStored(column: ColumnSpec): boolean {
-  const { type, isOrdered } = sqlColumnType(column);
-  return isOrdered || type.enum !== undefined;
 }
 
 /** Opens the definition of an existing table for a change. */

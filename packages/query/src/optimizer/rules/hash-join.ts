@@ -33,7 +33,12 @@ export const hashJoin: Rule = {
       if (!isWorthIt(node, joined, { outerRows, tableRows: built.rows }, context)) continue;
       const access = built.isReduced ? { ...joined.access, isReduced: true } : joined.access;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
-      out = [...out.slice(0, i), { ...joined.scan, access }, ...kept, ...out.slice(i + 1 + filters.length)];
+      out = [
+        ...out.slice(0, i),
+        { ...joined.scan, access },
+        ...kept,
+        ...out.slice(i + 1 + filters.length),
+      ];
     }
     return out;
   },

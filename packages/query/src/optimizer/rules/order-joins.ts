@@ -87,7 +87,9 @@ function bestOrder(nodes: Pipeline, inputRows: number, context: RuleContext): Pi
   const isSampled = best.cost >= sampledCostMin && (mayReorder || best.rows >= reorderedCostMin);
   if (isSampled) best = bestOf((search = new OrderSearch(nodes, inputRows, context, true)));
   const written = search.written();
-  const isKept = written.cost < reorderedCostMin || written.cost < (isSampled ? sampledGainMin : gainMin) * best.cost;
+  const isKept =
+    written.cost < reorderedCostMin ||
+    written.cost < (isSampled ? sampledGainMin : gainMin) * best.cost;
   // The later rules choose the algorithms of the joins by the sampled estimates.
   if (isSampled) return (isKept ? written : best).estimated;
   return isKept ? undefined : best.nodes;
@@ -234,7 +236,9 @@ class OrderSearch {
     const isReduced =
       hasKey && node.type === 'scan' && mayReduce(outerRows, kept, this.#context.repeats);
     const hashed =
-      alone.cost + buildCost(isReduced ? Math.min(kept, outRows) : kept) + outerRows * (hasKey ? 1 : alone.rows) * costs.hash;
+      alone.cost +
+      buildCost(isReduced ? Math.min(kept, outRows) : kept) +
+      outerRows * (hasKey ? 1 : alone.rows) * costs.hash;
     if (node.type === 'derived') return outerRows <= 1 ? alone.cost : hashed;
     const name = [node, ...filters].map(({ id }) => id).join();
     let each = this.#accessCosts.get(name);

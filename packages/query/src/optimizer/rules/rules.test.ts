@@ -107,6 +107,22 @@ describe('every rule', () => {
     },
   );
 
+  test('keeps the result of a hash join whose table is reduced to the outer keys', async () => {
+    await TestDatabase.with(async (database) => {
+      const keyed = (length: number, keys: number): unknown[] =>
+        Array.from({ length }, (_, n) => ({ n, k: n % keys === 0 ? null : n % keys }));
+      await database.load('few', keyed(60, 20));
+      await database.load('many', keyed(5000, 500));
+      const text = 'FOR a IN few FOR b IN many FILTER b.k == a.k RETURN [a.n, b.n]';
+      const run = await database.start(text);
+      const rows = await run.all();
+      const full = await database.start(text, {}, { optimizer: { rules: ['-order-joins'] } });
+      expect(rows).toHaveLength(600);
+      expect(rows).toEqual(await full.all());
+      expect(run.stats.peakMemoryUsage).toBeLessThan(full.stats.peakMemoryUsage);
+    });
+  });
+
   test('that does not exist raises a warning', async () => {
     await TestDatabase.with(async (database) => {
       const run = await database.start('RETURN 1', {}, { optimizer: { rules: ['-use-indices'] } });

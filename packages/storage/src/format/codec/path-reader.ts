@@ -52,7 +52,9 @@ const slotsCount = 64;
 
 /** A hash that is cheap enough to compute for every attribute. Column names often share a prefix, so it uses the end. */
 function slotOf(bytes: Uint8Array, end: number, length: number): number {
-  return length === 0 ? 0 : (length + 5 * bytes[end - 1]! + bytes[end - 1 - (length >> 1)]!) & (slotsCount - 1);
+  return length === 0
+    ? 0
+    : (length + 5 * bytes[end - 1]! + bytes[end - 1 - (length >> 1)]!) & (slotsCount - 1);
 }
 
 interface Wanted {

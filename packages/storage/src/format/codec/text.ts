@@ -44,7 +44,18 @@ function eight(b: Uint8Array, i: number): string {
 
 /** Dates have this length. */
 function ten(b: Uint8Array, i: number): string {
-  return fromCodes(b[i]!, b[i + 1]!, b[i + 2]!, b[i + 3]!, b[i + 4]!, b[i + 5]!, b[i + 6]!, b[i + 7]!, b[i + 8]!, b[i + 9]!);
+  return fromCodes(
+    b[i]!,
+    b[i + 1]!,
+    b[i + 2]!,
+    b[i + 3]!,
+    b[i + 4]!,
+    b[i + 5]!,
+    b[i + 6]!,
+    b[i + 7]!,
+    b[i + 8]!,
+    b[i + 9]!,
+  );
 }
 
 function under8(b: Uint8Array, i: number, length: number): string {

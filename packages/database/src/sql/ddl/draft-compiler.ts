@@ -1,0 +1,73 @@
+// Turns the SQL text in a table's draft into the expressions and fields that storage evaluates.
+
+import { sqlColumnType } from '@themisdb/models';
+import { parseSqlExpression } from '@themisdb/query';
+import { sqlError } from '@themisdb/sql';
+import { fieldOfColumn, type ColumnSpec, type SqlIndex } from '@themisdb/storage';
+import type { DraftIndex, TableDraft } from './table-draft.ts';
+
+/** Compiles the default or the generation expression of a column. */
+export function compileColumn(draft: TableDraft, column: ColumnSpec): ColumnSpec {
+  const text = column.sql?.expression;
+  if (text === undefined) return column;
+  if (column.generated === undefined) {
+    const { constant, text: computed } = draft.compile(text, {
+      kind: 'DEFAULT expression',
+      column,
+    });
+    return {
+      ...column,
+      default: constant ?? undefined,
+      defaultExpression: constant === undefined ? computed : undefined,
+    };
+  }
+  const {
+    text: generated,
+    isImmutable,
+    columns,
+  } = draft.compile(text, { kind: 'column generation expression', column });
+  if (!isImmutable) throw sqlError('42P17', 'generation expression is not immutable');
+  const other = columns.find((name) => draft.column(name).generated !== undefined);
+  if (other !== undefined)
+    throw sqlError(
+      '42P17',
+      `cannot use generated column "${other}" in column generation expression`,
+    );
+  return { ...column, generated };
+}
+
+/** Determines the stored fields of an index. */
+export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
+  const { keys, isUnique, constraint } = index;
+  const { schema } = draft.ddl;
+  const predicate =
+    index.predicate === undefined ? undefined : parseSqlExpression(index.predicate, { schema });
+  const fields = keys.map(({ column, text }) => {
+    const type = column === undefined ? undefined : sqlColumnType(draft.column(column));
+    if (type?.type.isComparable === false)
+      throw sqlError(
+        '42704',
+        `data type ${type.type.displayName} has no default operator class for access method "btree"`,
+      );
+    const partial = draft.compile(text, { kind: 'index expression', predicate });
+    if (!partial.isImmutable)
+      throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
+    // An index without uniqueness may hold more rows than its predicate asks for, and so serves more queries.
+    if (predicate !== undefined && isUnique) return `(${partial.text})`;
+    return column !== undefined && isIndexedAsStored(draft.column(column))
+      ? fieldOfColumn(column)
+      : `(${draft.compile(text, { kind: 'index expression' }).text})`;
+  });
+  // The `_key` makes a primary key unique, unless equal values can be stored in different forms.
+  const isEnforcing =
+    isUnique &&
+    (constraint !== 'primary' ||
+      keys.some(({ column }) => !isIndexedAsStored(draft.column(column!))));
+  return { ...index, fields: [...new Set(fields)], isEnforcing };
+}
+
+/** The index of an enum column holds the labels. It serves only equality, but survives ALTER TYPE. */
+function isIndexedAsStored(column: ColumnSpec): boolean {
+  const { type, isOrdered } = sqlColumnType(column);
+  return isOrdered || type.enum !== undefined;
+}

@@ -1,0 +1,136 @@
+// Adds keys and indexes to the draft of a table.
+
+import { mustBePlainCollation, sqlTree } from '@themisdb/query';
+import { quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { SqlIndexKey } from '@themisdb/storage';
+import { isOn, optionsOf } from './ddl-context.ts';
+import type { TableDraft } from './table-draft.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+/** Adds a primary key or a unique constraint. */
+export function addKey(
+  draft: TableDraft,
+  constraint: pg.Constraint,
+  columns: readonly string[],
+): void {
+  const { contype, indexname, nulls_not_distinct, location } = constraint;
+  const isPrimary = contype === 'CONSTR_PRIMARY';
+  if (indexname !== undefined) return adoptIndex(draft, indexname, constraint);
+  if (isPrimary && draft.primaryKey !== undefined)
+    throw sqlError('42P16', `multiple primary keys for table "${draft.name}" are not allowed`, {
+      location,
+    });
+  for (const [i, name] of columns.entries()) {
+    if (!draft.columns.some((column) => column.name === name))
+      throw sqlError('42703', `column "${name}" named in key does not exist`, { location });
+    if (columns.indexOf(name) !== i)
+      throw sqlError(
+        '42701',
+        `column "${name}" appears twice in ${isPrimary ? 'primary key' : 'unique'} constraint`,
+        { location },
+      );
+    if (isPrimary) draft.change(name, { notNull: true });
+  }
+  const name = draft.constraintName(
+    constraint,
+    isPrimary ? [] : columns,
+    isPrimary ? 'pkey' : 'key',
+  );
+  mustBeFreeIndexName(draft, name);
+  const keys = columns.map((each) => ({ column: each, text: quoteIdentifier(each) }));
+  draft.indexes.push({
+    name,
+    keys,
+    isUnique: true,
+    nullsNotDistinct: nulls_not_distinct,
+    constraint: isPrimary ? 'primary' : 'unique',
+  });
+}
+
+/** Replaces a unique index by a constraint on the same columns. */
+function adoptIndex(
+  draft: TableDraft,
+  name: string,
+  { indexname: _, ...constraint }: pg.Constraint,
+): void {
+  const { location } = constraint;
+  const index = draft.indexes.find((each) => each.name === name);
+  if (index === undefined) throw sqlError('42704', `index "${name}" does not exist`, { location });
+  if (index.constraint !== undefined)
+    throw sqlError('55000', `index "${name}" is already associated with a constraint`, {
+      location,
+    });
+  if (
+    !index.isUnique ||
+    index.predicate !== undefined ||
+    index.keys.some(({ column }) => column === undefined)
+  )
+    throw sqlError('42809', `"${name}" is not a unique index on columns of the whole table`, {
+      location,
+    });
+  draft.indexes = draft.indexes.filter((each) => each !== index);
+  const adopted = {
+    conname: name,
+    ...constraint,
+    nulls_not_distinct: index.nullsNotDistinct === true,
+  };
+  addKey(
+    draft,
+    adopted,
+    index.keys.map(({ column }) => column!),
+  );
+}
+
+function mustBeFreeIndexName(draft: TableDraft, name: string): void {
+  const found = draft.ddl.relations.named({ schema: draft.schema, name });
+  const isOwn =
+    found !== undefined && 'table' in found && found.table.collection.id === draft.old?.id;
+  if (name === draft.name || (found !== undefined && !isOwn))
+    throw sqlError('42P07', `relation "${name}" already exists`);
+}
+
+/** Adds the index of a CREATE INDEX. */
+export function addIndex(
+  draft: TableDraft,
+  { idxname, indexParams, unique = false, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
+): void {
+  const { source } = draft.ddl;
+  const keys = nodesAs(indexParams, 'IndexElem').map(
+    ({ name, expr, collation, ordering, nulls_ordering }): SqlIndexKey => {
+      if (collation !== undefined) mustBePlainCollation({ collname: collation });
+      const column = name ?? namesOf(nodeAs(expr, 'ColumnRef')?.fields).at(-1);
+      if (column !== undefined && !draft.columns.some((each) => each.name === column))
+        throw sqlError('42703', `column "${column}" does not exist`);
+      const nullsFirst =
+        nulls_ordering === 'SORTBY_NULLS_DEFAULT'
+          ? undefined
+          : nulls_ordering === 'SORTBY_NULLS_FIRST';
+      return {
+        column,
+        text: column === undefined ? source.of(expr!) : quoteIdentifier(column),
+        isDescending: ordering === 'SORTBY_DESC',
+        nullsFirst,
+      };
+    },
+  );
+  if (whereClause !== undefined && nulls_not_distinct === true)
+    throw unsupported(
+      'NULLS NOT DISTINCT in a partial index',
+      'Index coalesce(column, …) instead.',
+    );
+  const parts = nodesAs(indexParams, 'IndexElem').map(
+    ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
+  );
+  const name =
+    idxname ?? draft.ddl.freeName(draft, parts, 'idx', (each) => draft.hasConstraint(each));
+  const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
+  draft.indexes.push({
+    name,
+    keys,
+    predicate: whereClause && source.of(whereClause),
+    isUnique: unique,
+    nullsNotDistinct: nulls_not_distinct,
+    isGlobal,
+  });
+}

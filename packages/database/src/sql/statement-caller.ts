@@ -1,0 +1,39 @@
+import { Cancellation, throwIfAborted } from '@themisdb/base';
+import type { Consistency } from '@themisdb/storage';
+import type { Caller } from '../access/caller.ts';
+import type { Owner, Principal } from '../access/principal.ts';
+
+/** The caller of all statements of a session. Its signal and consistency are those of the running statement. */
+export class StatementCaller implements Caller {
+  readonly namespace: string;
+  readonly principal: Principal;
+  readonly transactionId: undefined;
+  readonly idempotency: undefined;
+  consistency: Consistency | undefined;
+  cancellation: Cancellation = new Cancellation();
+
+  constructor({ namespace, principal }: Owner) {
+    this.namespace = namespace;
+    this.principal = principal;
+  }
+
+  get signal(): AbortSignal {
+    return this.cancellation.signal;
+  }
+
+  checkDeadline(): void {
+    throwIfAborted(this.cancellation);
+  }
+
+  wait<Result>(turn: Promise<Result>): Promise<Result> {
+    const { cancellation } = this;
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void => reject(cancellation.reason as Error);
+      cancellation.addEventListener('abort', giveUp);
+      if (cancellation.aborted) giveUp();
+      void turn
+        .then(resolve, reject)
+        .finally(() => cancellation.removeEventListener('abort', giveUp));
+    });
+  }
+}

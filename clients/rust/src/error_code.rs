@@ -269,7 +269,7 @@ pub enum ErrorCode {
     SqlInvalidState,
     /// This version does not support the requested feature.
     NotImplemented,
-    /// The query ran longer than maxRuntime.
+    /// The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs.
     QueryTimeout,
     /// The query needed more memory than memoryLimit, or more temporary files than
     /// query.spillBytesMax.

@@ -706,7 +706,7 @@ export const errorCatalog = {
     kind: 'timeout',
     status: 408,
     arango: 1500,
-    meaning: 'The query ran longer than maxRuntime.',
+    meaning: 'The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs.',
   },
   QUERY_MEMORY: {
     kind: 'exhausted',

@@ -754,7 +754,7 @@ class NotImplemented(UnsupportedError):
 
 
 class QueryTimeout(TimedOutError):
-    """The query ran longer than maxRuntime."""
+    """The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs."""
 
     code = "QUERY_TIMEOUT"
 

@@ -3,6 +3,7 @@ import type { Peer } from '@themisdb/channel';
 import { refusedOnArrival, type Forwarded } from '@themisdb/cluster';
 import { errorFromProblem, type Problem } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
+import { serverDeadlineHeader } from './request-timeouts.ts';
 import type { HttpResponse } from '../transport/response.ts';
 import { problemType } from '../transport/media-type.ts';
 import {
@@ -70,6 +71,7 @@ export async function forwardRequest(
 function headersFor(ctx: RequestContext, remainingMs: number | undefined): IncomingHttpHeaders {
   const out: IncomingHttpHeaders = { 'x-request-id': ctx.requestId };
   if (remainingMs !== undefined) out['x-request-timeout'] = String(remainingMs);
+  if (ctx.hasServerDeadline) out[serverDeadlineHeader] = 'true';
   const { headers } = ctx.transport;
   for (const name of Object.keys(headers)) if (!ownHeaders.has(name)) out[name] = headers[name];
   const traceparent = ctx.services.tracer?.traceparent();

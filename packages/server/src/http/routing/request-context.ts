@@ -50,6 +50,13 @@ import {
   stoppedDuringCommit,
   type Describe,
 } from './late-commit.ts';
+import {
+  clientGone,
+  queryOverLimit,
+  requestTimeout,
+  serverDeadlineHeader,
+  timerSlackMs,
+} from './request-timeouts.ts';
 import { parseTraceparent } from '../../telemetry/trace-context.ts';
 import type { Services } from './services.ts';
 import { namespaceInUrn } from './urn-namespace.ts';
@@ -258,6 +265,13 @@ export class RequestContext implements Caller {
     return this.#deadlineMs - this.services.env.clock.monotonicMs();
   }
 
+  /** Whether the deadline comes from `limits.requestTimeoutMs`, on this node or on one that forwarded the request. */
+  get hasServerDeadline(): boolean {
+    const givenMs = Number(this.header('x-request-timeout') ?? Infinity);
+    const isForwardedLimit = this.header(serverDeadlineHeader) !== undefined;
+    return isForwardedLimit || givenMs > this.services.config.limits.requestTimeoutMs;
+  }
+
   /**
    * Checks that the request may continue. Call this before any irreversible step.
    *
@@ -412,11 +426,16 @@ export class RequestContext implements Caller {
 
   /**
    * If a query was killed because the request was aborted, reports the abort reason instead of
-   * QUERY_KILLED.
+   * QUERY_KILLED. A query that has reached the server's limit is not retryable, because it would reach it again.
    */
   #causeOf(error: unknown): unknown {
     const signal = this.#untilOver?.signal;
-    return signal?.aborted === true && hasCode(error, 'QUERY_KILLED') ? signal.reason : error;
+    const isAborted = signal?.aborted === true && hasCode(error, 'QUERY_KILLED');
+    const cause: unknown = isAborted ? signal.reason : error;
+    const isQueryTimeout = this.permission === 'query:run' && hasCode(cause, 'REQUEST_TIMEOUT');
+    return isQueryTimeout && this.hasServerDeadline && this.remainingMs() < timerSlackMs
+      ? queryOverLimit(cause.details)
+      : cause;
   }
 
   /** The fields that connect a log line to this request, and to the caller's trace even if tracing is off. */
@@ -542,15 +561,3 @@ export class RequestContext implements Caller {
 }
 
 const noBytes = new Uint8Array(0);
-
-function requestTimeout(): Error {
-  return themisError('REQUEST_TIMEOUT', {
-    message:
-      'the request did not finish within its deadline (X-Request-Timeout, or the setting limits.requestTimeoutMs)',
-  });
-}
-
-// The client never sees this error. Code that waits on the signal only needs a known error code.
-function clientGone(): Error {
-  return themisError('REQUEST_TIMEOUT', { message: 'the client closed the connection' });
-}

@@ -447,7 +447,7 @@ public enum ErrorCode {
   /** This version does not support the requested feature. */
   NOT_IMPLEMENTED(ErrorKind.UNSUPPORTED, false),
 
-  /** The query ran longer than maxRuntime. */
+  /** The query ran longer than maxRuntime, or than the setting limits.requestTimeoutMs. */
   QUERY_TIMEOUT(ErrorKind.TIMEOUT, false),
 
   /**

@@ -39,15 +39,15 @@ function finished(text: string, durationMs: number, namespace = 'default'): Fini
   } as FinishedQuery;
 }
 
-test('a flood of different statements keeps the table bounded, and does not displace an expensive one', () => {
+test('a million different statements keep the table bounded, and do not displace an expensive one', () => {
   const statistics = open();
   statistics.record(finished('RETURN expensive', 400));
-  for (let n = 0; n < 20_000; n++)
+  for (let n = 0; n < 1_000_000; n++)
     statistics.record(finished(`v${n}`, 0.1, n % 2 === 0 ? 'default' : `n${n}`));
   const kept = statistics.statements('*').map(({ statement }) => statement);
   expect(kept.length).toBeLessThanOrEqual(100);
   expect(kept).toContain('RETURN expensive');
-  expect(statistics.evictions).toBe(20_001 - kept.length);
+  expect(statistics.evictions).toBe(1_000_001 - kept.length);
 });
 
 test('percentiles are those of the calls on all nodes together', () => {

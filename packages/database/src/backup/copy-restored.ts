@@ -13,15 +13,18 @@
 // C1. A reader sees a restored collection either empty or complete.
 // C2. A restore never replaces or deletes a document that it has not written itself.
 
-import { hasCode, type ValueObject } from '@themisdb/base';
+import { ByteWriter, hasCode, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   hasServerKeys,
   runTransaction,
+  writeRecordJson,
   type Catalog,
   type CollectionInfo,
   type CollectionSpec,
+  type EncodedRows,
   type IndexSpec,
+  type RowEncoder,
   type StoredRecord,
   type Transaction,
 } from '@themisdb/storage';
@@ -229,13 +232,15 @@ class CollectionCopy {
 
   async #fill(target: CollectionInfo): Promise<void> {
     const { scratch, live, source, request } = this.#deps;
+    const isVerbatim = source.columns === undefined && !hasServerKeys(source);
+    const encoder = isVerbatim ? live.store.rowEncoder(target) : undefined;
     const snapshot = await scratch.store.beginSnapshot({ readOnly: true });
     try {
       for await (const rows of inSmallBatches(snapshot.scan(source, { batchRows }))) {
         request.signal.throwIfAborted();
         if (source.model === 'timeseries')
           for (const series of rows) await this.#copyPoints(snapshot, series, target);
-        else await this.#copyDocuments(rows, target);
+        else await this.#copyDocuments(rows, target, encoder);
         await live.env.timers.yield();
       }
     } finally {
@@ -243,13 +248,33 @@ class CollectionCopy {
     }
   }
 
-  async #copyDocuments(rows: readonly StoredRecord[], target: CollectionInfo): Promise<void> {
-    const documents = rows.map((row) => this.#writable(row));
+  async #copyDocuments(
+    rows: readonly StoredRecord[],
+    target: CollectionInfo,
+    encoder: RowEncoder | undefined,
+  ): Promise<void> {
+    const encoded = this.#encode(rows, encoder);
+    const documents = encoded === undefined ? rows.map((row) => this.#writable(row)) : [];
     await runTransaction(this.#deps.live.store, {}, async (transaction) => {
-      for (const result of await transaction.insertMany(target, documents))
-        if ('error' in result) throw result.error;
+      const results = await (encoded === undefined
+        ? transaction.insertMany(target, documents)
+        : transaction.insertRows(encoded));
+      for (const result of results)
+        if (result !== undefined && 'error' in result) throw result.error;
     });
     this.#report(rows.length);
+  }
+
+  /** Encodes the records for a bulk insert, as an import does, without decoding them. */
+  #encode(rows: readonly StoredRecord[], encoder: RowEncoder | undefined): EncodedRows | undefined {
+    if (encoder === undefined) return undefined;
+    const json = new ByteWriter();
+    for (const row of rows) {
+      json.length = 0;
+      writeRecordJson(json, row);
+      if (!encoder.tryAddJson(json.bytes, 0, json.length)) encoder.addDocument(this.#writable(row));
+    }
+    return encoder.take();
   }
 
   async #copyPoints(

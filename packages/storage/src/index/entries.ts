@@ -1,6 +1,7 @@
-import { assert, type Value, ByteWriter } from '@themisdb/base';
+import { assert, isObject, type Value, ByteWriter } from '@themisdb/base';
 import { TupleReader, TupleWriter } from '@themisdb/kv';
 import { themisError, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import { isPersistent } from '../catalog/persistent-index.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexEntry } from '../contract/transaction.ts';
@@ -43,6 +44,8 @@ export class EntryEncoder {
   readonly #keys: KeySpace;
   readonly #writer = new TupleWriter();
   readonly #tuplesOf: (document: Value) => readonly (readonly Value[])[];
+  /** The top-level attributes that determine the entries, if they are known. */
+  readonly #attributes: readonly string[] | undefined;
 
   constructor(keys: KeySpace, index: IndexInfo, kind: IndexKind) {
     assert(kind.type === index.type, 'an index is read and written by its own kind');
@@ -51,6 +54,15 @@ export class EntryEncoder {
     this.#tuplesOf = kind.tuplesOf?.(index) ?? (() => []);
     this.check = kind.check?.(index);
     this.precompute = kind.precompute?.(index);
+    const paths = [...index.paths, ...index.storedPaths];
+    const isPlain = isPersistent(index) && paths.every(({ steps }) => steps.length > 0);
+    this.#attributes = isPlain ? paths.map(({ steps }) => steps[0]!) : undefined;
+  }
+
+  /** Whether two versions of a document surely have the same entries, because they share all indexed attributes. */
+  isUnaffected(before: Value, after: Value): boolean {
+    if (this.#attributes === undefined || !isObject(before) || !isObject(after)) return false;
+    return this.#attributes.every((name) => Object.is(before[name], after[name]));
   }
 
   /** `owner` is the token and uuid from the record key. */

@@ -67,6 +67,8 @@ export function entryChanges(
   for (const index of collection.indexes) {
     const encoder = state.context.encoderOf(index);
     if (after !== undefined) encoder.check?.(after);
+    if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
+      continue;
     const old = before === undefined ? none : encoder.entriesOf(before, owner);
     const now = after === undefined ? none : encoder.entriesOf(after, owner);
     if (old.length === 0) for (const entry of now) add(encoder, entry, changes);

@@ -61,7 +61,10 @@ async function vectors(db, dimension) {
   await collection.createIndex({ type: 'persistent', fields: ['n'] });
   const search = (filter) => {
     const aql = `FOR d IN v ${filter} SORT APPROX_NEAR_COSINE(d.v, @target) DESC LIMIT 10 RETURN d._key`;
-    return { run: (i) => db.query(aql, { target: set.targets[i % set.targets.length] }).all() };
+    const target = (i) => set.targets[i % set.targets.length];
+    // Each bound is new, so that no cache knows the filter.
+    const bound = (i) => (filter.includes('@bound') ? { bound: 1 / (1 + i) } : {});
+    return { run: (i) => db.query(aql, { target: target(i), ...bound(i) }).all() };
   };
   const documentOf = (i) => ({ _key: `k${i}`, v: set.vectors[i], n: (i * 7919) % 100 });
   return {
@@ -69,6 +72,7 @@ async function vectors(db, dimension) {
     'ten nearest': search(''),
     'filter 10 %': search('FILTER d.n < 10'),
     'filter 1 %': search('FILTER d.n < 1'),
+    'filter 1 %, never repeated': search('FILTER d.n < @bound'),
   };
 }
 

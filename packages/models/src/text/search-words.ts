@@ -60,11 +60,12 @@ export function searchWords(
       wanted: Alternatives,
       role: Pick<PatternLeaf, 'isExcluded' | 'isOptional'>,
     ): void => {
-      const names = wanted.map((each) =>
-        each.map(({ name, position }) => [name, position - each[0]!.position]),
-      );
-      const key = JSON.stringify([role, names]);
-      if (!leaves.has(key)) leaves.set(key, { ...matcherOf(wanted), ...role, item });
+      let key = `${role.isExcluded} ${role.isOptional}`;
+      for (const each of wanted) {
+        key += '|';
+        for (const { name, position } of each) key += name + (position - each[0]!.position);
+      }
+      if (!leaves.has(key)) leaves.set(key, Object.assign(matcherOf(wanted), role, { item }));
     };
     for (const compound of phrase === undefined ? compoundsOf(tokens, typed) : [tokens]) {
       if (compound.length === 0) continue;
@@ -72,8 +73,8 @@ export function searchWords(
         add(wanted, minus === '-' ? { isExcluded: true } : {});
     }
     // An exact match scores a second time, so that it ranks above the fuzzy matches.
-    for (const { exact, ...token } of tokens)
-      if (exact !== undefined) add([[{ ...token, test: exact }]], { isOptional: true });
+    for (const token of tokens)
+      if (token.exact !== undefined) add([[{ ...token, test: token.exact }]], { isOptional: true });
   }
   return [...leaves.values()];
 }
@@ -135,22 +136,23 @@ function typedTokens(
   if (last !== undefined && last.start !== lastKept?.start)
     tokens.push({ ...last, position: (lastKept?.position ?? -1) + 1 });
   return tokens.map((token, i) => {
-    const { term, form = term, alias } = token;
+    const { term, form = term, alias, position, start, end } = token;
     const isOpenEnded = isPrefix && i === tokens.length - 1;
-    const exact = { ...sameWord(token), forms: isOpenEnded ? startingWith(form) : undefined };
+    const exact = isOpenEnded ? { ...sameWord(token), forms: startingWith(form) } : sameWord(token);
     const max = editsFor(form, fuzzy);
     const name = JSON.stringify([
       term,
       alias,
       (isOpenEnded || max > 0) && [form, isOpenEnded, max],
     ]);
-    if (max === 0) return { ...token, name, test: exact };
+    if (max === 0) return { term, position, start, end, name, test: exact };
     const forms = withinEdits({ target: form, prefix: '', max, transpositions: true, isOpenEnded });
-    return { ...token, name, test: { ...exact, forms }, exact };
+    return { term, position, start, end, name, test: { ...exact, forms }, exact };
   });
 }
 
 function editsFor(word: string, fuzzy: Fuzziness): number {
+  if (fuzzy === false) return 0;
   const { length } = Array.from(word);
   // Allow fewer edits than the word has characters. Otherwise it would match every short word.
   if (fuzzy !== true) return Math.max(0, Math.min(Number(fuzzy), length - 1));
@@ -181,6 +183,7 @@ function compoundsOf(
  * search text. This works wherever the word boundaries are.
  */
 function wordsIn(compound: readonly TypedToken[], text: string): readonly Alternatives[] {
+  if (compound.length === 1) return [[compound]];
   const { unspaced, katakana, hangul } = CharacterClass;
   const classes = compound.map(({ start }) => classAt(text, start));
   const isRun = classes.some((each) => each === unspaced || each === katakana || each === hangul);

@@ -41,6 +41,7 @@ export function sameWord({ term, alias }: Spelling): TermTest {
 }
 
 export function exactly(terms: readonly string[]): TermTest {
+  if (terms.length === 1) return { terms, prefix: '', accepts: (term) => term === terms[0] };
   const known = new Set(terms);
   return { terms: [...known], prefix: '', accepts: (term) => known.has(term) };
 }

@@ -85,6 +85,20 @@ describe.each(metrics)('a merged segment by $name', ({ name }) => {
     expect(found / 200).toBeGreaterThanOrEqual(0.95);
   });
 
+  test('a filter with a cache key gives the same hits as one without', () => {
+    const request = { query: near(0), wanted: 10 };
+    const hitsOf = (visible: SlotSet): SlotHit[] =>
+      [...hitsIn(index.search(request, visible))].flat();
+    for (const at of [1, 2, 1]) {
+      const has = (slot: number): boolean => slot % 50 === at;
+      const plain = {
+        ...slotsWhere(all.end, has),
+        few: Int32Array.from([...vectors.keys()].filter(has)),
+      };
+      expect(hitsOf({ ...plain, at })).toEqual(hitsOf(plain));
+    }
+  });
+
   test('returns every visible vector once, with an upper bound of its score', () => {
     const { hits, exact } = search(all);
     const bounds = new Map(hits.map(({ slot, score }) => [slot, score]));

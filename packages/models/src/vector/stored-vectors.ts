@@ -1,4 +1,5 @@
 import type {
+  Cached,
   IndexInfo,
   IndexSearch,
   Pause,
@@ -13,7 +14,7 @@ import { rowsMax } from './arena.ts';
 import { ListDirectory, noPlace, rowBits, section } from './list-directory.ts';
 import { metricOf, type Metric } from './metric.ts';
 import { likelyScore, quantize, rowBytesOf, ScoreBounds, type Quantized } from './quantization.ts';
-import { Ranking } from './ranking.ts';
+import { Ranking, type RankedVector } from './ranking.ts';
 import {
   listLengthMax,
   VectorList,
@@ -27,6 +28,13 @@ const readBytes = 2 * 2 ** 20;
 /** Shared scratch space, which must be filled and read without yielding. */
 const scores = new Float64Array(rowsMax);
 let gathered: VectorList | undefined;
+/** Receives the results of `VectorList.touch`, so that the compiler does not remove the reads. */
+const touched = new Int32Array(1);
+
+/** Copies of all vectors that a filter keeps. */
+interface KeptVectors extends Cached {
+  readonly lists: readonly VectorList[];
+}
 
 /** The rows of list n are those from `starts[n]` to `starts[n + 1]`. */
 interface RowsByList {
@@ -78,14 +86,21 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     const directory = yield* this.#directory();
     const { lengths } = directory;
     const target = quantize(search.target, directory.origin, this.#metric.name === 'cosine');
-    const filtered = visible.few && (yield* this.#rowsByList(visible.few, lengths.length));
     const ranking = new Ranking();
     let [budget, size] = [directory.vectorsFor(search.recall, search.wanted), search.firstHits];
+    const { few, at } = visible;
+    const comparesAll = few !== undefined && few.length < budget;
+    if (comparesAll && at !== undefined && few.length * this.#rowBytes <= readBytes) {
+      for (const list of yield* this.#keptBy(few, at, lengths))
+        this.#rank(list, list.length, target, ranking);
+      for (const best of ranking.lists(size)) yield best.map(hitOf);
+      return;
+    }
+    const filtered = few && (yield* this.#rowsByList(few, lengths.length));
     // If a filter keeps so few vectors that all are compared, the order of the lists does not matter.
-    const nextList =
-      (visible.few?.length ?? Infinity) < budget
-        ? counter(lengths.length)
-        : directory.listsNear(target, this.#metric);
+    const nextList = comparesAll
+      ? counter(lengths.length)
+      : directory.listsNear(target, this.#metric);
     for (let compared = 0, list = nextList(); list !== undefined || ranking.left > 0;) {
       while (list !== undefined && compared < budget) {
         const numbers: number[] = [];
@@ -99,8 +114,7 @@ export class StoredVectors implements SegmentIndex, VectorSource {
           bytes += lengths[list]! * this.#rowBytes;
           ahead += rows;
         }
-        const decode = (block: Uint8Array): VectorList => new VectorList(block, this.#rowBytes);
-        const lists = yield* this.#blocks.cached(section.lists, numbers, decode);
+        const lists = yield* this.#lists(numbers);
         const before = ranking.left;
         if (filtered === undefined)
           for (const each of lists) this.#rank(each, each.length, target, ranking, visible);
@@ -109,9 +123,7 @@ export class StoredVectors implements SegmentIndex, VectorSource {
         const isSparse = filtered !== undefined && ranking.left - before < rowsMax;
         if (list !== undefined && compared < budget && !isSparse) yield;
       }
-      yield ranking
-        .take(size)
-        .map(({ position, score, likely }) => ({ slot: position, score, likely }));
+      yield ranking.take(size).map(hitOf);
       [budget, size] = [4 * budget, 4 * size];
     }
   }
@@ -145,6 +157,9 @@ export class StoredVectors implements SegmentIndex, VectorSource {
   ): void {
     if (gathered?.rowBytes !== this.#rowBytes)
       gathered = VectorList.withLength(listLengthMax(this.#rowBytes), this.#rowBytes);
+    for (let i = 0; i < lists.length; i++)
+      for (let at = starts[numbers[i]!]!; at < starts[numbers[i]! + 1]!; at++)
+        touched[0]! ^= lists[i]!.touch(rows[at]!);
     let count = 0;
     for (const [i, list] of lists.entries())
       for (let at = starts[numbers[i]!]!; at < starts[numbers[i]! + 1]!; at++) {
@@ -154,6 +169,44 @@ export class StoredVectors implements SegmentIndex, VectorSource {
         count = 0;
       }
     this.#rank(gathered, count, target, ranking);
+  }
+
+  /** Gathers the vectors of a filter that is used repeatedly, and caches them under the filter's key `at`. */
+  *#keptBy(
+    slots: Int32Array,
+    at: number,
+    lengths: readonly number[],
+  ): Reads<readonly VectorList[]> {
+    const [{ cache }, rowBytes, key] = [this.#blocks, this.#rowBytes, `kept ${at}`];
+    const known = cache.get(key) as KeptVectors | undefined;
+    if (known !== undefined) return known.lists;
+    const { starts, rows } = yield* this.#rowsByList(slots, lengths.length);
+    const [count, lengthMax] = [starts[lengths.length]!, listLengthMax(rowBytes)];
+    const lists = Array.from({ length: Math.ceil(count / lengthMax) }, (_, n) =>
+      VectorList.withLength(Math.min(lengthMax, count - n * lengthMax), rowBytes),
+    );
+    for (let next = 0; next < lengths.length;) {
+      const numbers: number[] = [];
+      for (let bytes = 0; next < lengths.length && bytes < readBytes; next++)
+        if (starts[next]! < starts[next + 1]!) {
+          numbers.push(next);
+          bytes += lengths[next]! * rowBytes;
+        }
+      for (const [i, list] of (yield* this.#lists(numbers)).entries())
+        for (let n = starts[numbers[i]!]!; n < starts[numbers[i]! + 1]!; n++)
+          lists[Math.floor(n / lengthMax)]!.copy(n % lengthMax, list, rows[n]!);
+    }
+    const kept: KeptVectors = {
+      lists,
+      byteLength: lists.reduce((sum, list) => sum + list.byteLength, 0),
+    };
+    cache.set(key, kept);
+    return lists;
+  }
+
+  #lists(numbers: readonly number[]): Reads<VectorList[]> {
+    const decode = (block: Uint8Array): VectorList => new VectorList(block, this.#rowBytes);
+    return this.#blocks.cached(section.lists, numbers, decode);
   }
 
   /** Groups the rows of some slots by list, with a counting sort. */
@@ -168,6 +221,10 @@ export class StoredVectors implements SegmentIndex, VectorSource {
       ListDirectory.decode(bytes, this.#rowBytes);
     return (yield* this.#blocks.cached(section.head, [0], decode))[0]!;
   }
+}
+
+function hitOf({ position, score, likely }: RankedVector): SlotHit {
+  return { slot: position, score, likely };
 }
 
 function counter(end: number): () => number | undefined {

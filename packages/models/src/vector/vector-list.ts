@@ -69,10 +69,30 @@ export class VectorList {
     // A view for `set` would cost more than copying a short vector.
     if (rowBytes > 256) target.set(source.subarray(at, at + (rowBytes >> 2)), to);
     else for (const end = at + (rowBytes >> 2); at < end;) target[to++] = source[at++]!;
-    this.scales[row] = from.scales[its]!;
-    this.squares[row] = from.squares[its]!;
-    this.steps[row] = from.steps[its]!;
-    this.slots[row] = from.slots[its]!;
+    // The other views of the source are not used, because each would be another cache miss.
+    for (let part = 0; part < 3; part++) {
+      at = 2 * (part * from.length + its);
+      to = 2 * (part * this.length + row);
+      target[to] = source[at]!;
+      target[to + 1] = source[at + 1]!;
+    }
+    this.slots[row] = source[6 * from.length + its]!;
+  }
+
+  /**
+   * Reads a word of each part of a row, and returns their XOR. JavaScript has no prefetch, but the cache misses of a short
+   * loop over many rows overlap, whereas those of `copy` do not.
+   */
+  touch(row: number): number {
+    const { length, rowBytes } = this;
+    const words = this.#words;
+    const at = (headerBytes * length + row * rowBytes) >> 2;
+    const header =
+      words[2 * row]! ^
+      words[2 * (length + row)]! ^
+      words[2 * (2 * length + row)]! ^
+      words[6 * length + row]!;
+    return header ^ words[at]! ^ words[at + (rowBytes >> 3)]! ^ words[at + (rowBytes >> 2) - 1]!;
   }
 
   /** Copies the first vectors into the kernel's scratch space, for `compare`. Do not yield between the two. */

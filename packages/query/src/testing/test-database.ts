@@ -38,7 +38,7 @@ export class TestDatabase {
     await env.run(async () => {
       const wal = await openWal(env, { directory: 'wal' });
       // Text and vector indexes then have segments on disk as well as in memory.
-      const segmentLimits = { memoryEntities: 24 };
+      const segmentLimits = { memoryEntities: 24, builtEntities: 384 };
       const options = { env, engine: makeMemoryEngine(), wal, indexKinds, segmentLimits };
       const several = shards === 1 ? undefined : await openLocalShards(options, shards);
       const store = several?.store ?? (await openStore(options));

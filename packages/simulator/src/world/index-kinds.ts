@@ -8,7 +8,7 @@ import type { IndexKind } from '@themisdb/storage';
 const graphCosts = { graphMin: 8, comparedPerWidth: 0.01 };
 
 /** With these limits, the simulated indexes seal and merge segments. */
-export const segmentLimits = { memoryEntities: 12 } as const;
+export const segmentLimits = { memoryEntities: 12, builtEntities: 192 } as const;
 
 export const indexKinds: readonly IndexKind[] = realKinds.map((kind): IndexKind =>
   kind === vectorIndex

@@ -25,7 +25,8 @@ function readyItems<T>(cursors: readonly Cursor<T>[], compare: (a: T, b: T) => n
   if (cursors.length === 0 || cursors.some(({ head }) => head === undefined)) return out;
   for (;;) {
     let first = cursors[0]!;
-    for (const cursor of cursors) if (compare(cursor.head!, first.head!) < 0) first = cursor;
+    for (const cursor of cursors)
+      if (cursor !== first && compare(cursor.head!, first.head!) < 0) first = cursor;
     out.push(first.head!);
     first.at++;
     if (first.head === undefined) return out;

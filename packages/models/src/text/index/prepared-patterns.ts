@@ -1,3 +1,4 @@
+import { equalValues } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Reads, SlotSet } from '@themisdb/storage';
 import type { Meter, Steps } from '../../contract/meter.ts';
@@ -20,26 +21,32 @@ export interface PreparedPattern {
 }
 
 interface CompiledPattern extends Pick<PreparedPattern, 'key' | 'pattern'> {
+  readonly path: readonly string[];
   readonly analyzer: Analyzer;
   /** The cache key of each leaf. A plain word has the same key in every pattern. */
   readonly leafKeys: readonly string[];
 }
 
-/** A search compiles its patterns once for all segments. */
-const compiled = new WeakMap<AttributePattern, CompiledPattern>();
+/** A query compiles its patterns once for all segments, and once for its statistics, its condition and its score. */
+const compiled = new WeakMap<AttributePattern | Pattern, CompiledPattern>();
 
 function compile(given: AttributePattern, analyzer: Analyzer): CompiledPattern {
   const known = compiled.get(given);
   if (known?.analyzer === analyzer) return known;
-  const key = stringifyJson(given.pattern);
+  const { path } = given;
   const pattern = patternOf(given.pattern, analyzer);
-  const leafKeys = pattern.leaves.map((leaf, i) =>
-    leaf.type === 'terms' && leaf.test.terms !== undefined && leaf.test.forms === undefined
-      ? JSON.stringify([given.path, leaf.test.terms])
-      : JSON.stringify([given.path, i, key]),
-  );
-  compiled.set(given, { analyzer, key, pattern, leafKeys });
-  return compiled.get(given)!;
+  let result = compiled.get(pattern);
+  if (result?.analyzer !== analyzer || !equalValues(result.path, path)) {
+    const key = stringifyJson(given.pattern);
+    const leafKeys = pattern.leaves.map((leaf, i) =>
+      leaf.type === 'terms' && leaf.test.terms !== undefined && leaf.test.forms === undefined
+        ? JSON.stringify([path, leaf.test.terms])
+        : JSON.stringify([path, i, key]),
+    );
+    compiled.set(pattern, (result = { path, analyzer, key, pattern, leafKeys }));
+  }
+  compiled.set(given, result);
+  return result;
 }
 
 /** Resolves patterns against one segment, and computes their statistics. */

@@ -187,9 +187,8 @@ export class TextSearch {
     if (leaves.some(({ type }) => type === 'scalar')) return new AllSlotsCursor(this.#visible.end);
     const open = (isChosen: (leaf: PatternLeaf) => boolean): Cursor[] =>
       leaves
-        .flatMap((leaf, i) =>
-          isChosen(leaf) ? [attributes.map(({ sources }) => sources[i]!)] : [],
-        )
+        .map((_, i) => attributes.map(({ sources }) => sources[i]!))
+        .filter((_, i) => isChosen(leaves[i]!))
         .sort((a, b) => totalLength(a) - totalLength(b))
         .map((sources) =>
           atLeast(
@@ -205,10 +204,9 @@ export class TextSearch {
   #scoredLeaves(term: ScoredPattern): ScoredLeaves {
     const { pattern, sources } = this.#prepared.get(term)!;
     const scorers = scorersOf(pattern.leaves, term.counts, scoringOf(this.#query.score!.by));
-    const leaves = sources.flatMap((source, i) => {
-      const scorer = scorers[i];
-      return scorer === undefined ? [] : [{ cursor: source.open(), scorer }];
-    });
+    const leaves: ScoredLeaves['leaves'][number][] = [];
+    for (const [i, scorer] of scorers.entries())
+      if (scorer !== undefined) leaves.push({ cursor: sources[i]!.open(), scorer });
     return { boost: term.boost, leaves };
   }
 }

@@ -88,6 +88,17 @@ export class Column {
   }
 }
 
+/** Returns a key that is equal only for comparisons that select the same slots. */
+export function selectionKeyOf([steps, operator, value, ofElements]: Comparison): string {
+  const isList = operator === 'IN' && isArray(value) && value.length <= listMax;
+  return JSON.stringify([
+    steps,
+    operator,
+    ofElements,
+    isList ? value.map(codeOf) : [codeOf(value), typeof value],
+  ]);
+}
+
 /** Whether a sample suggests that so few codes are within bounds that branches are predictable. */
 function isSelective(codes: Float64Array, length: number, low: number, high: number): boolean {
   let [below, above] = [0, 0];

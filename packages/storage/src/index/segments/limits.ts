@@ -9,15 +9,18 @@ export interface SegmentLimits {
   readonly memoryEntities: number;
   readonly memoryBytes: number;
   readonly recordBytes: number;
+  /** Replaces `memoryEntities` in a build, which does not depend on the journal. Larger segments save merges. */
+  readonly builtEntities: number;
   /** Merges do not produce larger segments, which bounds the memory for searching or writing one segment. */
   readonly diskEntities: number;
   readonly diskBytes: number;
 }
 
 export const defaultSegmentLimits: SegmentLimits = {
-  memoryEntities: 16_384,
+  memoryEntities: 8192,
   memoryBytes: 16 * MiB,
   recordBytes: 48 * MiB,
+  builtEntities: 262_144,
   diskEntities: 1_250_000,
   diskBytes: 256 * MiB,
 };

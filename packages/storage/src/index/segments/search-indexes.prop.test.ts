@@ -16,7 +16,7 @@ import { doc, idOf, openTestStore, withStore, write } from '../../testing/test-s
 const indexKinds = [nearIndex];
 /** Even seeds use segments that are so small that most commits seal or merge one. */
 const limitsOf = (seed: number): Partial<SegmentLimits> =>
-  seed % 2 === 0 ? { memoryEntities: 8, diskEntities: 200 } : {};
+  seed % 2 === 0 ? { memoryEntities: 8, builtEntities: 128, diskEntities: 200 } : {};
 const spec = { type: 'near', fields: ['n'] };
 
 async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<void> {
@@ -88,7 +88,7 @@ async function writeMuch(store: ShardStore, c: CollectionInfo, prng: Prng): Prom
 test('superseded versions are dropped, while older transactions still read them', async () => {
   const env = makeSimEnv(9);
   await env.run(async () => {
-    const options = { indexKinds, segmentLimits: { memoryEntities: 150 } };
+    const options = { indexKinds, segmentLimits: { memoryEntities: 150, builtEntities: 2400 } };
     const { store, wal } = await openTestStore(env, undefined, options);
     const c = await store.createCollection('default', { name: 'c' });
     const index = await store.createIndex(c, spec);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasCode, MemoryBudget, Prng, type Env } from '@themisdb/base';
+import { hasCode, MemoryBudget, Prng, type Env, type Value } from '@themisdb/base';
 import { makeMemoryEngine, type KvBatch, type KvEngine, type KvEntry } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv } from '@themisdb/testing';
@@ -22,7 +22,7 @@ import { NodeResources } from './node-resources.ts';
 
 const options = {
   indexKinds: [nearIndex],
-  segmentLimits: { memoryEntities: 10, diskEntities: 400 },
+  segmentLimits: { memoryEntities: 10, builtEntities: 160, diskEntities: 400 },
 };
 const spec = { type: 'near', fields: ['n'] };
 const local = new LocalKeys(1);
@@ -293,6 +293,33 @@ test.each([
     await check(store);
     expect(layoutOf(store).length).toBeGreaterThan(0);
     expect(layoutOf(store).length).toBeLessThan(4);
+  });
+});
+
+test('a cached filter serves only its own comparison and snapshot', async () => {
+  await withIndex(async ({ env, store, c }) => {
+    await insert(store, c, 200);
+    await settle(env);
+    const found = async (operator: '<' | '<=', bound: number): Promise<Value[]> => {
+      const t = store.begin({ readOnly: true });
+      const where = [[['n'], operator, bound, false] as const];
+      const hits = await allOf(t.search(c, t.catalog.byId(c.id)!.indexes[0]!, { query: 0, where }));
+      t.rollback();
+      return hits.map(({ record }) => record.read({ steps: ['n'] }));
+    };
+    await found('<', 2);
+    await settle(env);
+    for (let round = 0; round < 2; round++)
+      expect([await found('<', 2), await found('<=', 2), await found('<', 1)]).toEqual([
+        [0, 1],
+        [0, 1, 2],
+        [0],
+      ]);
+    await write(store, async (t) => {
+      for (const record of await allOf(t.scan(c)))
+        if (record.read({ steps: ['n'] }) === 1) await t.remove(c, record.uuid);
+    });
+    expect(await found('<', 2)).toEqual([0]);
   });
 });
 

@@ -66,10 +66,10 @@ export interface PinnedLayout {
 }
 
 const waitingMaxDefault = 1000;
-/** The size at which a segment is sealed, as multiples of `SegmentLimits` and of the index's share of the memory. */
-const writtenSize = { entities: 1, bytes: 1, share: 1 };
+/** The size at which a segment is sealed, as multiples of the bytes in `SegmentLimits` and of the index's share of the memory. */
+const writtenSize = { isBuilt: false, bytes: 1, share: 1 };
 /** A build does not depend on the journal, so its segments can be larger, which saves merges. */
-const builtSize = { entities: 16, bytes: 4, share: 2 };
+const builtSize = { isBuilt: true, bytes: 4, share: 2 };
 /** The work of a restart does not depend on the available memory. */
 const replayedSize = { ...writtenSize, share: Infinity };
 /** A smaller segment is not sealed for its memory use, because even an empty segment takes some memory. */
@@ -299,7 +299,7 @@ export class SegmentedIndex {
     const writes = sumOf(segments, (each) => each.writes);
     const bytes = writes < sealedWritesMin ? 0 : sumOf(segments, (each) => each.bytes);
     return Math.max(
-      writes / limits.memoryEntities / size.entities,
+      writes / (size.isBuilt ? limits.builtEntities : limits.memoryEntities),
       sumOf(segments, ({ recordBytes }) => recordBytes) / limits.recordBytes / size.bytes,
       bytes / Math.min(limits.memoryBytes * size.bytes, this.#deps.memoryBytes() * size.share),
     );

@@ -15,10 +15,11 @@ import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
+import { filterSlots } from './filter-slots.ts';
 import { hitOrder } from './hit-order.ts';
 import type { EntityChange, IndexReader } from './index-reader.ts';
 import { segmentsAt, type Layout } from './layout.ts';
-import { columnOf, type ColumnDeps } from './load-column.ts';
+import type { ColumnDeps } from './load-column.ts';
 import {
   isBatch,
   mergeHits,
@@ -28,7 +29,7 @@ import {
 } from './merge-hits.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 import type { SegmentedIndex } from './segmented-index.ts';
-import { narrowed, without } from './slot-sets.ts';
+import { without } from './slot-sets.ts';
 
 /**
  * The interval at which a search yields while its index is loading, so that the caller can check its
@@ -175,11 +176,11 @@ export class ShardIndexReader implements IndexReader {
     const searches: SegmentSearch[] = [];
     for (const { segment, visible } of yield* segmentsAt(layout, view.index)) {
       const slots = owners && (yield* segment.slotsOf(owners, view.index));
-      let few: Int32Array | undefined =
-        slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
-      for (const comparison of where)
-        few = columnOf(columns, segment, comparison)?.select(comparison, few, visible.end) ?? few;
-      const search = segment.index.search(request, few ? narrowed(visible, few) : visible);
+      const few = slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
+      const search = segment.index.search(
+        request,
+        filterSlots(columns, { segment, visible }, where, few),
+      );
       searches.push({ segment, search });
     }
     return searches;
@@ -242,15 +243,15 @@ function* withRecords(
   search: IndexSearch,
   found: readonly SegmentHit[],
 ): Reads<HitWithUuid[]> {
-  let hits: HitWithUuid[] = [];
+  const hits: HitWithUuid[] = [];
   if (found.length === 0) return hits;
   const owners = found.map(({ owner }) => owner!);
   yield segmented.readRecords(owners, view.snapshot()).then((records) => {
-    hits = records.flatMap(({ key, value }, i) => {
+    records.forEach(({ key, value }, i) => {
       assert(value !== undefined, 'every visible slot has a record');
       const record = new CommittedRecord(collection, key, value);
-      if (search.isApproximate === true) return hitOf(search, record);
-      return { uuid: record.uuid, score: found[i]!.score, record };
+      if (search.isApproximate === true) hits.push(...hitOf(search, record));
+      else hits.push({ uuid: record.uuid, score: found[i]!.score, record });
     });
   });
   return hits;

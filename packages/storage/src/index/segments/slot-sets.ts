@@ -53,6 +53,11 @@ export class SortedSlots implements SlotSet {
   }
 }
 
+/** Gives a set that was made by `narrowed` a cache key of its own. */
+export function withCacheKey(slots: SlotSet): SlotSet {
+  return { ...slots, at: ++lastCacheKey };
+}
+
 /** Returns the slots of `visible` that are not in `hidden`. */
 export function without(visible: SlotSet, hidden: { has(slot: number): boolean }): SlotSet {
   return {

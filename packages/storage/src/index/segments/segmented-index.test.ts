@@ -303,9 +303,11 @@ test('a cached filter serves only its own comparison and snapshot', async () => 
     const found = async (operator: '<' | '<=', bound: number): Promise<Value[]> => {
       const t = store.begin({ readOnly: true });
       const where = [[['n'], operator, bound, false] as const];
-      const hits = await allOf(t.search(c, t.catalog.byId(c.id)!.indexes[0]!, { query: 0, where }));
+      const numbers: Value[] = [];
+      for await (const hits of t.search(c, t.catalog.byId(c.id)!.indexes[0]!, { query: 0, where }))
+        for (const { record } of hits) numbers.push(record.read({ steps: ['n'] }));
       t.rollback();
-      return hits.map(({ record }) => record.read({ steps: ['n'] }));
+      return numbers;
     };
     await found('<', 2);
     await settle(env);

@@ -21,7 +21,7 @@ export function firstReplicaOf(
         .catch((error: unknown) => {
           if (!hasCode(error, 'NO_LEADER')) throw error;
           throw themisError('NO_LEADER', {
-            message: `the catalog is on shard 1, where ${error.message}; see themisdb topology, or read this node's copy with the consistency eventual`,
+            message: `the catalog is on shard 1, where ${error.message}; see themisdb topology. Over HTTP, the consistency eventual reads this node's copy`,
             details: { shard: 1 },
             cause: error,
           });

@@ -96,11 +96,13 @@ const nested: ReadonlySet<ColumnType> = new Set(['json', 'array', 'object']);
  * attribute to have one known scalar type.
  */
 function isPlain(
-  { columns }: CollectionInfo,
+  { columns, shardKey }: CollectionInfo,
   name: string,
   operator: string,
   operand: Value,
 ): boolean {
+  // A shard key is a string or an integer, and only a plain comparison routes the search to its shard.
+  if (name === shardKey && !name.includes('.') && !/^[<>]/.test(operator)) return true;
   const type = systemAttributes.has(name)
     ? 'string'
     : columns?.find((each) => each.name === name)?.type;

@@ -341,6 +341,7 @@ test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not
       ['SELECT NULL::pg_class', '0A000'],
       ['SELECT * FROM information_schema.domains', '0A000'],
       ['CREATE TABLE t (day date PRIMARY KEY) WITH (shard_key = day)', '0A000'],
+      ['CREATE TABLE t (id int PRIMARY KEY, tenant text) WITH (shard_key = tenant)', '42P16'],
     ] as const)
       expect((await sql.outcome(text)).sqlstate, text).toBe(sqlstate);
   }));

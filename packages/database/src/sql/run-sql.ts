@@ -91,7 +91,9 @@ export async function runSql(given: Session, request: SqlRequest): Promise<Writt
     const value = await (prepared.kind === 'ddl'
       ? changeSchema(scope, statement.tree, caller.cancellation ?? caller.signal, run)
       : inScope(run));
-    return { value, commit: undefined, isLeadershipConfirmed: false, isReplayed: false };
+    // A schema change has committed, so a change of leader must not make the request run again.
+    const isLeadershipConfirmed = prepared.kind === 'ddl';
+    return { value, commit: undefined, isLeadershipConfirmed, isReplayed: false };
   }
   return session.write(async (transaction) => {
     const response = await run(transaction).catch((error: unknown) => {

@@ -29,7 +29,8 @@ export function strategyOf({ root, reads: collections }: Plan): Strategy | undef
   if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-search')
     return 'cross-shard join';
   const isOne = first.type === 'scan' && first.access.type === 'primary' && !first.access.many;
-  return isOne ? 'single shard' : 'scatter-gather';
+  if (isOne) return 'single shard';
+  return readsByKey(first) ? 'routed' : 'scatter-gather';
 }
 
 /** Whether all data that a query reads has the same shard key value. */

@@ -593,10 +593,13 @@ function bindAssignments(
 function mustBeUnchanged({ name }: TableColumn, { val, location }: pg.ResTarget): void {
   const fields = nodeAs(val, 'ColumnRef')?.fields;
   if (name !== '_key' && nodeAs(fields?.at(-1), 'String')?.sval === name) return;
-  throw unsupported(
-    `updating ${name === '_key' ? '_key' : `the shard key "${name}"`}`,
-    'Delete the row, and insert a new one.',
-    location,
+  throw sqlError(
+    '42P10',
+    `${name === '_key' ? '_key' : `the shard key "${name}"`} cannot be updated`,
+    {
+      hint: 'Delete the row, and insert a new one.',
+      location,
+    },
   );
 }
 

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Users } from '@themisdb/auth';
 import type { TestResponse, TestRequest } from '../testing/test-server.ts';
 import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 
@@ -63,6 +64,25 @@ test('a withdrawn permission applies on every node, including to work in flight'
   for (const node of cluster.nodes) {
     while ((await node.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
   }
+});
+
+test('a forwarded change that withdraws its own permission still gets its response', async () => {
+  const leader = await cluster.leader(admin);
+  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const grants = [{ role: 'admin', namespaces: everywhere }];
+  const json = { name: 'otto', password: 'let me go', grants };
+  await insist(leader, 'POST', '/api/admin/users', { json, headers: admin });
+  const headers = { authorization: `Basic ${btoa('otto:let me go')}` };
+  expect((await insist(follower, 'GET', '/collections', { headers })).status).toBe(200);
+  // The follower learns of the change before the leader responds.
+  const spy = vi.spyOn(Users.prototype, 'remove');
+  spy.mockImplementationOnce(async function (this: Users, ...given) {
+    await this.remove(...given);
+    while ((await follower.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
+  });
+  const removed = await insist(follower, 'DELETE', '/api/admin/users/otto', { headers });
+  spy.mockRestore();
+  expect(removed.status, removed.text).toBe(204);
 });
 
 test('revoked credentials cannot create a login on a node with a stale snapshot', async () => {

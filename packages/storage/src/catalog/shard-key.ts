@@ -55,7 +55,7 @@ export function mustPrefix({ name, shardKey }: CollectionInfo, document: ValueOb
   const prefix = prefixOfValue(value);
   if (prefix !== undefined) return prefix;
   throw themisError('INVALID_SHARD_KEY', {
-    message: `"${shardKey}" is the shard key of collection "${name}", so it must be a string or an integer of 1 to ${prefixBytesMax} bytes; ${value === null ? 'it is missing' : `given was ${shown(value)}`}`,
+    message: `"${shardKey}" is the shard key of collection "${name}", so it must be a string or an integer of 1 to ${prefixBytesMax} bytes, in which : and % count as three; ${value === null ? 'it is missing' : `given was ${shown(value)}`}`,
     details: { collection: name, attribute: shardKey! },
   });
 }

@@ -367,7 +367,7 @@ export class TableDraft {
     const { primaryKey, shardKey, comment, name } = this;
     if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
       throw sqlError(
-        '0A000',
+        '42P16',
         `the primary key of "${name}" must include its shard key "${shardKey}"`,
       );
     const indexes = this.indexes.map((index) => compileIndex(this, index));

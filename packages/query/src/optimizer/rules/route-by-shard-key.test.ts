@@ -278,4 +278,5 @@ test('one cached plan serves every tenant, and EXPLAIN shows the routing', () =>
     expect(explain('FOR o IN orders FILTER o.tenant IN [@t, "d"] RETURN o').strategy).toBe(
       'routed',
     );
+    expect(explain('RETURN DOCUMENT("orders", @t)').strategy).toBe('routed');
   }));

@@ -118,6 +118,11 @@ export class RequestContext implements Caller {
   /** Set if the principal lost its permission while the request was running. */
   denied: Error | undefined;
   /**
+   * Whether another node is running this request, which may commit. That node then decides whether a revoked
+   * permission cancels it, because only that node knows whether the commit came first.
+   */
+  isWriteForwarded = false;
+  /**
    * The commit token to send with an error such as "not found". It tells the client which state of the
    * data the error is based on.
    */
@@ -392,6 +397,7 @@ export class RequestContext implements Caller {
     const need = { permission, namespace: this.namespace };
     if (decide(principal, need)) return;
     this.denied = denial(principal, need);
+    if (this.isWriteForwarded) return;
     if (this.transport.headersSent) return this.transport.abort();
     this.#untilOver?.abort(this.denied);
     this.#untilLeft?.abort(this.denied);

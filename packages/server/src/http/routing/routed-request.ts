@@ -1,3 +1,4 @@
+import type { Peer } from '@themisdb/channel';
 import type { ClusterRequest, Forwarded } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { forwardRequest } from './forward-request.ts';
@@ -14,12 +15,14 @@ export class RoutedRequest implements ClusterRequest<HttpResponse> {
   readonly isKeyed: boolean;
   readonly run: () => Promise<HttpResponse>;
   readonly #ctx: RequestContext;
+  readonly #mayCommit: boolean;
 
-  constructor(ctx: RequestContext, run: () => Promise<HttpResponse>) {
+  constructor(ctx: RequestContext, run: () => Promise<HttpResponse>, mayCommit = false) {
     this.forwardedBy = ctx.transport.forwardedBy;
     this.isKeyed = ctx.isKeyed;
     this.run = run;
     this.#ctx = ctx;
+    this.#mayCommit = mayCommit;
   }
 
   get isRepeatable(): boolean {
@@ -45,9 +48,23 @@ export class RoutedRequest implements ClusterRequest<HttpResponse> {
   async forward(node: number): Promise<Forwarded<HttpResponse>> {
     const { nodes } = this.#ctx.services.cluster;
     const peer = nodes.peerOf(node);
-    if (peer !== undefined) return forwardRequest(peer, this.#ctx);
+    if (peer !== undefined)
+      return this.#mayCommit ? this.#forwardWrite(peer) : forwardRequest(peer, this.#ctx);
     throw themisError('NO_LEADER', {
       message: `node ${node} is not among cluster.peers of node ${nodes.nodeId}`,
     });
+  }
+
+  async #forwardWrite(peer: Peer): Promise<Forwarded<HttpResponse>> {
+    const ctx = this.#ctx;
+    if (ctx.denied !== undefined) throw ctx.denied;
+    ctx.isWriteForwarded = true;
+    try {
+      const { response, refusal } = await forwardRequest(peer, ctx);
+      if (ctx.denied === undefined || response.stream !== undefined) return { response, refusal };
+      return { response: { ...response, isLeadershipConfirmed: true }, refusal };
+    } finally {
+      ctx.isWriteForwarded = false;
+    }
   }
 }

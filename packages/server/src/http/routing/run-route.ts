@@ -93,7 +93,7 @@ export async function runRoute(
       const { shard, recordToken } = targetOfWrite(ctx, placement, path);
       if (recordToken !== undefined && ctx.isFirstAttempt) await mustReachRecord(ctx, recordToken);
       return await cluster.requests.nearShard(
-        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError)),
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isCatalogError), true),
         shard,
       );
     }
@@ -101,11 +101,11 @@ export async function runRoute(
     case 'manager':
     case 'leader':
       return await cluster.requests.atLeader(
-        new RoutedRequest(ctx, () => withReadToken(ctx, execute)),
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute), route.method !== 'GET'),
       );
     case 'owner':
       return cluster.requests.atOwner(
-        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isUnknownName)),
+        new RoutedRequest(ctx, () => withReadToken(ctx, execute, isUnknownName), placement.commits),
         {
           ...placement,
           findStoredResponse: (otherwise) => findResponse(ctx, otherwise),

@@ -8,9 +8,10 @@ export function responseToWrite<Result>(
   toResponse: (value: Result) => HttpResponse,
 ): HttpResponse {
   const response = toResponse(written.value);
-  if (written.commit === undefined) return response;
+  const { isLeadershipConfirmed } = written;
+  if (written.commit === undefined) return { ...response, isLeadershipConfirmed };
   const headers = { ...response.headers, ...commitHeaders(written.commit, written.isReplayed) };
-  return { ...response, headers, isLeadershipConfirmed: written.isLeadershipConfirmed };
+  return { ...response, headers, isLeadershipConfirmed };
 }
 
 /** Builds a response from the idempotency record of an earlier request with the same key. */

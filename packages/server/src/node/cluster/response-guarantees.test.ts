@@ -1,4 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Leadership } from '@themisdb/cluster';
+import { themisError } from '@themisdb/protocol';
 import { TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 import type { TestResponse } from '../../testing/test-server.ts';
 
@@ -31,6 +33,16 @@ test('a not-found response identifies the state that it was read from', async ()
     }
   }
 });
+
+test('DDL that has committed is not run again if its node then loses the leadership', async () => {
+  const deposed = themisError('NOT_LEADER', { message: 'deposed', details: { leader: null } });
+  const confirm = vi.spyOn(Leadership.prototype, 'confirm').mockRejectedValueOnce(deposed);
+  const json = { query: 'create table once (id int primary key)' };
+  const created = await follower.send('POST', '/query/sql', { json });
+  confirm.mockRestore();
+  expect(created.json, created.text).toMatchObject({ command_tag: 'CREATE TABLE' });
+});
+
 test('an idempotency key on a route that ignores it does not make the request retryable', async () => {
   const one = await TestCluster.start(3, { 'cluster-election-ms': '500' });
   try {

@@ -202,6 +202,8 @@ export const clusterRoutes: readonly Route[] = [
     permission: 'server:manage',
     runs: manager,
     summary: 'Transfer leadership to another node.',
+    description:
+      'Only for a cluster with one shard. The leaders of several shards are balanced automatically.',
     body: {
       schema: z
         .strictObject({

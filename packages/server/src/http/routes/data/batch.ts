@@ -83,7 +83,8 @@ export const batchRoutes: readonly Route[] = [
     tag: 'entities',
     permission: 'entity:read',
     summary: 'Read many entities.',
-    description: 'Results are in the order of the items; an item that failed has an error instead.',
+    description:
+      'Results are in the order of the items; an item that failed has an error instead. All items are read from one snapshot, so the whole request fails if one of their shards is unavailable.',
     headers: ['X-Themis-Transaction'],
     body: { schema: getRequest, kind: 'value' },
     responses: { 200: { description: 'One result for each item.', schema: getResponse } },

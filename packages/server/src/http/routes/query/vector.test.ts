@@ -1,5 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
+import {
+  startTestServer,
+  type TestResponse,
+  type TestServer,
+} from '../../../testing/test-server.ts';
 
 let server: TestServer;
 const words = [
@@ -115,6 +119,28 @@ test('explain returns the query and its plan', async () => {
   const response = await server.send('POST', '/vector/search', { json });
   expect(response.json.query).toContain('SORT near DESC');
   expect(response.json.plan).toContain('index vector nearest to @embedding by cosine');
+});
+
+test('a filter on the shard key limits the search to its shard', async () => {
+  const headers = { 'x-themis-namespace': 'tenants' };
+  const send = (path: string, json: object): Promise<TestResponse> =>
+    server.send('POST', path, { json, headers });
+  await send('/collections', {
+    name: 'notes',
+    shardKey: 'tenant',
+    model: 'vector',
+    vector: { dimension: 2 },
+  });
+  const items = ['a', 'b'].map((tenant) => ({
+    collection: 'notes',
+    entity: { tenant, embedding: [1, 0] },
+  }));
+  await send('/batch/put', { items });
+  const search = { collection: 'notes', embedding: [1, 0], filter: { tenant: 'b' } };
+  expect((await send('/vector/search', search)).json.results).toHaveLength(1);
+  expect((await send('/vector/search', { ...search, explain: true })).json.plan).toContain(
+    'routed by tenant',
+  );
 });
 
 test.each<[object, string, RegExp]>([

@@ -92,7 +92,14 @@ async function onPostgres(steps: readonly string[]): Promise<string> {
                 .sort()
                 .join(', ');
             },
-            ({ code }: pg.DatabaseError) => `ERROR ${code}`,
+            async ({ code }: pg.DatabaseError) => {
+              // PostgreSQL reports an error before it releases the locks. An empty query waits for that.
+              await clients
+                .get(session)!
+                .client.query('')
+                .catch(() => undefined);
+              return `ERROR ${code}`;
+            },
           ),
       async settled(running) {
         // A statement that ends can wake another, so the check starts again until one pass finds no change.

@@ -208,7 +208,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
         }
         own.session.close();
       };
-      await Promise.all([1, 2, 3, 4, 5, 6].map(run));
+      await Promise.all([1, 2, 3, 4, 5, 6, 7, 8, 9].map(run));
       expect([...outcomes].sort()).toEqual(
         ['23503', '23505', '25P02', '40P01'].map((code) => `ERROR ${code}`),
       );

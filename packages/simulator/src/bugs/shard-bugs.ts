@@ -46,7 +46,7 @@ const shardBug = (
 export const shardBugs: readonly PlantedBug[] = [
   shardBug(locks, 'a new lock does not report a change', [
     acquireLocks,
-    'if (!isStale && !isChanged) return',
+    'if (!isStale && !isChangedSince(since)) return',
     'if (!isStale) return',
   ]),
   shardBug(locks, 'a new lock does not wait for prepared transactions', [

@@ -339,6 +339,7 @@ function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
     join.isNatural === true
       ? visible(left).filter((name) => visible(right).includes(name))
       : namesOf(join.usingClause);
+  if (join.isNatural === true) context.schema.onNaturalJoin?.(using);
   for (const [i, name] of using.entries()) {
     if (using.indexOf(name) !== i)
       throw sqlError('42701', `column name "${name}" appears more than once in USING clause`);

@@ -37,6 +37,10 @@ export interface SqlSchema {
   readonly onEnumLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
   /** Called for each name of a column in a query, except in the views that are expanded. */
   readonly onColumn?: NameScope['onColumn'];
+  /** Called for each `*` in a select list with the names that it stands for, except in the views that are expanded. */
+  readonly onStar?: (columns: readonly (readonly string[])[], location: number | undefined) => void;
+  /** Called for each natural join with the names of the columns that it compares. */
+  readonly onNaturalJoin?: (columns: readonly string[]) => void;
   /** For the conversion of literals. */
   readonly context: SqlContext;
   /** The functions that need the session. They include `system_rows(text)`, which returns the rows of a system table, and `sequence_state(oid)`. */

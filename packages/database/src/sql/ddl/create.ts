@@ -7,6 +7,7 @@ import { optionsOf, type Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
+import { protectViews, withStarsExpanded } from './view-columns.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -153,7 +154,7 @@ export async function createView(
   );
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
   const definition = {
-    text,
+    text: withStarsExpanded(text, ddl),
     outputs: bound.columns!.map((column) => column.name),
     sources: bound.named.map((each) => each.name),
   };
@@ -164,10 +165,9 @@ export async function createView(
       sql: { view: definition },
     }));
   mustExtend(old, columns);
-  await ddl.collections.alter(old.name, {
-    columns,
-    sql: { definition: { ...old.sql, view: definition } },
-  });
+  const changed = { columns, sql: { ...old.sql, view: definition } };
+  await protectViews(old, changed, ddl);
+  await ddl.redefine(old, changed);
 }
 
 /** CREATE OR REPLACE VIEW may only add columns. @throws 42P16 */

@@ -12,7 +12,13 @@ import {
   type SqlSchema,
 } from '@themisdb/query';
 import { enumOf, enumType, quoteLiteral, sqlError, type pg } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec, SqlEnum } from '@themisdb/storage';
+import {
+  columnPairsOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type SqlEnum,
+} from '@themisdb/storage';
 import { oidOfName } from '../catalog/oids.ts';
 import {
   edited,
@@ -24,6 +30,7 @@ import {
 import { objectNameOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { usersOf, withNewName } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
+import { dropForeignKeys } from './drop.ts';
 import { TableChange } from './table-change.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -208,6 +215,14 @@ async function changeType(
   const users = [...direct, ...indirect];
   for (const { name } of users) ddl.mustManage(name);
   const definitions = users.map(rewrite);
+  // The tables are converted one at a time, so a foreign key on the labels does not hold in between.
+  const isOnLabels = ({ columns }: CollectionInfo, key: ForeignKeySpec): boolean =>
+    relabel !== undefined &&
+    columnPairsOf(key).some(({ column }) =>
+      columns!.some((each) => each.name === column && hasType(each)),
+    );
+  const referring = users.filter((user) => user.foreignKeys?.some((key) => isOnLabels(user, key)));
+  for (const table of referring) await dropForeignKeys(table, (key) => isOnLabels(table, key), ddl);
   await ddl.redefine(old, { sql: { enum: type } }, type);
   for (const [i, user] of users.entries()) {
     const { sql } = definitions[i]!;
@@ -222,6 +237,11 @@ async function changeType(
     change.draft.indexes = [...(sql?.indexes ?? [])];
     for (const { name, generated } of relabel === undefined ? [] : columns.filter(hasType))
       if (generated === undefined) change.convert(name, (row) => relabel!(row[name] ?? null));
+    await change.commit(false);
+  }
+  for (const { name, foreignKeys } of referring) {
+    const change = new TableChange(ddl.collections.get(name), ddl);
+    change.draft.foreignKeys = [...foreignKeys!];
     await change.commit(false);
   }
 }

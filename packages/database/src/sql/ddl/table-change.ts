@@ -10,7 +10,7 @@ import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
 import { defineSequence } from './sequence-options.ts';
 import { changeSequence } from './sequence-statements.ts';
 import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
-import { changeBreaks, survives } from './view-columns.ts';
+import { changeBreaks, protectViews, survives } from './view-columns.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -280,6 +280,7 @@ export class TableChange {
       this.#dropped.length > 0
         ? `column ${this.#dropped[0]} of table ${name}`
         : `a constraint of table ${name}`;
+    await protectViews(old, { columns: after.columns }, ddl);
     const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
     const dropsKey = old.sql?.primaryKey !== undefined && after.sql!.primaryKey === undefined;
     if (views.length > 0 && this.#dropped.length === 0 && !dropsKey)

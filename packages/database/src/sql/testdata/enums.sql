@@ -60,3 +60,16 @@ DROP SCHEMA app CASCADE;
 SELECT * FROM people;
 SELECT * FROM colors;
 SELECT * FROM unhappy;
+-- Foreign keys follow a renamed label.
+CREATE TYPE tone AS ENUM ('r', 'g');
+CREATE TABLE paints (id int PRIMARY KEY, tone tone);
+CREATE TABLE tones (tone tone PRIMARY KEY, opposite tone REFERENCES tones);
+ALTER TABLE paints ADD FOREIGN KEY (tone) REFERENCES tones ON DELETE CASCADE;
+INSERT INTO tones VALUES ('r', NULL), ('g', 'r');
+INSERT INTO paints VALUES (1, 'r'), (2, 'g');
+ALTER TYPE tone RENAME VALUE 'r' TO 'red';
+SELECT * FROM paints JOIN tones USING (tone);
+SELECT * FROM tones WHERE tone = 'red';
+DELETE FROM tones WHERE tone = 'red';
+DELETE FROM tones;
+SELECT * FROM paints;

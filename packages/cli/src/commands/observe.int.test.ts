@@ -44,9 +44,10 @@ function unzip(zip: Buffer): Map<string, string> {
 
 test('a slow query is found afterwards, and the advised command repairs it', async () => {
   await cli.run(['statements', '--reset']);
-  expect((await cli.run(['statements'])).out).toBe(
-    'No statements are recorded in the namespace default.\n',
-  );
+  expect(await cli.run(['statements'])).toMatchObject({
+    out: 'No statements are recorded in the namespace default.\n',
+    err: 'To include other namespaces, add --all-namespaces.\n',
+  });
   await client.query(query, { tag: 'SECRET' }).all();
   expect((await cli.run(['slow-queries'])).out).toContain('rows: 2,000 read, 20 returned');
   const { out } = await cli.run(['statements']);

@@ -86,7 +86,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
   Open ${url}/ui in a browser, or try it here:
 ${lines.map((line) => `    ${line}`).join('\n')}
 
-  Until you add a user, any program on this machine has full access: see npx themisdb user add, or npx themisdb secure.
+  If there are no users, any program on this machine has full access: see npx themisdb user add, or npx themisdb secure.
   Stop with Ctrl-C.
 `);
 }

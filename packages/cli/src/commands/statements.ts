@@ -71,6 +71,7 @@ export const setupStatements: Setup = (command, terminal, fail) => {
             body,
             text || `No statements are recorded${scopeText(flags)}.\n`,
           );
+          if (text === '') suggestOtherNamespaces(terminal, flags);
         }),
     );
 };
@@ -88,6 +89,7 @@ export const setupSlowQueries: Setup = (command, terminal, fail) => {
         body,
         text || `No query has taken query.slowMs or longer${scopeText(flags)}.\n`,
       );
+      if (text === '') suggestOtherNamespaces(terminal, flags);
     }),
   );
 };
@@ -109,6 +111,10 @@ function show(
 
 function scopeText({ allNamespaces, namespace }: Flags): string {
   return allNamespaces ? '' : ` in the namespace ${namespace!}`;
+}
+
+function suggestOtherNamespaces({ stderr }: Terminal, { allNamespaces, json }: Flags): void {
+  if (!allNamespaces && !json) stderr.write('To include other namespaces, add --all-namespaces.\n');
 }
 
 function unusedText({ unused_indexes: unused }: StatementsBody): string {

@@ -200,6 +200,19 @@ test('the rate limit covers all keys of a user and does not affect other users',
   send('anna', 1000);
 });
 
+test('the audit log names the namespace of a truncated or dropped collection', async () => {
+  const headers = { 'x-themis-namespace': 'shop' };
+  await admin.send('POST', '/collections', { json: { name: 'orders' }, headers });
+  await admin.send('PUT', '/collections/orders/truncate', { headers });
+  await admin.send('DELETE', '/collections/orders', { headers });
+  const lines: string[] = (await admin.send('GET', '/api/admin/audit')).json.lines;
+  const entries = lines.filter((line) => line.includes('/collections/orders'));
+  expect(entries.map((line): unknown => JSON.parse(line))).toMatchObject([
+    { request: 'PUT /collections/orders/truncate', change: { namespace: 'shop' } },
+    { request: 'DELETE /collections/orders', change: { namespace: 'shop' } },
+  ]);
+});
+
 test('every event of the audit log is documented', () => {
   const page = readFileSync(new URL('../../../../docs/how-to/audit.md', import.meta.url), 'utf8');
   expect(auditEvents.filter((event) => !page.includes(`\`${event}\``))).toEqual([]);

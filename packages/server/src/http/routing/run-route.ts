@@ -149,9 +149,16 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
   const signed = requiresSignature(route) ? mustBeSigned(route, ctx, body) : undefined;
   return andThen(signed, () =>
     ctx.withCommitTimeout(
-      route.audit === undefined ? run() : audited(ctx, route.audit, { body, run }),
+      route.audit === undefined
+        ? run()
+        : audited(ctx, route.audit, { body: auditedChange(route.path, ctx, body), run }),
     ),
   );
+}
+
+/** The path of a collection does not identify it, because a header selects the namespace. */
+function auditedChange(path: string, { namespace }: RequestContext, body: unknown): unknown {
+  return path.startsWith('/collections/') ? { namespace } : body;
 }
 
 /** Reads the consistency from the request, and refuses a commit token that this database cannot have issued. */

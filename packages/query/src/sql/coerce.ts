@@ -1,6 +1,5 @@
 import { isArray, isThemisError, type Value } from '@themisdb/base';
 import {
-  enumOf,
   findCast,
   commonType,
   modifierId,
@@ -179,8 +178,8 @@ function literalAs(
 ): Typed {
   try {
     const value = text === null ? null : type.input(text as string, context.schema.context);
-    if (value !== null && enumOf(type) !== undefined && context.viewDepth === 0)
-      context.schema.onEnumLiteral?.(type, value, location);
+    if (value !== null && context.viewDepth === 0)
+      context.schema.onLiteral?.(type, value, location);
     return constantOf(value, type, context, location);
   } catch (error) {
     if (!isThemisError(error)) throw error;

@@ -33,8 +33,8 @@ export interface SqlSchema {
   readonly temporarySchema: string | undefined;
   /** Finds an enum type. @throws 3F000 if the schema does not exist. */
   userType(name: string, schema: string | undefined): SqlType | undefined;
-  /** Called for each literal that is read as an enum or an array of one, except in the views that are expanded. */
-  readonly onEnumLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
+  /** Called for each string literal with the type as which it is read, except in the views that are expanded. */
+  readonly onLiteral?: (type: SqlType, value: Value, location: number | undefined) => void;
   /** Called for each name of a column in a query, except in the views that are expanded. */
   readonly onColumn?: NameScope['onColumn'];
   /** Called for each `*` in a select list with the names that it stands for, except in the views that are expanded. */

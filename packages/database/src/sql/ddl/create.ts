@@ -5,6 +5,7 @@ import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storag
 import { referencesIn } from '../catalog/stored-text.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
+import { withTimesFixed } from './stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
 import { protectViews, withStarsExpanded } from './view-columns.ts';
@@ -153,11 +154,12 @@ export async function createView(
       : given,
   );
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
-  const definition = {
+  const written = {
     text: withStarsExpanded(text, ddl),
     outputs: bound.columns!.map((column) => column.name),
     sources: bound.named.map((each) => each.name),
   };
+  const definition = withTimesFixed({ columns, sql: { view: written } }, name.name, ddl).sql!.view;
   if (old === undefined)
     return void (await ddl.create(name, {
       model: 'relational',

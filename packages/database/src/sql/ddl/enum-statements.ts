@@ -2,16 +2,9 @@
 // also a change of all tables and views that use it.
 
 import { isArray, utf8Encode, type Value } from '@themisdb/base';
-import { collectionNameOf, sqlColumnType, sqlKindOf, utcContext } from '@themisdb/models';
-import {
-  bindStatement,
-  compileRowExpression,
-  sqlTree,
-  type ExpressionUse,
-  type RelationName,
-  type SqlSchema,
-} from '@themisdb/query';
-import { enumOf, enumType, quoteLiteral, sqlError, type pg } from '@themisdb/sql';
+import { collectionNameOf, sqlColumnType, sqlKindOf } from '@themisdb/models';
+import { sqlTree, type RelationName } from '@themisdb/query';
+import { enumOf, enumType, sqlError, type pg, type SqlType } from '@themisdb/sql';
 import {
   columnPairsOf,
   type CollectionInfo,
@@ -20,20 +13,15 @@ import {
   type SqlEnum,
 } from '@themisdb/storage';
 import { oidOfName } from '../catalog/oids.ts';
-import {
-  edited,
-  withTexts,
-  type Definition,
-  type Edit,
-  type QualifiedName,
-} from '../catalog/stored-text.ts';
+import type { Definition, QualifiedName } from '../catalog/stored-text.ts';
 import { objectNameOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { usersOf, withNewName } from './dependencies.ts';
 import { dropObjects } from './drop-objects.ts';
 import { dropForeignKeys } from './drop.ts';
+import { withLiterals } from './stored-literals.ts';
 import { TableChange } from './table-change.ts';
 
-const { namesOf, nodeAs, nodesAs } = sqlTree;
+const { namesOf, nodesAs } = sqlTree;
 
 const labelBytesMax = 63;
 /** The labels are part of each expression that orders or converts values of the type. */
@@ -136,11 +124,13 @@ export async function alterEnum(
     const labels = mustBeLabels(type.labels.with(positionOf(oldVal), newVal));
     const relabel = (value: Value): Value =>
       isArray(value) ? value.map(relabel) : value === oldVal ? newVal : value;
+    const inLiteral = (of: SqlType, value: Value): Value | undefined =>
+      enumOf(of)?.oid === type.oid && [value].flat().includes(oldVal) ? relabel(value) : undefined;
     return changeType(
       old,
       { ...type, labels },
       ddl,
-      (user) => withLiterals(user, type, relabel, ddl),
+      (user) => withLiterals(user, qualifiedNameOf(user).name, inLiteral, ddl),
       relabel,
     );
   }
@@ -156,35 +146,6 @@ export async function alterEnum(
     ddl,
     (user) => user,
   );
-}
-
-/** Rewrites the literals of a type in the stored texts of a table or view. Only the binder knows their types. */
-function withLiterals(
-  user: CollectionInfo,
-  { oid }: SqlEnum,
-  relabel: (value: Value) => Value,
-  ddl: Ddl,
-): Definition {
-  const table = { name: qualifiedNameOf(user).name, columns: user.columns! };
-  return withTexts(user, (statement: string, use?: ExpressionUse) => {
-    const edits: Edit[] = [];
-    const onEnumLiteral: SqlSchema['onEnumLiteral'] = (type, value, location) => {
-      const [before, after] = [value, relabel(value)].map((each) => type.output(each, utcContext));
-      if (enumOf(type)!.oid === oid && after !== before)
-        edits.push({ location: location!, tokens: 1, text: quoteLiteral(after!) });
-    };
-    const schema = { ...ddl.schema, onEnumLiteral };
-    const tree = schema.parse(statement);
-    if (use === undefined) bindStatement(tree, schema, []);
-    else
-      compileRowExpression(
-        nodesAs(nodeAs(tree, 'SelectStmt')!.targetList, 'ResTarget')[0]!.val!,
-        use,
-        table,
-        schema,
-      );
-    return edited(statement, edits);
-  });
 }
 
 /**

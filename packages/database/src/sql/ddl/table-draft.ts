@@ -37,6 +37,7 @@ import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from './sequence-options.ts';
 import { withRenamedColumn } from './source-text.ts';
+import { withTimesFixed } from './stored-literals.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -400,7 +401,8 @@ export class TableDraft {
     };
     for (const { constraint, columns } of this.#pendingKeys.splice(0))
       this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
-    return { columns: this.columns, foreignKeys: this.foreignKeys, sql };
+    const fixed = withTimesFixed({ columns: this.columns, sql }, name, this.ddl);
+    return { columns: [...fixed.columns!], foreignKeys: this.foreignKeys, sql: fixed.sql! };
   }
 
   /** Leaves out the comments on dropped indexes and constraints. */

@@ -1,6 +1,7 @@
 // Measures the CPU time from the start of a killed server to its first text search and vector search. Linux only.
 // `node bench/restart.mjs [restarts]` arranges the worst case, which does not depend on the size of the data: the log
 // is just short of a checkpoint, and the unsealed writes of both indexes are just short of a sealing.
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -93,6 +94,8 @@ try {
   cpSync(server.dataFolder, join(folder, 'killed'), { recursive: true });
 
   for (let n = 0; n < restarts; n++) {
+    // The files of a killed server are already on disk, whereas the server would have to sync this copy.
+    execFileSync('sync');
     startMs = performance.now();
     await start();
     const text = 'FOR t IN texts FILTER FULLTEXT(t.text, "themisdb") RETURN t._key';

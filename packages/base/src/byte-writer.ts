@@ -1,6 +1,6 @@
 import { assert } from './assert.ts';
-import { utf8Encode } from './bytes.ts';
 
+const encoder = new TextEncoder();
 /** Up to this length, copying ASCII in a loop is faster than a call of the native encoder. */
 const shortTextMax = 128;
 
@@ -88,15 +88,21 @@ export class ByteWriter {
 
   /** Writes a string as UTF-8, without its length. */
   text(value: string): void {
-    if (value.length > shortTextMax) return this.raw(utf8Encode(value));
     this.reserve(value.length);
+    if (value.length > shortTextMax) return this.#encode(value);
     const { bytes, length } = this;
     for (let i = 0; i < value.length; i++) {
       const code = value.charCodeAt(i);
-      if (code >= 0x80) return this.raw(utf8Encode(value));
+      if (code >= 0x80) return this.#encode(value);
       bytes[length + i] = code;
     }
     this.length += value.length;
+  }
+
+  #encode(value: string): void {
+    const { read, written } = encoder.encodeInto(value, this.bytes.subarray(this.length));
+    this.length += written;
+    if (read < value.length) this.raw(encoder.encode(value.slice(read)));
   }
 
   raw(source: Uint8Array): void {

@@ -77,13 +77,14 @@ export function decodeRequest(bytes: Uint8Array): FramedRequest {
 export function encodeResponse(
   status: number,
   head: readonly string[],
-  body: Uint8Array,
+  body: Uint8Array | string,
 ): Uint8Array {
   const out = new ByteWriter(pooledBytes(256 + body.length));
   out.u16(status);
   out.u8(head.length / 2);
   for (let i = 0; i < head.length; i += 2) writeHeader(out, head[i]!, head[i + 1]!);
-  out.raw(body);
+  if (typeof body === 'string') out.text(body);
+  else out.raw(body);
   return out.subarray();
 }
 

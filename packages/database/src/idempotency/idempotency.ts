@@ -94,7 +94,7 @@ export class Idempotency {
     replay: (stored: StoredResponse) => Result,
   ): Promise<Result> {
     const { idempotency } = caller;
-    if (idempotency === undefined) return work(undefined);
+    if (idempotency === undefined) return await work(undefined);
     const name = idempotencyRecordKey(caller, idempotency.key);
     for (
       let other = this.#inFlight.get(name);
@@ -199,7 +199,7 @@ export class IdempotentWrite {
       this.#owner,
       this.#authorizer,
     );
-    const body = { ...stored, ...(rights && { rights }) } as ValueObject;
+    const body = (rights === undefined ? stored : { ...stored, rights }) as ValueObject;
     transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body });
   }
 

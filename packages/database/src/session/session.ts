@@ -203,7 +203,7 @@ export class Session implements TransactionSource {
       );
     }
     const run = async (key: IdempotentWrite | undefined): Promise<Written<Result>> => {
-      if (entity === undefined) return this.#commit(work, key);
+      if (entity === undefined) return await this.#commit(work, key);
       const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
       const release = await entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
       try {
@@ -267,7 +267,7 @@ async function unlessAlreadyExecuted<Result>(
   transaction: Transaction,
   work: Promise<Result>,
 ): Promise<Result> {
-  if (key === undefined) return work;
+  if (key === undefined) return await work;
   const settled = work.catch(() => undefined);
   try {
     await key.check(transaction);

@@ -63,7 +63,7 @@ export class Prewarmer {
 
   written(key: Uint8Array): void {
     const { prefixBytes } = this.#options;
-    if (key.length < prefixBytes) return;
+    if (this.#regions.size === 0 || key.length < prefixBytes) return;
     const region = this.#regions.get(hashKey(key, prefixBytes));
     if (region !== undefined) region.misses = Math.max(0, region.misses - missesPerWrite);
   }

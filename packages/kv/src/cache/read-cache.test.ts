@@ -114,6 +114,21 @@ test('a write costs the next scan one gap, not the whole range', async () => {
   expect(below.stats().scans).toBe(scans);
 });
 
+test('writes beside cached ranges never hide a write to one', async () => {
+  const { engine, below } = await filled();
+  const prng = new Prng(1);
+  const keyOf = (n: number): Uint8Array => utf8Encode(`k${String(n).padStart(4, '0')}`);
+  for (let round = 0; round < 300; round++) {
+    const first = prng.below(40);
+    for await (const _ of engine.scan({ gte: keyOf(first), lt: keyOf(first + 3) }));
+    const often = keyOf(prng.below(40));
+    const keys = [...Array.from({ length: 40 }, () => often), keyOf(prng.below(40))];
+    await engine.write(keys.map((key) => ({ type: 'put', key, value: utf8Encode(`${round}`) })));
+    for (let n = 0; n < 43; n++)
+      expect(await engine.get(keyOf(n))).toEqual(await below.get(keyOf(n)));
+  }
+});
+
 test('a single key enters at its second miss', async () => {
   const { engine, below } = await filled();
   const key = utf8Encode('k0001');

@@ -104,6 +104,8 @@ class CachedEngine implements KvEngine {
   #writesResolved = 0;
   /** After a close or failure, every call goes to the underlying engine, which usually throws. */
   #isOff = false;
+  /** Whether a run served the last lookup. The next one then tries the runs before the single keys. */
+  #wasInRun = false;
   #gets = 0;
   #scans = 0;
   #hits = 0;
@@ -125,8 +127,7 @@ class CachedEngine implements KvEngine {
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
     this.#gets++;
     const view = this.#view(options);
-    const hash = hashKey(key);
-    const known = this.#lookUp(key, hash, view);
+    const known = this.#lookUp(key, view);
     if (known !== unknown) {
       this.#hits++;
       if (known === undefined) this.#negativeHits++;
@@ -134,7 +135,7 @@ class CachedEngine implements KvEngine {
     }
     this.#misses++;
     const value = await this.#engine.get(key, view);
-    this.#admitKey(key, hash, value, view.since);
+    this.#admitKey(key, value, view.since);
     return value;
   }
 
@@ -149,7 +150,7 @@ class CachedEngine implements KvEngine {
     const places: number[] = [];
     for (let at = 0; at < keys.length; at++) {
       const key = keys[at]!;
-      const known = this.#lookUp(key, hashKey(key), view);
+      const known = this.#lookUp(key, view);
       values.push(known === unknown ? undefined : known);
       if (known === undefined) this.#negativeHits++;
       if (known !== unknown) continue;
@@ -163,7 +164,7 @@ class CachedEngine implements KvEngine {
     for (let i = 0; i < wanted.length; i++) {
       const key = wanted[i]!;
       values[places[i]!] = found[i];
-      this.#admitKey(key, hashKey(key), found[i], view.since);
+      this.#admitKey(key, found[i], view.since);
     }
     return values;
   }
@@ -290,11 +291,26 @@ class CachedEngine implements KvEngine {
   }
 
   /** Returns the cached value, undefined for an absent key, or `unknown` on a cache miss. */
-  #lookUp(key: Uint8Array, hash: number, view: View): Uint8Array | undefined | typeof unknown {
-    const point = this.#points.find(key, hash);
+  #lookUp(key: Uint8Array, view: View): Uint8Array | undefined | typeof unknown {
+    const triesRunsFirst = this.#wasInRun;
+    const cached = triesRunsFirst ? this.#lookUpInRuns(key, view) : unknown;
+    if (cached !== unknown) return cached;
+    const point = this.#points.bytes === 0 ? undefined : this.#points.find(key, hashKey(key));
     if (point !== undefined && this.#holds(point.validFrom, key, view)) return point.value;
-    const run = this.#covering(key, view);
-    return run === undefined ? unknown : run.get(key);
+    return triesRunsFirst ? unknown : this.#lookUpInRuns(key, view);
+  }
+
+  #lookUpInRuns(key: Uint8Array, view: View): Uint8Array | undefined | typeof unknown {
+    const run = this.#runs.floor(key);
+    const value = run?.get(key);
+    // A key that was found is within the run. Reading the run's bound would cost further CPU cache misses.
+    this.#wasInRun =
+      run !== undefined &&
+      (value !== undefined || run.endsAbove(key)) &&
+      this.#fitting(run, view) !== undefined;
+    if (!this.#wasInRun) return unknown;
+    run!.isVisited = true;
+    return value;
   }
 
   #holds(validFrom: number, key: Uint8Array, { snapshot, since }: View): boolean {
@@ -409,8 +425,9 @@ class CachedEngine implements KvEngine {
     if (this.#points.bytes > 0) this.#points.drop(key, hashKey(key));
   }
 
-  #admitKey(key: Uint8Array, hash: number, value: Uint8Array | undefined, since: number): void {
+  #admitKey(key: Uint8Array, value: Uint8Array | undefined, since: number): void {
     if (value !== undefined) this.#prewarmer?.missed(key, 1);
+    const hash = hashKey(key);
     if (this.#isOff || !this.#points.isWanted(hash)) return;
     if (!this.#log.keyTouchedSince(since, key)) this.#points.add(key, hash, value, since);
   }

@@ -2,6 +2,17 @@ import { compareBytes } from '@themisdb/base';
 import { SortedMap } from '../sorted-map.ts';
 import type { Run } from './run.ts';
 
+/** A key range without runs. */
+interface Uncached {
+  readonly gte: Uint8Array | undefined;
+  readonly lt: Uint8Array | undefined;
+}
+
+/** A commit writes to a few regions in turn, such as a collection, its indexes and its history. */
+const uncachedMax = 4;
+/** Remembering a range costs more than one search, so only one of this many searches does it. */
+const searchesPerUncached = 32;
+
 /**
  * The cached key ranges (runs), ordered by key and never overlapping. When their size exceeds `bytesMax`,
  * runs are evicted with the SIEVE algorithm (Zhang et al., NSDI 2024), which is cheap and keeps one large
@@ -14,6 +25,9 @@ export class RunMap {
   #newest: Run | undefined;
   #oldest: Run | undefined;
   #hand: Run | undefined;
+  /** Ranges without runs that were recently written. Further writes to them need no search. */
+  readonly #uncached: Uncached[] = [];
+  #searchesInVain = 0;
   evictions = 0;
 
   constructor(bytesMax: number) {
@@ -38,6 +52,11 @@ export class RunMap {
     if (run === undefined || !run.endsAbove(key)) return undefined;
     run.isVisited = true;
     return run;
+  }
+
+  /** Returns the last run that starts at or below `key`. It may also end below `key`. */
+  floor(key: Uint8Array): Run | undefined {
+    return this.#runs.floor(key);
   }
 
   /** Returns the run that covers the keys directly below `bound`, or the end of the key space. */
@@ -65,6 +84,7 @@ export class RunMap {
   add(run: Run): void {
     if (run.bytes > this.#bytesMax / 4) return;
     this.dropRange(run.from, run.to);
+    this.#uncached.length = 0;
     this.#runs.put(run.from, run);
     this.#bytes += run.bytes;
     run.older = this.#newest;
@@ -75,8 +95,15 @@ export class RunMap {
   }
 
   dropKey(key: Uint8Array): void {
+    for (const { gte, lt } of this.#uncached) {
+      const isBelowEnd = lt === undefined || compareBytes(key, lt) < 0;
+      if (isBelowEnd && (gte === undefined || compareBytes(key, gte) >= 0)) return;
+    }
     const run = this.#runs.floor(key);
-    if (run?.endsAbove(key)) this.#remove(run);
+    if (run?.endsAbove(key)) return this.#remove(run);
+    if (++this.#searchesInVain % searchesPerUncached !== 0) return;
+    this.#uncached.unshift({ gte: run?.to, lt: this.#runs.read(key, undefined, 1, false)[0]?.key });
+    if (this.#uncached.length > uncachedMax) this.#uncached.pop();
   }
 
   /** Drops every run that overlaps [gte, lt). */

@@ -1,6 +1,6 @@
 import {
   assert,
-  objectFrom,
+  makeObject,
   pooledBytes,
   utf8Encode,
   type ValueObject,
@@ -82,8 +82,12 @@ export interface StoredIdempotencyRecord extends IdempotencyRecord {
 export function encodeIdempotencyRecord(idempotencyRecord: StoredIdempotencyRecord): Uint8Array {
   const { fingerprint, body, timestamp, expires } = idempotencyRecord;
   assert(expires >= timestamp, 'an idempotency record expires after it was written');
-  const version = formatTimestamp(timestamp);
-  return sealValue(objectFrom({ fingerprint, body, version, expiresMs: msOfTimestamp(expires) }));
+  const stored = makeObject();
+  stored['fingerprint'] = fingerprint;
+  stored['body'] = body;
+  stored['version'] = formatTimestamp(timestamp);
+  stored['expiresMs'] = msOfTimestamp(expires);
+  return sealValue(stored);
 }
 
 export function decodeIdempotencyRecord(bytes: Uint8Array): StoredIdempotencyRecord {

@@ -129,14 +129,11 @@ export class EffectsWriter {
 
   #idempotencyRecords(command: CommandWriter, version: Timestamp, written: Written[]): void {
     const { keys, retention } = this.#context;
-    for (const [key, idempotencyRecord] of this.#effects.idempotencyRecords) {
+    for (const [key, { fingerprint, body }] of this.#effects.idempotencyRecords) {
       const suffix = idempotencySuffix(key);
       const expires = version + timestampOfMs(retention.idempotencyMs);
       const at = keys.idempotencyRecord(suffix);
-      command.put(
-        at,
-        encodeIdempotencyRecord({ ...idempotencyRecord, timestamp: version, expires }),
-      );
+      command.put(at, encodeIdempotencyRecord({ fingerprint, body, timestamp: version, expires }));
       command.put(keys.idempotencyExpiry(expires, suffix), emptyBytes);
       written.push({ text: keyText(at) });
     }

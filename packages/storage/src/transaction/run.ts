@@ -79,10 +79,11 @@ export interface CommittedRun<Result> {
  */
 export function runTransaction<Result>(
   store: TransactionSource,
-  { attemptsMax, check, signal, ...options }: RunOptions,
+  options: RunOptions,
   work: (transaction: Transaction) => Promise<Result>,
 ): Promise<CommittedRun<Result>> {
-  return retryOnConflict(store, { attemptsMax, check, signal }, async (begin) => {
+  const { check } = options;
+  return retryOnConflict(store, options, async (begin) => {
     const transaction = begin(options);
     const result = await work(transaction);
     check?.();

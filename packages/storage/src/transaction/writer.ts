@@ -102,7 +102,9 @@ interface DraftOptions extends InsertOptions {
 
 const uncheckedDraftBytes = 1024 * 1024;
 
-const noneStored: ReadonlyMap<KeyText, Uint8Array | undefined> = new Map();
+type StoredValues = ReadonlyMap<KeyText, Uint8Array | undefined>;
+
+const noneStored: StoredValues = new Map();
 
 /** The writing half of a transaction. */
 export class TransactionWriter {
@@ -148,7 +150,8 @@ export class TransactionWriter {
         ? await this.#draftAll(documents, draftOf)
         : [only instanceof Promise ? await only : only];
     if (this.#mustPause(collection, rules)) await this.#state.pause();
-    const stored = await this.#readStored(drafts);
+    const reading = this.#readStored(drafts);
+    const stored = reading instanceof Promise ? await reading : reading;
     const results: (WriteResult | { readonly error: unknown })[] = [];
     for (const draft of drafts) {
       if (rules?.afterWrite !== undefined && this.#state.isSliceOver()) await this.#state.pause();
@@ -252,8 +255,8 @@ export class TransactionWriter {
     mustMatch(collection, uuid, before, options);
     const found = { collection, uuid, before };
     return options.existing === 'update'
-      ? this.#patch(found, document, options)
-      : this.#rewrite('replace', found, () => document);
+      ? await this.#patch(found, document, options)
+      : await this.#rewrite('replace', found, () => document);
   }
 
   async replace(
@@ -321,7 +324,9 @@ export class TransactionWriter {
       return this.#move({ collection, uuid, before }, prepared, rules!);
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
-    return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
+    return await this.#finish(
+      this.#draft(operation, collection, { uuid, key, before, document, old }),
+    );
   }
 
   /** Stores a row under the `_key` of its new primary key. The rules see one update. */
@@ -357,7 +362,8 @@ export class TransactionWriter {
     const draft = drafting instanceof Promise ? await drafting : drafting;
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
     if (this.#mustPause(draft.collection, rules)) await this.#state.pause();
-    const stored = await this.#readStored([draft]);
+    const reading = this.#readStored([draft]);
+    const stored = reading instanceof Promise ? await reading : reading;
     return rules?.afterWrite === undefined
       ? this.#buffer(draft, stored)
       : this.#bufferWithRules(draft, stored, rules);
@@ -464,9 +470,7 @@ export class TransactionWriter {
   }
 
   /** Reads all keys that the drafts must check against the snapshot, in one round trip. */
-  async #readStored(
-    drafts: readonly Attempted[],
-  ): Promise<ReadonlyMap<KeyText, Uint8Array | undefined>> {
+  #readStored(drafts: readonly Attempted[]): Awaitable<StoredValues> {
     const texts: KeyText[] = [];
     const keys: Uint8Array[] = [];
     const { writeBuffer, context } = this.#state;
@@ -490,7 +494,14 @@ export class TransactionWriter {
         keys.push(key);
       }
     }
-    if (keys.length === 0) return noneStored;
+    return keys.length === 0 ? noneStored : this.#readKeys(drafts, keys, texts);
+  }
+
+  async #readKeys(
+    drafts: readonly Attempted[],
+    keys: readonly Uint8Array[],
+    texts: readonly KeyText[],
+  ): Promise<StoredValues> {
     const { engine } = this.#state.context;
     const values = await engine.multiGet(keys, { snapshot: this.#state.snapshot() });
     const found = new Map<KeyText, Uint8Array | undefined>();

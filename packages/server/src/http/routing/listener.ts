@@ -142,7 +142,8 @@ export class Listener {
     this.#inFlight.remove(link);
     endWatch();
     if (ctx.broken !== undefined) await this.#reportBrokenInvariant(ctx, ctx.broken);
-    if (--metrics.inFlight === 0) for (const wake of this.#idlers.splice(0)) wake();
+    if (--metrics.inFlight === 0 && this.#idlers.length > 0)
+      for (const wake of this.#idlers.splice(0)) wake();
     const endedMs = env.clock.monotonicMs();
     (target?.metrics ?? this.#unrouted).recordResponse(status, endedMs - startedMs);
     if (target?.isInteractive === true)

@@ -34,6 +34,7 @@ export class FrameTransport implements RequestTransport {
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
   readonly forwardedBy = undefined;
+  readonly hasOwnLength = true;
   readonly principal: Principal | undefined;
   readonly address: string;
   /** The encoded response to send back over the channel. */
@@ -123,7 +124,7 @@ export class FrameTransport implements RequestTransport {
 
   send(status: number, head: string[], body: string | Uint8Array | undefined): void {
     this.#isSent = true;
-    this.#resolve(encodeResponse(status, withoutImplicitHeaders(head), bytesOf(body)));
+    this.#resolve(encodeResponse(status, withoutImplicitHeaders(head), body ?? ''));
   }
 
   begin(status: number, head: string[]): void {

@@ -51,6 +51,8 @@ export interface RequestTransport {
   hasLargeUnreadBody(bytesMax: number): boolean;
   /** Sends a complete response. `head` alternates header names and values. */
   send(status: number, head: string[], body: string | Uint8Array | undefined): void;
+  /** Whether a response needs no header Content-Length. */
+  readonly hasOwnLength?: boolean;
   /** Sends the status and headers of a streamed response. */
   begin(status: number, head: string[]): void;
   /** Sends a piece of the body. If a promise is returned, await it before the next write (backpressure). */

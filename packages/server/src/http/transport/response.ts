@@ -51,9 +51,10 @@ export function sendWhole(
 ): void {
   const body = response.body ?? response.bytes;
   const head = headOf(response, options);
-  if (body !== undefined) head.push('content-length', String(Buffer.byteLength(body)));
-  else if (response.status !== 204 && response.status !== 304) head.push('content-length', '0');
-  transport.send(response.status, head, body);
+  const { status } = response;
+  if (transport.hasOwnLength !== true && (body !== undefined || (status !== 204 && status !== 304)))
+    head.push('content-length', String(Buffer.byteLength(body ?? '')));
+  transport.send(status, head, body);
 }
 
 /**

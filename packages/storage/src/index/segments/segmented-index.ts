@@ -105,6 +105,8 @@ export class SegmentedIndex {
   #hasCleared = false;
   #isSealDue = false;
   #isIdle = false;
+  /** For `tidyMs` after a restart, deferred work would only delay the first searches, and a sealing often follows. */
+  #isJustRecovered = false;
   readonly #commits = new Serial();
   readonly #stopping = new AbortController();
   #sealing: Promise<void> | undefined;
@@ -187,7 +189,7 @@ export class SegmentedIndex {
   follow(): void {
     if (this.store.isStopped) return;
     if (this.#sealing === undefined && this.#mustSeal) this.#sealing = this.#sealLoop();
-    if (this.#sealing === undefined) this.#working ??= this.#workLoop();
+    if (this.#sealing === undefined && !this.#isJustRecovered) this.#working ??= this.#workLoop();
     this.#release();
     const unsealed = this.#sealing === undefined ? this.#layout.memory : [];
     this.#deps.node.unsealed.note(this, this.#fillOf(unsealed, replayedSize));
@@ -391,6 +393,7 @@ export class SegmentedIndex {
     });
     await this.#deps.node.recovering(replay);
     this.#position = position;
+    this.#isJustRecovered = disk.length > 0;
   }
 
   /** Reads the next records of the build. */
@@ -555,6 +558,7 @@ export class SegmentedIndex {
     this.#timer ??= env.timers.after(tidyMs, () => {
       this.#timer = undefined;
       this.#isSealDue ||= this.#hasCleared && this.#layout.disk.length > 0;
+      this.#isJustRecovered &&= this.#deps.node.recovered !== undefined;
       this.#isIdle = this.#writtenAt === writtenAt && this.#deps.node.recovered === undefined;
       this.follow();
       this.#startMerging();

@@ -227,7 +227,7 @@ async function patiently(step) {
   }
 }
 
-export async function load(client, rows) {
+export async function load(client, rows, hasOrders = true) {
   const fill = async (spec, documents, indexes = []) => {
     const collection = await patiently(() => client.createCollection(spec, { ifNotExists: true }));
     for (const index of indexes) await patiently(() => collection.createIndex(index));
@@ -253,6 +253,9 @@ export async function load(client, rows) {
   });
   await fill({ name: 'knows', type: 'edge' }, range(vertices * degree).map(edge));
   await fill({ name: 'notes' }, []);
+  await fill({ name: 'imported' }, []);
+  await fill({ name: 'signups' }, [], [{ fields: ['email'], unique: true }]);
+  if (!hasOrders) return;
   const ofTenants = (count, fields) =>
     range(tenants * count).map((n) => ({
       _key: `t${n % tenants}:${Math.floor(n / tenants)}`,
@@ -266,8 +269,6 @@ export async function load(client, rows) {
     [],
     [{ fields: ['tenant', 'customer', 'number'], unique: true }],
   );
-  await fill({ name: 'imported' }, []);
-  await fill({ name: 'signups' }, [], [{ fields: ['email'], unique: true }]);
 }
 
 export async function rowsOf(client, text, params = {}, options = {}) {
@@ -490,7 +491,9 @@ async function measureLayout(layout, options) {
   };
   try {
     note(`${layout}: ready in ${cluster.readySeconds.toFixed(1)} s`);
-    if (!options.idleOnly) await load(clients.plain, options.rows);
+    // The other operations also run on builds without shard keys.
+    const hasOrders = options.ops?.some((name) => name.includes('order'));
+    if (!options.idleOnly) await load(clients.plain, options.rows, hasOrders);
     await sleep(4000);
     // Measure the idle cost twice and keep the lower result, because one measurement may include a
     // flush or a garbage collection.

@@ -63,6 +63,7 @@ export { mergeEdges } from './index/memory/adjacency.ts';
 export { hitOrder } from './index/segments/hit-order.ts';
 export { type IndexReader, type EntityChange } from './index/segments/index-reader.ts';
 export { type KeyRange } from './index/range.ts';
+export { IndexStatisticsCache } from './index/statistics.ts';
 export { PartCollector } from './log/entries.ts';
 export { KeyFilters } from './mvcc/key-filter.ts';
 export { type PagedBatch } from './mvcc/paged-scan.ts';

@@ -6,7 +6,7 @@ import type {
   InMemoryStatistics,
   OwnedRanges,
 } from '@themisdb/storage';
-import type { ShardStore } from '@themisdb/storage/internal';
+import { IndexStatisticsCache, type ShardStore } from '@themisdb/storage/internal';
 
 /**
  * Estimates the statistics of the whole database from this node's replicas. That is possible because hashing
@@ -33,14 +33,18 @@ export class Statistics {
   }
 
   ofIndex(index: IndexInfo): IndexStatistics {
-    const parts = this.held.map((store) => store.indexStatistics(index));
-    const inMemoryParts = parts.flatMap(({ inMemory }) => inMemory ?? []);
-    const estimate = (here: number): number => this.#estimate(here);
+    const contexts = this.held.map(({ context }) => context);
+    const inMemoryParts = contexts.flatMap((each) => each.searchIndexes.statistics(index) ?? []);
+    if (inMemoryParts.length > 0) {
+      const inMemory = inMemoryOver(inMemoryParts, (here) => this.#estimate(here));
+      return { entries: inMemory.entities, selectivity: 1, inMemory };
+    }
+    const caches = contexts.map(({ statistics }) => statistics);
+    const { entries, selectivity } = IndexStatisticsCache.combined(caches, index);
+    const isSpread = index.routingField === undefined && index.colocatedIn === undefined;
     return {
-      entries: estimate(parts.reduce((sum, { entries }) => sum + entries, 0)),
-      // Each shard contains nearly all frequent values, so its selectivity is close to the overall selectivity.
-      selectivity: Math.min(...parts.map(({ selectivity }) => selectivity)),
-      ...(inMemoryParts.length === 0 ? {} : { inMemory: inMemoryOver(inMemoryParts, estimate) }),
+      entries: this.#estimate(entries),
+      selectivity: isSpread ? selectivityOfWhole(selectivity, this.#share) : selectivity,
     };
   }
 
@@ -54,11 +58,27 @@ export class Statistics {
 
   /** Extrapolates a total over the local replicas to all shards. */
   #estimate(here: number): number {
+    return here === 0 ? 0 : Math.round(here / this.#share);
+  }
+
+  /** The fraction of the ring that the local replicas cover. */
+  get #share(): number {
     let share = 0;
     for (const store of this.#replicas.values())
       if (holdsData(store)) share += ringShareOf(store.participant.owned);
-    return here === 0 ? 0 : Math.round(here / share);
+    return share;
   }
+}
+
+/**
+ * Extrapolates the selectivity of a random sample with a `share` of all entries. If every key has k entries, the sample
+ * has k × share / (1 - (1 - share)^k) entries for each of its distinct keys. This equation is solved by iteration.
+ */
+export function selectivityOfWhole(selectivity: number, share: number): number {
+  if (selectivity === 1 || share >= 1) return selectivity;
+  let k = 1 / selectivity / share;
+  for (let i = 0; i < 100; i++) k = (1 - (1 - share) ** k) / selectivity / share;
+  return 1 / k;
 }
 
 function holdsData({ context, participant }: ShardStore): boolean {

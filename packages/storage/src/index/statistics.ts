@@ -39,11 +39,17 @@ export class IndexStatisticsCache {
   }
 
   of(index: IndexInfo): IndexStatistics {
-    const sketch = this.#sketches.get(index.id);
-    if (sketch === undefined) return { entries: 0, selectivity: 1 };
+    return IndexStatisticsCache.combined([this], index);
+  }
+
+  /** Returns the statistics of several shards together. A key that occurs in more than one counts once. */
+  static combined(caches: readonly IndexStatisticsCache[], index: IndexInfo): IndexStatistics {
+    const sketch = new Sketch();
+    for (const cache of caches) sketch.merge(cache.#sketches.get(index.id));
+    if (sketch.added === 0) return { entries: 0, selectivity: 1 };
     return {
       entries: sketch.entries,
-      selectivity: index.unique ? 1 : Math.min(1, sketch.distinct() / Math.max(1, sketch.added)),
+      selectivity: index.unique ? 1 : Math.min(1, sketch.distinct() / sketch.added),
     };
   }
 
@@ -91,6 +97,14 @@ class Sketch {
     const register = hash >>> (32 - registerBits);
     const rank = Math.clz32((hash << registerBits) | (1 << (registerBits - 1))) + 1;
     if (rank > this.#registers[register]!) this.#registers[register] = rank;
+  }
+
+  merge(other: Sketch | undefined): void {
+    if (other === undefined) return;
+    this.entries += other.entries;
+    this.added += other.added;
+    for (let i = 0; i < registerCount; i++)
+      this.#registers[i] = Math.max(this.#registers[i]!, other.#registers[i]!);
   }
 
   distinct(): number {

@@ -2,7 +2,7 @@ import type { Env } from '@themisdb/base';
 import type { StateMachine } from '@themisdb/storage';
 import { votersOnly } from './conf-state.ts';
 import { writeSnapshotFile } from './incoming-snapshot.ts';
-import { finishInstall } from './install.ts';
+import { finishInstall, retryWhileDiskIsFull } from './install.ts';
 import { encodeMembership } from './membership.ts';
 import type { ReplicaLog } from './replica-log.ts';
 
@@ -29,10 +29,9 @@ export async function discardState(deps: {
   };
   const place = { index: 0, term: 0, confState: emptyMembership.confState };
   const entries = machine.emptyState(encodeMembership(emptyMembership));
-  const file = await writeSnapshotFile(env.disk, shard, {
-    head: { id: 'nothing', ...place },
-    entries,
-  });
+  const file = await retryWhileDiskIsFull(deps, () =>
+    writeSnapshotFile(env.disk, shard, { head: { id: 'nothing', ...place }, entries }),
+  );
   await log.saveState({ installing: { ...place, file }, changedAt: 0, vote: 0 });
   await finishInstall(deps);
 }

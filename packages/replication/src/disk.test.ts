@@ -61,6 +61,23 @@ test('a leader on a full disk refuses; the others keep what was acknowledged', (
     expect(await get(leader, `full${written - 1}`)).toBe(written - 1);
   }));
 
+test('a removed replica on a full disk is deleted when space returns, and can be added again', () =>
+  withGroup(84, [1, 2, 3], async (group, leader) => {
+    const node = [1, 2, 3].find((id) => id !== leader.nodeId)!;
+    const removed = group.replica(node);
+    const { replicaId } = removed.status();
+    await leader.changeMembers({ type: 'remove', nodeId: node });
+    const { disk } = group.member(node).env;
+    disk.setCapacity(disk.usedBytes());
+    await Promise.all([
+      removed.discard({ replicaId, nextReplica: leader.status().nextReplica }),
+      group.sleep(1000).then(() => disk.setCapacity(Number.POSITIVE_INFINITY)),
+    ]);
+    expect(removed.status()).toMatchObject({ isMember: false, appliedIndex: 0 });
+    await leader.changeMembers({ type: 'add', nodeId: node });
+    await expectEqual(group, [1, 2, 3]);
+  }));
+
 test('a follower on a full disk does not block commits, and catches up later', () =>
   withGroup(83, [1, 2, 3], async (group, leader) => {
     const follower = [1, 2, 3].find((id) => id !== leader.nodeId)!;

@@ -30,20 +30,13 @@ export async function finishInstall(deps: {
   /** Aborts the wait for disk space. */
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
-  const { env, log, machine, shard, keep, signal } = deps;
+  const { env, log, machine, shard, keep } = deps;
   const pending = log.state.installing;
   if (pending === undefined) return;
-  for (;;) {
-    try {
-      await machine.install(readSnapshotFile(env.disk, pending.file, deps.onProgress));
-      break;
-    } catch (error) {
-      // The old state is already partly overwritten, so the only option is to wait for disk space.
-      if (!hasCode(error, 'DISK_FULL') || log.isGivenUp) throw error;
-      env.log.write('warn', 'the engine has no space left for a snapshot; trying again', { shard });
-      await env.timers.sleep(retryMs, signal);
-    }
-  }
+  // The old state is already partly overwritten after a failure, so the only option is to wait for disk space.
+  await retryWhileDiskIsFull(deps, () =>
+    machine.install(readSnapshotFile(env.disk, pending.file, deps.onProgress)),
+  );
   const { index, term } = machine.applied;
   assert(
     index === pending.index && term === pending.term,
@@ -53,4 +46,24 @@ export async function finishInstall(deps: {
   await log.saveState({ installing: undefined });
   await removeSnapshotFiles(env.disk, shard, keep);
   env.log.write('info', 'a snapshot was installed', { shard, index, term });
+}
+
+/**
+ * Repeats a step of an installation until the disk has space for it.
+ * @throws DISK_FULL if the replica is closing.
+ */
+export async function retryWhileDiskIsFull<T>(
+  deps: Pick<Parameters<typeof finishInstall>[0], 'env' | 'log' | 'shard' | 'signal'>,
+  step: () => Promise<T>,
+): Promise<T> {
+  const { env, log, shard, signal } = deps;
+  for (;;) {
+    try {
+      return await step();
+    } catch (error) {
+      if (!hasCode(error, 'DISK_FULL') || log.isGivenUp) throw error;
+      env.log.write('warn', 'the disk has no space left for a snapshot; trying again', { shard });
+      await env.timers.sleep(retryMs, signal);
+    }
+  }
 }

@@ -130,6 +130,24 @@ test.each([81, 82, 83])(
     }),
 );
 
+test.each([0, 30, 120])(
+  'a node that shuts down %i ms into the deletion of a replica completes the deletion first',
+  (delayMs) =>
+    withGroup(84, async (group) => {
+      const leader = await group.leader();
+      const node = otherThan(leader);
+      const removed = group.replica(node);
+      const { replicaId } = removed.status();
+      await leader.changeMembers({ type: 'remove', nodeId: node });
+      group.slowDown(node, 100);
+      const deletion = removed.discard({ replicaId, nextReplica: leader.status().nextReplica });
+      await group.sleep(delayMs);
+      await Promise.all([deletion, group.stop(node)]);
+      const opened = await group.open(node, [1, 2, 3]);
+      expect(opened.status()).toMatchObject({ isMember: false, appliedIndex: 0, members: [] });
+    }),
+);
+
 test('a node that lost its disk is removed and added again under its own number', () =>
   withGroup(78, async (group) => {
     const leader = await group.leader();

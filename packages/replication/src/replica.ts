@@ -109,7 +109,8 @@ export class RaftReplica implements Replica {
   readonly #loop: CoreLoop;
   readonly #retained: RetainedEntries;
   readonly #pending: PendingBytes;
-  #isRenewing = false;
+  /** The running change of the persistent state, if any; see `#renew`. */
+  #renewal: Promise<void> | undefined;
   #isClosing = false;
   #isClosed = false;
 
@@ -263,6 +264,8 @@ export class RaftReplica implements Replica {
     }
     this.#isClosing = true;
     this.#deps.log.giveUp();
+    // A renewal writes to the store and the log. Its failure is reported to the caller that started it.
+    await this.#renewal?.catch(() => undefined);
     await this.#deps.store.close();
     this.#isClosed = this.#context.isStopped = true;
     this.#quiescence.wake();
@@ -404,9 +407,20 @@ export class RaftReplica implements Replica {
     });
   }
 
-  /** Pauses the Ready loop, runs `change` on the persistent state, and restarts with a new core. */
+  get #isRenewing(): boolean {
+    return this.#renewal !== undefined;
+  }
+
+  /** Runs `change` on the persistent state, unless the replica is closing. A failure stops the replica. */
   async #renew(change: () => Promise<void>): Promise<void> {
-    this.#isRenewing = true;
+    if (this.#isClosing) return;
+    this.#renewal = this.#restartCore(change);
+    this.#renewal.catch(this.#context.fail);
+    await this.#renewal;
+  }
+
+  /** Pauses the Ready loop, runs `change`, and resumes with a new core. */
+  async #restartCore(change: () => Promise<void>): Promise<void> {
     this.#quiescence.wake();
     const { log, group, state, machine } = this.#context;
     this.#fetching.giveUp();
@@ -418,7 +432,7 @@ export class RaftReplica implements Replica {
     group.set(membership === undefined ? group.membership : decodeMembership(membership));
     this.#roles.follow();
     this.#roles.notifyListeners();
-    this.#isRenewing = false;
+    this.#renewal = undefined;
     this.#loop.resume();
   }
 

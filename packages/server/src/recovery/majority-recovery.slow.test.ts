@@ -75,6 +75,13 @@ test('five nodes continue as two from the newest log, and the lost nodes cannot 
 
   const order = (): TestRequest => ({ json: { lost: [3, 4, 5] } });
   expect((await post(current, recover, order)).text).toContain('node 1 does not respond');
+  // Until a leader without a majority steps down, it would bring the returning node up to date.
+  await expect
+    .poll(async () => {
+      const { text } = await current.send('GET', '/metrics');
+      return [...text.matchAll(/^themis_raft_is_leader\S* (\d)$/gm)].map((match) => match[1]);
+    }, patiently)
+    .toEqual(['0', '0']);
   await cluster.startNode(behind);
   await expect
     .poll(async () => (await behind.send('POST', recover, order())).json, patiently)

@@ -23,6 +23,7 @@ export async function openNative(
   path: string,
   options: NativeDatabaseOptions,
 ): Promise<NativeSession> {
+  detachAnArrayBuffer();
   const database = new RocksDB(path, {
     writeBufferSize: options.writeBufferBytes,
     tableBlockSize: options.blockBytes,
@@ -38,6 +39,15 @@ export async function openNative(
   await database.ready();
   lowerCompactionPriority();
   return database;
+}
+
+/**
+ * V8 discards all optimized code that uses typed arrays when the first `ArrayBuffer` is detached, and the binding detaches
+ * one whenever it returns an empty value. Under load, the recompilation takes about a second. At startup it is free.
+ */
+function detachAnArrayBuffer(): void {
+  const buffer = new ArrayBuffer(1);
+  structuredClone(buffer, { transfer: [buffer] });
 }
 
 /**

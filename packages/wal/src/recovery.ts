@@ -10,7 +10,7 @@ import {
   type FrameHeader,
 } from './format.ts';
 import { LogIndex } from './log-index.ts';
-import { inspectRemainder, scanFrames } from './scan.ts';
+import { inspectRemainder, isZeroFrom, scanFrames } from './scan.ts';
 import { logCorrupt, Segment } from './segment.ts';
 
 const rewriteBytes: number = 1024 * 1024;
@@ -96,8 +96,7 @@ async function openSegment(
     }
     // The header is durable before the first frame is written, so frames without a header indicate
     // corruption.
-    const rest = await inspectRemainder(new Segment(number, 0, file, allocated), headerBlockBytes);
-    if (rest.end > headerBlockBytes) throw logCorrupt(path, 0, 'damaged segment header');
+    if (!(await isZeroFrom(new Segment(number, 0, file, allocated), headerBlockBytes))) throw logCorrupt(path, 0, 'damaged segment header');
   } catch (error) {
     await file.close();
     throw error;
@@ -125,7 +124,7 @@ function checkStore(file: string, found: Uint8Array, wanted: Uint8Array | undefi
 /** Removes segments at the end in which nothing was ever written. */
 async function dropUnused(disk: Disk, folder: string, segments: Segment[]): Promise<void> {
   for (let last = segments.at(-1); last !== undefined; last = segments.at(-1)) {
-    if ((await inspectRemainder(last, headerBlockBytes)).end > headerBlockBytes) return;
+    if (!(await isZeroFrom(last, headerBlockBytes))) return;
     segments.pop();
     await last.file.close();
     await removeFile(disk, folder, last.file.path);
@@ -193,7 +192,7 @@ async function cutTail(env: Env, segments: readonly Segment[]): Promise<number> 
   if (last === undefined) return 0;
   // If the last segment has no intact frame, nothing confirms that the previous segment is complete.
   const before = last.isEmpty ? segments.findLast((s) => s !== last && !s.isEmpty) : undefined;
-  if (before !== undefined && (await inspectRemainder(before, before.end)).end > before.end) {
+  if (before !== undefined && !(await isZeroFrom(before, before.end))) {
     throw before.corrupt(before.end, 'damaged record');
   }
   const rest = await inspectRemainder(last, last.end);

@@ -88,6 +88,15 @@ export async function inspectRemainder(segment: Segment, from: number): Promise<
   }
 }
 
+/** Whether all bytes from the offset `from` on are zero. */
+export async function isZeroFrom(segment: Segment, from: number): Promise<boolean> {
+  for (let start = from; ; start += windowBytes) {
+    const bytes = await segment.file.read(start, windowBytes);
+    if (usedLength(bytes) > 0) return false;
+    if (bytes.length < windowBytes) return true;
+  }
+}
+
 function holdsLaterBatch(bytes: Uint8Array, start: number, from: number, salt: number): boolean {
   const view = viewOf(bytes);
   for (let at = 0; at + frameHeaderBytes <= bytes.length; at += 8) {

@@ -27,7 +27,7 @@ export interface WalOptions {
    * `CONFIG_INVALID`. By default zeros are written and any log is accepted.
    */
   readonly storeId?: Uint8Array;
-  /** Size of a segment file. Default 64 MiB. */
+  /** Size of a segment file. Default 32 MiB, because a restart reads whole segments. */
   readonly segmentBytes?: number;
   /** The size of the first segment, which keeps an empty log small. Default 4 MiB. */
   readonly firstSegmentBytes?: number;
@@ -45,7 +45,7 @@ export interface WalOptions {
  * await wal.append([{ group: 1, index: 1, term: 1, kind: 0, payload }]);
  */
 export async function openWal(env: Env, options: WalOptions): Promise<Wal> {
-  const { directory: folder, storeId, segmentBytes = 64 * 1024 * 1024 } = options;
+  const { directory: folder, storeId, segmentBytes = 32 * 1024 * 1024 } = options;
   const firstSegmentBytes = Math.min(options.firstSegmentBytes ?? 4 * 1024 * 1024, segmentBytes);
   assert(storeId === undefined || storeId.length === storeIdBytes, 'a store id has 16 bytes');
   assert(firstSegmentBytes >= 2 * headerBlockBytes, 'a segment has at least 8192 bytes');

@@ -17,7 +17,7 @@ export interface SegmentLimits {
 }
 
 export const defaultSegmentLimits: SegmentLimits = {
-  memoryEntities: 8192,
+  memoryEntities: 4096,
   memoryBytes: 16 * MiB,
   recordBytes: 48 * MiB,
   builtEntities: 262_144,

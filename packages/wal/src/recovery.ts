@@ -96,7 +96,8 @@ async function openSegment(
     }
     // The header is durable before the first frame is written, so frames without a header indicate
     // corruption.
-    if (!(await isZeroFrom(new Segment(number, 0, file, allocated), headerBlockBytes))) throw logCorrupt(path, 0, 'damaged segment header');
+    if (!(await isZeroFrom(new Segment(number, 0, file, allocated), headerBlockBytes)))
+      throw logCorrupt(path, 0, 'damaged segment header');
   } catch (error) {
     await file.close();
     throw error;

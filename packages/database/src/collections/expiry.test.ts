@@ -87,6 +87,41 @@ describe.each([1, 3])('a TTL index on %i shards', (shards) => {
       expect(await keys(database)).toEqual(['b']);
       expect(logged).toMatchObject([{ collection: 'default/sessions', refused: 1 }]);
     }));
+
+  test('many protected entities block neither other indexes nor later entities', () =>
+    withDatabase({ shards }, async (world) => {
+      const { database, env } = world;
+      const accounts = await database.createCollection({ name: 'accounts' });
+      const sessions = await database.createCollection({ name: 'sessions' });
+      const carts = await database.createCollection({
+        name: 'carts',
+        model: 'relational',
+        columns: [{ name: 'account', type: 'string' }],
+        foreignKeys: [{ column: 'account', references: { collection: 'accounts' } }],
+      });
+      for (let i = 0; i < 40; i++) {
+        await accounts.put(`a${i}`, { at: '2000-01-01' });
+        await carts.put(`c${i}`, { account: `a${i}` });
+      }
+      for (const collection of [accounts, sessions]) {
+        await collection.put('free', { at: '2001-01-01' });
+        await collection.createIndex(ttl);
+      }
+      // Each batch takes a second, as on a busy server.
+      const timers = {
+        after: env.timers.after.bind(env.timers),
+        yield: () => env.timers.sleep(1000),
+      } as typeof env.timers;
+      const slow = { clock: env.clock, timers, log: { write: () => {} } };
+      const expiry = new Expiry({ store: world.open.store, env: slow, isLeading: () => true });
+      await env.timers.sleep(30_000);
+      expect(await keys(database)).toEqual([]);
+      await env.timers.sleep(200_000);
+      expiry.close();
+      const left = await database.query('FOR a IN accounts RETURN a._key').all();
+      expect(left).toHaveLength(40);
+      expect(left).not.toContain('free');
+    }));
 });
 
 test('nothing expires by a clock that has jumped ahead of retention time', () =>

@@ -14,15 +14,19 @@ const pollMs = 10_000;
 const batchRows = 500;
 /** The longest that one index is served before the others get their turn, and its snapshot is released. */
 const turnMs = 10_000;
+/** Bounds the memory of the refused entities that are remembered for one index. */
+const skippedMax = 50_000;
 
 /**
  * Removes the entities that have expired under a TTL index. It uses ordinary transactions, so history, the change feed
- * and foreign keys see the removals. It keeps no state, so a new leader simply starts again.
+ * and foreign keys see the removals. It keeps no durable state, so a new leader simply starts again.
  */
 export class Expiry {
   readonly #deps: ExpiryDeps;
   #timer: TimerHandle | undefined;
   #isClosed = false;
+  /** The refused entities of each index whose scan is unfinished, by index id. Its next turn skips them. */
+  #skipped = new Map<number, Set<Uuid>>();
 
   constructor(deps: ExpiryDeps) {
     this.#deps = deps;
@@ -51,13 +55,21 @@ export class Expiry {
     if (!this.#isActive()) return false;
     const { store, env } = this.#deps;
     const catalog = store.catalog();
-    let isBehind = false;
+    const unfinished = new Map<number, Set<Uuid>>();
     for (const collection of catalog.namespaces().flatMap((name) => catalog.collections(name))) {
       for (const index of collection.indexes) {
         if (index.type !== ttlIndex.type || index.state !== 'ready') continue;
-        const pass: Pass = { collection, index, removed: 0, refused: 0, code: undefined };
+        const pass: Pass = {
+          collection,
+          index,
+          endMs: env.clock.monotonicMs() + turnMs,
+          skipped: this.#skipped.get(index.id) ?? new Set(),
+          hasAdvanced: false,
+          refused: 0,
+          code: undefined,
+        };
         try {
-          if (!(await this.#expire(pass))) isBehind = true;
+          if (!(await this.#expire(pass))) unfinished.set(index.id, pass.skipped);
         } catch (error) {
           pass.code = isThemisError(error) ? error.code : String(error);
         }
@@ -70,7 +82,8 @@ export class Expiry {
         });
       }
     }
-    return isBehind;
+    this.#skipped = unfinished;
+    return unfinished.size > 0;
   }
 
   /** Returns false if the turn ended before the scan did. */
@@ -79,16 +92,15 @@ export class Expiry {
     const { collection, index } = pass;
     const untilMs = retentionNowMs(env.clock) - 1000 * (index.params['expireAfter'] as number);
     const range = { equal: [], upper: { value: untilMs, inclusive: true } };
-    const endMs = env.clock.monotonicMs() + turnMs;
     const snapshot = await store.beginSnapshot({ readOnly: true });
     try {
       for await (const entries of snapshot.scanIndex(collection, index, range, { batchRows })) {
         for (let i = 0; i < entries.length; i += batchRows) {
-          // A turn must remove something, or entities that cannot be removed would block the later ones.
-          const isOver = pass.removed > 0 && env.clock.monotonicMs() >= endMs;
-          if (isOver || !this.#isActive()) return false;
-          const uuids = entries.slice(i, i + batchRows).map(({ uuid }) => uuid);
-          await this.#removeOrSplit(pass, uuids, untilMs);
+          const uuids = entries
+            .slice(i, i + batchRows)
+            .map(({ uuid }) => uuid)
+            .filter((uuid) => !pass.skipped.has(uuid));
+          if (!(await this.#removeOrSplit(pass, uuids, untilMs))) return false;
         }
       }
       return true;
@@ -97,22 +109,36 @@ export class Expiry {
     }
   }
 
-  /** Halves a batch that is rejected, for example by a foreign key, so that only the offending entities remain. */
-  async #removeOrSplit(pass: Pass, uuids: readonly Uuid[], untilMs: number): Promise<void> {
-    await this.#deps.env.timers.yield();
-    if (!this.#isActive()) return;
+  /**
+   * Halves a batch that is rejected, for example by a foreign key, so that only the offending entities remain.
+   * Returns false if the turn ended before the batch did.
+   */
+  async #removeOrSplit(pass: Pass, uuids: readonly Uuid[], untilMs: number): Promise<boolean> {
+    const { clock, timers } = this.#deps.env;
+    await timers.yield();
+    // A turn must advance, or entities that cannot be removed would block the later ones.
+    const isOver = pass.hasAdvanced && clock.monotonicMs() >= pass.endMs;
+    if (isOver || !this.#isActive()) return false;
+    if (uuids.length === 0) return true;
     try {
-      pass.removed += await this.#remove(pass, uuids, untilMs);
+      if ((await this.#remove(pass, uuids, untilMs)) > 0) pass.hasAdvanced = true;
+      return true;
     } catch (error) {
       if (!isThemisError(error) || error.retryable || !rejections.has(error.kind)) throw error;
       if (uuids.length === 1) {
         pass.refused++;
         pass.code = error.code;
-        return;
+        if (pass.skipped.size < skippedMax) {
+          pass.skipped.add(uuids[0]!);
+          pass.hasAdvanced = true;
+        }
+        return true;
       }
       const half = uuids.length >> 1;
-      await this.#removeOrSplit(pass, uuids.slice(0, half), untilMs);
-      await this.#removeOrSplit(pass, uuids.slice(half), untilMs);
+      return (
+        (await this.#removeOrSplit(pass, uuids.slice(0, half), untilMs)) &&
+        this.#removeOrSplit(pass, uuids.slice(half), untilMs)
+      );
     }
   }
 
@@ -148,7 +174,11 @@ const rejections: ReadonlySet<string> = new Set(['invalid', 'conflict', 'exhaust
 interface Pass {
   readonly collection: CollectionInfo;
   readonly index: IndexInfo;
-  removed: number;
+  readonly endMs: number;
+  /** The entities that were refused since the scan began, in this turn or an earlier one. */
+  readonly skipped: Set<Uuid>;
+  /** Whether the next turn will have less to do than this one. */
+  hasAdvanced: boolean;
   refused: number;
   /** The code of the latest error. */
   code: string | undefined;

@@ -167,3 +167,14 @@ test('an index that could have no effect is rejected', () =>
       series.createIndex({ type: 'persistent', fields: ['tags.host'], global: true }),
     ).rejects.toThrow(/cannot be global/);
   }));
+
+test('a decimal column can have a TTL index only if it stores numbers', () =>
+  withDatabase({}, async ({ database }) => {
+    const columns = [
+      { name: 'at', type: 'decimal', precision: 15, scale: 3 },
+      { name: 'wide', type: 'decimal', precision: 16, scale: 3 },
+    ] as const;
+    const table = await database.createCollection({ name: 't', model: 'relational', columns });
+    await table.createIndex(ttl);
+    await expect(table.createIndex({ ...ttl, fields: ['wide'] })).rejects.toThrow(/as strings/);
+  }));

@@ -1,5 +1,5 @@
 import { mustHaveColumn, ttlIndex } from '@themisdb/models';
-import { themisError } from '@themisdb/protocol';
+import { doubleDigits, isWideDecimal, themisError } from '@themisdb/protocol';
 import { checkRowExpression } from '@themisdb/query';
 import {
   encryptionOf,
@@ -73,6 +73,8 @@ function whyIneffective(
   if (model === 'timeseries')
     return `"${name}" is a time series collection; set its "retention" instead of creating a TTL index`;
   const column = columns?.find((each) => each.name === fields[0]);
+  if (column !== undefined && isWideDecimal(column))
+    return `column ${column.name} stores its decimals as strings, so no row would ever expire; index a timestamp, a date or a number of at most ${doubleDigits} digits`;
   if (column === undefined || !typesWithoutTime.has(column.type)) return undefined;
   return `column ${column.name} has the type ${column.type}, so no row would ever expire; index a timestamp, a date or a number`;
 }

@@ -233,3 +233,21 @@ test('a refused change is visible neither in the collections nor in the change f
   await server.send('POST', '/collections/child/indexes', { json: { fields: ['n'] } });
   expect(await get('/collections/child')).toMatchObject({ schemaVersion: 4 });
 });
+
+test('the progress of a text index counts the entities that it has loaded', async () => {
+  await server.send('POST', '/collections', { json: { name: 'essays' } });
+  await server.aql('FOR i IN 1..20000 INSERT { text: CONCAT("word", i, " and ", i) } INTO essays');
+  let isBuilt = false;
+  const json = { type: 'text', fields: ['text'] };
+  const build = server
+    .send('POST', '/collections/essays/indexes', { json })
+    .finally(() => (isBuilt = true));
+  const loading = [];
+  while (!isBuilt) {
+    const [index] = (await server.send('GET', '/collections/essays/indexes')).json.indexes;
+    if (index?.state === 'building' && index.inMemory?.state === 'loading') loading.push(index);
+  }
+  expect((await build).status).toBe(201);
+  expect(loading.some(({ progress }) => progress.done > 0)).toBe(true);
+  for (const { progress, inMemory } of loading) expect(progress.done).toBe(inMemory.entities);
+});

@@ -369,7 +369,13 @@ export const collectionRoutes: readonly Route[] = [
       const collection = collectionsOf(ctx).get(params['name']!);
       const indexes = collection.indexes.map(async (index) => {
         const described = describeIndex(store, collection, index);
-        const progress = index.state === 'building' && (await store.indexBuildProgress?.(index));
+        if (index.state !== 'building') return described;
+        // A search index reports the entities that it has loaded, because a text index has no backfill.
+        const { inMemory } = store.indexStatistics(index);
+        const progress =
+          inMemory !== undefined
+            ? { done: inMemory.entities, total: Math.max(inMemory.entities, inMemory.expected) }
+            : await store.indexBuildProgress?.(index);
         return progress ? { ...described, progress } : described;
       });
       return json(200, { indexes: await Promise.all(indexes) });

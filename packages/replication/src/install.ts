@@ -62,7 +62,7 @@ export async function retryWhileDiskIsFull<T>(
       return await step();
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL') || log.isGivenUp) throw error;
-      env.log.write('warn', 'the disk has no space left for a snapshot; trying again', { shard });
+      env.log.write('warn', 'the engine has no space left for a snapshot; trying again', { shard });
       await env.timers.sleep(retryMs, signal);
     }
   }

@@ -1,5 +1,6 @@
 import { dropTemporarySchema, temporarySchemasOf } from '@themisdb/database';
 import { nodesOfConnection, temporarySchemasInUse } from '../contract/sql-connections.ts';
+import { precompileSqlParser } from '../env/sql-parser-code.ts';
 import type { Services } from '../http/routing/services.ts';
 
 const everyMs = 10_000;
@@ -40,7 +41,7 @@ export async function dropOrphanedSchemas({
       // The sessions of an unreachable node may still be open.
       inUse.set(id, (await report.catch(() => undefined)) as readonly string[] | undefined);
     }
-    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false))
-      await dropTemporarySchema(database, each);
+    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false)) precompileSqlParser();
+    await dropTemporarySchema(database, each);
   }
 }

@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { setFlagsFromString } from 'node:v8';
+
+/** TypeScript declares this global only for browsers. */
+declare const WebAssembly: { readonly Module: new (code: Uint8Array) => object };
+
+const flags = ['wasm-dynamic-tiering', 'wasm-tier-up', 'wasm-lazy-compilation'];
+/** V8 shares the code of identical modules within a process, for as long as one of them is alive. */
+let compiled: object | undefined;
+
+/**
+ * Compiles the WebAssembly of the SQL parser with V8's baseline compiler only, which takes 0.1 s. Call this before the parser
+ * is loaded. From Node 24 on, the optimizing compiler would otherwise take over 500 MiB for the parser's largest function,
+ * which breaks `memoryBytes`, and would make parsing only a quarter faster.
+ *
+ * The flags apply to the whole process. The compilation is synchronous, so that they affect no other module.
+ */
+export function precompileSqlParser(): void {
+  if (compiled !== undefined || Number.parseInt(process.versions.node) < 24) return;
+  const sqlPackage = createRequire(import.meta.url).resolve('@themisdb/sql');
+  const code = readFileSync(createRequire(sqlPackage).resolve('libpg-query/wasm/libpg-query.wasm'));
+  for (const flag of flags) setFlagsFromString(`--no-${flag}`);
+  try {
+    compiled = new WebAssembly.Module(code);
+  } finally {
+    for (const flag of flags) setFlagsFromString(`--${flag}`);
+  }
+}

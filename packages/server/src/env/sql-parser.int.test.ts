@@ -1,0 +1,26 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+
+/** Parses until V8 would optimize the parser, waits for its background threads, and prints the growth of the peak memory. */
+const script = `
+  import { setTimeout as sleep } from 'node:timers/promises';
+  import { ThreadedSqlParser } from '${new URL('../../dist/env/sql-parser.js', import.meta.url).href}';
+  const before = process.resourceUsage().maxRSS;
+  const parser = new ThreadedSqlParser();
+  const columns = ', 1'.repeat(Number(process.argv[1]));
+  for (let n = 0; n < Number(process.argv[2]); n++) await parser.parse('SELECT ' + n + columns + ' FROM t');
+  for (let start; start === undefined || process.cpuUsage(start).user > 5000; await sleep(500))
+    start = process.cpuUsage();
+  console.log((process.resourceUsage().maxRSS - before) / 1024);
+  parser.close();
+`;
+
+test.each([
+  ['on the main thread', 3, 2000],
+  ['in the worker thread', 6000, 3],
+])('parsing %s does not take hundreds of megabytes', async (_, columns, statements) => {
+  const flags = ['--input-type=module', '--eval', script, String(columns), String(statements)];
+  const { stdout } = await promisify(execFile)(process.execPath, flags);
+  expect(Number.parseFloat(stdout)).toBeLessThan(300);
+});

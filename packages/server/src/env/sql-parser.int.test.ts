@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 /** Parses until V8 would optimize the parser, waits for its background threads, and prints the growth of the peak memory. */
 const script = `
   import { setTimeout as sleep } from 'node:timers/promises';
-  import { ThreadedSqlParser } from '${new URL('../../dist/env/sql-parser.js', import.meta.url).href}';
+  const { ThreadedSqlParser } = await import(process.argv[3]);
   const before = process.resourceUsage().maxRSS;
   const parser = new ThreadedSqlParser();
   const columns = ', 1'.repeat(Number(process.argv[1]));
@@ -20,7 +20,8 @@ test.each([
   ['on the main thread', 3, 2000],
   ['in the worker thread', 6000, 3],
 ])('parsing %s does not take hundreds of megabytes', async (_, columns, statements) => {
-  const flags = ['--input-type=module', '--eval', script, String(columns), String(statements)];
+  const module = new URL('../../dist/env/sql-parser.js', import.meta.url).href;
+  const flags = ['--input-type=module', '--eval', script, `${columns}`, `${statements}`, module];
   const { stdout } = await promisify(execFile)(process.execPath, flags);
   expect(Number.parseFloat(stdout)).toBeLessThan(300);
 });

@@ -411,11 +411,10 @@ export class RaftReplica implements Replica {
     return this.#renewal !== undefined;
   }
 
-  /** Runs `change` on the persistent state, unless the replica is closing. A failure stops the replica. */
+  /** Runs `change` on the persistent state, unless the replica is closing. After a failure, the replica stays paused. */
   async #renew(change: () => Promise<void>): Promise<void> {
     if (this.#isClosing) return;
     this.#renewal = this.#restartCore(change);
-    this.#renewal.catch(this.#context.fail);
     await this.#renewal;
   }
 

@@ -41,7 +41,9 @@ export async function dropOrphanedSchemas({
       // The sessions of an unreachable node may still be open.
       inUse.set(id, (await report.catch(() => undefined)) as readonly string[] | undefined);
     }
-    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false)) precompileSqlParser();
-    await dropTemporarySchema(database, each);
+    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false)) {
+      precompileSqlParser();
+      await dropTemporarySchema(database, each);
+    }
   }
 }

@@ -12,6 +12,7 @@ export * from './error.ts';
 export * from './integer.ts';
 export * from './lazy-timers.ts';
 export * from './memory-budget.ts';
+export * from './merge.ts';
 export type * from './network.ts';
 export * from './prng.ts';
 export * from './quota.ts';

@@ -1,6 +1,5 @@
 import type { Clock, TimerHandle, Timers } from './env.ts';
 
-const sweepMs = 10;
 /** This many timers in each `sweepMs` are system timers from the start. */
 const eagerMax = 4;
 
@@ -23,13 +22,14 @@ class LazyTimer implements TimerHandle {
 
 /**
  * Timers optimized for timeouts, nearly all of which are cancelled shortly after they are set. A new
- * timer is only added to a list. A sweep 10 ms later creates system timers for those that have not been
+ * timer is only added to a list. A sweep `sweepMs` later creates system timers for those that have not been
  * cancelled by then. Timers that are set at a low rate skip the list, because the sweep would wake an idle
  * process twice as often.
  */
 export function lazyTimers(
   clock: Pick<Clock, 'monotonicMs'>,
   after: Timers['after'],
+  sweepMs = 10,
 ): Pick<Timers, 'after'> {
   const fresh: LazyTimer[] = [];
   let sweepAtMs = 0;

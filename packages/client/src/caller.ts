@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, merge } from '@themisdb/base';
 import { themisError, type ShardMapResponse } from '@themisdb/protocol';
 import type { Authorization } from './credentials.ts';
 import { Deadline, unlessAborted } from './transport/deadline.ts';
@@ -112,7 +112,9 @@ export class Caller {
   async #open(call: Call): Promise<CallResponse> {
     const id = this.#options.newId();
     try {
-      return await this.#call({ ...call, headers: { ...call.headers, 'x-themis-call': id } });
+      return await this.#call(
+        merge(call, { headers: merge(call.headers, { 'x-themis-call': id }) }),
+      );
     } catch (error) {
       if (call.signal?.aborted === true || hasCode(error, 'REQUEST_TIMEOUT'))
         this.#abandon(call, id);
@@ -319,7 +321,7 @@ export class Caller {
   }
 
   #headers(call: Call, deadline: Deadline): Record<string, string> {
-    const headers: Record<string, string> = { ...this.#options.headers, ...call.headers };
+    const headers: Record<string, string> = merge(this.#options.headers, call.headers);
     if (call.json !== undefined) headers['content-type'] ??= 'application/json';
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
     if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;

@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, merge } from '@themisdb/base';
 import { bodyText } from './body-text.ts';
 import { hasStreamedBody, type CallResponse, type Call, type Caller } from './caller.ts';
 import { makeRequestSigner, type OperatorKey, type RequestSigner } from './request-signer.ts';
@@ -102,22 +102,23 @@ export class Session {
     // Do not generate an idempotency key for a streamed body. A stream is never sent twice, so the key would
     // be useless, and storing its record could make the write depend on an additional shard.
     if (this.transaction !== undefined || (idempotencyKey === undefined && hasStreamedBody(call)))
-      return this.call({ ...call, isWrite, isRepeatable: false });
+      return this.call(merge(call, { isWrite, isRepeatable: false }));
     // The `@…` suffix of the idempotency key tells the server to store the key's record on the same shard as
     // the entity. The write then involves only one shard.
     const key =
       idempotencyKey ??
       this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
-    return this.call({
-      ...call,
-      isWrite,
-      headers: { ...call.headers, 'idempotency-key': key },
-      isRepeatable: true,
-      hasMovableKey:
-        idempotencyKey === undefined &&
-        call.placement === undefined &&
-        this.caller.routes.mayBeSharded,
-    });
+    return this.call(
+      merge(call, {
+        isWrite,
+        headers: merge(call.headers, { 'idempotency-key': key }),
+        isRepeatable: true,
+        hasMovableKey:
+          idempotencyKey === undefined &&
+          call.placement === undefined &&
+          this.caller.routes.mayBeSharded,
+      }),
+    );
   }
 
   /**
@@ -134,7 +135,6 @@ export class Session {
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {
     const { namespace, transaction, hasPriority, home } = this.#options;
-    const scoped = { ...call, namespace, transaction, hasPriority };
-    return home === undefined ? scoped : { ...scoped, placement: home };
+    return merge(call, { namespace, transaction, hasPriority, placement: home ?? call.placement });
   }
 }

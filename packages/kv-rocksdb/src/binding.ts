@@ -1,4 +1,8 @@
-import RocksDB, { type NativeIterator, type NativeWriteBatch } from 'rocksdb-native';
+import RocksDB, {
+  type NativeIterator,
+  type NativeWrite,
+  type NativeWriteBatch,
+} from 'rocksdb-native';
 import {
   operationCount,
   putCount,
@@ -85,7 +89,7 @@ export function readAll(
   return new Promise((resolve) => {
     const batch = session.read({ capacity: keys.length, autoDestroy: true });
     const columnFamily = session._columnFamily._handle;
-    batch._operations = keys.map((key) => ({ type: getOperation, key, columnFamily }));
+    batch._operations = keys.map((key) => ({ type: nativeType.get, key, columnFamily }));
     batch._resize();
     batch._onread = (errors, values) => {
       resolve(keys.map((_, i) => errors[i] ?? (values[i] ? new Uint8Array(values[i]) : undefined)));
@@ -95,8 +99,8 @@ export function readAll(
   });
 }
 
-/** The operation code of `rocksdb_get` in librocksdb. */
-const getOperation = 1;
+/** The operation codes of librocksdb. */
+const nativeType = { get: 1, put: 1, delete: 2, deleteRange: 3 } as const;
 
 /** A native batch with more operations than this is not reused. */
 const operationsKept = 65_536;
@@ -118,7 +122,8 @@ export class BatchWriter {
     const count = operationCount(operations);
     const isKept = count <= operationsKept;
     const batch = isKept ? this.#kept() : this.#session.write({ capacity: count });
-    fill(batch, operations);
+    batch._operations = nativeWrites(operations, this.#session._columnFamily._handle);
+    batch._resize();
     try {
       await batch.flush();
     } finally {
@@ -136,24 +141,34 @@ export class BatchWriter {
   }
 }
 
-function fill(batch: NativeWriteBatch, operations: KvBatch): void {
+/**
+ * Converts writes to the form that the native code reads. The batch's own `tryPut` would create objects whose type is a
+ * getter, and calling a getter from native code costs more than reading all other properties.
+ */
+function nativeWrites(operations: KvBatch, columnFamily: unknown): NativeWrite[] {
+  const writes: NativeWrite[] = [];
+  const put = (key: Uint8Array, value: Uint8Array): void =>
+    void writes.push({ type: nativeType.put, columnFamily, key, value });
   for (const operation of operations) {
     switch (operation.type) {
       case 'puts':
         for (let i = 0; i < putCount(operation); i++)
-          batch.tryPut(putKey(operation, i), putValue(operation, i));
+          put(putKey(operation, i), putValue(operation, i));
         break;
       case 'put':
-        batch.tryPut(operation.key, operation.value);
+        put(operation.key, operation.value);
         break;
       case 'delete':
-        batch.tryDelete(operation.key);
+        writes.push({ type: nativeType.delete, columnFamily, key: operation.key });
         break;
-      case 'deleteRange':
-        batch.tryDeleteRange(operation.gte, operation.lt);
+      case 'deleteRange': {
+        const { gte: start, lt: end } = operation;
+        writes.push({ type: nativeType.deleteRange, columnFamily, start, end });
         break;
+      }
     }
   }
+  return writes;
 }
 
 export interface CursorOptions {
@@ -186,10 +201,7 @@ export class Cursor {
     this.#keysOnly = options.keysOnly;
     this.#isHidden = options.isHidden;
     this.#iterator = session.iterator(
-      {
-        ...(options.gte === undefined ? {} : { gte: options.gte }),
-        ...(options.lt === undefined ? {} : { lt: options.lt }),
-      },
+      { gte: options.gte, lt: options.lt },
       { reverse: options.reverse, values: !options.keysOnly, capacity: options.capacity },
     );
     this.#iterator._onread = (error, keys, values) => this.#onRead(error, keys, values);

@@ -20,10 +20,10 @@ declare module 'rocksdb-native' {
   }
 
   interface NativeRange {
-    gt?: Uint8Array;
-    gte?: Uint8Array;
-    lt?: Uint8Array;
-    lte?: Uint8Array;
+    gt?: Uint8Array | undefined;
+    gte?: Uint8Array | undefined;
+    lt?: Uint8Array | undefined;
+    lte?: Uint8Array | undefined;
   }
 
   interface NativeIteratorOptions {
@@ -55,10 +55,13 @@ declare module 'rocksdb-native' {
     tryFlush(): void;
   }
 
+  export type NativeWrite = { type: number; columnFamily: unknown } & (
+    { key: Uint8Array; value?: Uint8Array } | { start: Uint8Array; end: Uint8Array }
+  );
+
   export interface NativeWriteBatch {
-    tryPut(key: Uint8Array, value: Uint8Array): void;
-    tryDelete(key: Uint8Array): void;
-    tryDeleteRange(start: Uint8Array, end: Uint8Array): void;
+    _operations: NativeWrite[];
+    _resize(): void;
     flush(): Promise<void>;
     destroy(): void;
   }

@@ -1,5 +1,6 @@
 import { type ThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
+import type { NativeWrite } from 'rocksdb-native';
 import { expect, test } from 'vitest';
 import type { NativeSession } from './binding.ts';
 import { Writer } from './writer.ts';
@@ -9,27 +10,32 @@ class FakeSession {
   readonly batches: string[][] = [];
   readonly #results: ((error?: Error) => void)[] = [];
 
+  readonly _columnFamily = {};
+
   write(): unknown {
-    let batch: string[] = [];
-    return {
-      tryPut: (key: Uint8Array) => batch.push(utf8Decode(key)),
-      tryDelete: (key: Uint8Array) => batch.push(`-${utf8Decode(key)}`),
-      tryDeleteRange: (gte: Uint8Array) => batch.push(`--${utf8Decode(gte)}`),
+    const batch = {
+      _operations: [] as NativeWrite[],
+      _resize: () => {},
       destroy: () => {},
       flush: () => {
-        this.batches.push(batch);
-        batch = [];
+        this.batches.push(batch._operations.map(nameOf));
         return new Promise<void>((resolve, reject) =>
           this.#results.push((error) => (error === undefined ? resolve() : reject(error))),
         );
       },
     };
+    return batch;
   }
 
   async result(error?: Error): Promise<void> {
     this.#results.shift()!(error);
     await turn();
   }
+}
+
+function nameOf(write: NativeWrite): string {
+  if ('start' in write) return `--${utf8Decode(write.start)}`;
+  return (write.value === undefined ? '-' : '') + utf8Decode(write.key);
 }
 
 function turn(): Promise<void> {

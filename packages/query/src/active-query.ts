@@ -116,19 +116,23 @@ export class ActiveQuery implements QueryRun {
     deps.request.signal?.addEventListener('abort', this.#onAbort);
   }
 
-  /** Starts a read-only query, or runs a modifying query to completion. */
-  async start(): Promise<void> {
-    const { ast } = this.#prepared;
-    try {
-      if (ast.mode === 'explain') this.#stream = this.#deliverExplanation();
-      else if (this.modifies) {
-        const values = await this.#runModification();
-        this.#stream = this.#deliverValues(values);
-      } else this.#stream = this.#deliver(this.#newExecution());
-    } catch (error) {
+  /** Starts a read-only query, or runs a modifying query to completion. Only the latter returns a promise. */
+  start(): Promise<void> | undefined {
+    const fail = (error: unknown): never => {
       this.#end('failed', error);
       throw error;
+    };
+    try {
+      if (this.#prepared.ast.mode === 'explain') this.#stream = this.#deliverExplanation();
+      else if (!this.modifies) this.#stream = this.#deliver(this.#newExecution());
+      else
+        return this.#runModification().then((values) => {
+          this.#stream = this.#deliverValues(values);
+        }, fail);
+    } catch (error) {
+      fail(error);
     }
+    return undefined;
   }
 
   batches(): AsyncIterableIterator<Value[]> {
@@ -258,7 +262,18 @@ export class ActiveQuery implements QueryRun {
     this.#transaction = transaction;
     this.#profiler = profiled ? new Profiler(clock) : undefined;
     const execution = new Execution({
-      ...settings,
+      env: settings.env,
+      scheduler: settings.scheduler,
+      name: settings.name,
+      memoryLimit: settings.memoryLimit,
+      pool: settings.pool,
+      spill: settings.spill,
+      holder: settings.holder,
+      deadlineMs: settings.deadlineMs,
+      maxRuntimeMs: settings.maxRuntimeMs,
+      batchRows: settings.batchRows,
+      failOnWarning: settings.failOnWarning,
+      maxWarningCount: settings.maxWarningCount,
       transaction: this.#deps.cached?.watch(transaction) ?? transaction,
       namespace: request.namespace,
       user: request.user,

@@ -1,9 +1,10 @@
 import {
-  isThemisError,
   InFlightList,
+  isThemisError,
+  merge,
+  Quota,
   ThemisError,
   throwIfAborted,
-  Quota,
   type Value,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
@@ -163,7 +164,8 @@ class Engine implements QueryEngine {
     });
     const link = this.#running.add(query);
     try {
-      await query.start();
+      const modifying = query.start();
+      if (modifying !== undefined) await modifying;
     } catch (error) {
       throw withPosition(asQueryError(error), request.text);
     }
@@ -307,7 +309,7 @@ class Engine implements QueryEngine {
         message: 'A query that reads a past snapshot (asOf) cannot modify data.',
       });
     }
-    const options = { ...request.consistency, isolation, asOf, readOnly: !plan.modifies };
+    const options = merge(request.consistency, { isolation, asOf, readOnly: !plan.modifies });
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
     return request.authorize === undefined ? begun : request.authorize(begun);
   }

@@ -114,7 +114,10 @@ export class Planner {
     const hit = variants.find((entry) =>
       this.#fits(entry, catalog, params, request.sql !== undefined),
     );
-    return hit && { ...hit, params: allParams(params, hit, request), cached: true };
+    if (hit === undefined) return undefined;
+    const { ast, plan, applied, program, catalogVersion, unsampled } = hit;
+    const all = allParams(params, hit, request);
+    return { ast, plan, applied, program, catalogVersion, unsampled, params: all, cached: true };
   }
 
   /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */

@@ -1,3 +1,4 @@
+import { merge } from '@themisdb/base';
 import type { RaftState } from './state.ts';
 import type { TrackerConfig } from './tracker/config.ts';
 import type { ProgressView } from './tracker/progress.ts';
@@ -34,5 +35,5 @@ export function statusOf(raft: RaftState): Status {
   if (raft.isLeader) {
     for (const [id, member] of raft.tracker.progress) progress.set(id, member.snapshot());
   }
-  return { ...basicStatusOf(raft), config: raft.tracker.config, progress };
+  return merge(basicStatusOf(raft), { config: raft.tracker.config, progress });
 }

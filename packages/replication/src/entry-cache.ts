@@ -66,8 +66,8 @@ export class EntryCache {
     );
     for (let index = first.index; index <= last; index++) this.#bytes -= bytesOf(this.#at(index)!);
     this.#entries.length = this.#head + first.index - this.firstIndex;
-    for (const entry of entries) {
-      this.#entries.push(compacted(entry));
+    for (const entry of compacted(entries)) {
+      this.#entries.push(entry);
       this.#bytes += bytesOf(entry);
     }
   }
@@ -123,10 +123,35 @@ export class EntryCache {
  * Copies data that is a small part of its buffer. A received entry is a view of a network buffer, which it would keep
  * alive with all other traffic in it, and the cache would then hold many times the bytes that it counts.
  */
-function compacted(entry: Entry): Entry {
-  const { data } = entry;
-  if (data === undefined || data.buffer.byteLength <= 1.25 * data.length) return entry;
-  return { ...entry, data: new Uint8Array(data) };
+function compacted(entries: readonly Entry[]): Entry[] {
+  let buffer = new ArrayBuffer(0);
+  let used = 0;
+  return entries.map((entry, at) => {
+    const { term, index, type, data } = entry;
+    if (data === undefined || data.buffer.byteLength <= 1.25 * data.length) return entry;
+    if (used + data.length > buffer.byteLength) {
+      buffer = new ArrayBuffer(sharedBytes(entries, at));
+      used = 0;
+    }
+    const copy = new Uint8Array(buffer, used, data.length);
+    copy.set(data);
+    used += data.length;
+    return { term, index, type, data: copy };
+  });
+}
+
+/** Neighbouring entries share a buffer of at most this size, because an allocation costs more than the copy. */
+const sharedBytesMax = 32 * 1024;
+
+/** Returns the size of a buffer for the entry at `from`, and for as many following ones as fit `sharedBytesMax`. */
+function sharedBytes(entries: readonly Entry[], from: number): number {
+  let bytes = entries[from]!.data!.length;
+  for (let at = from + 1; at < entries.length; at++) {
+    const length = entries[at]!.data?.length ?? 0;
+    if (bytes + length > sharedBytesMax) break;
+    bytes += length;
+  }
+  return bytes;
 }
 
 /** Includes a fixed overhead, so that empty entries count too. */

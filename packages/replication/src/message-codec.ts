@@ -132,8 +132,20 @@ function readMessage(reader: ByteReader, from: number, to: number): Message {
   for (let left = varint(); left > 0; left--) entries.push(readEntry(reader));
   const snapshot = (flags & flag.snapshot) === 0 ? undefined : readSnapshot(reader);
   const reject = (flags & flag.reject) !== 0;
-  const numbers = { from, to, term, logTerm, index, commit, vote, rejectHint };
-  return makeMessage(type, { ...numbers, reject, context, entries, snapshot });
+  return makeMessage(type, {
+    from,
+    to,
+    term,
+    logTerm,
+    index,
+    commit,
+    vote,
+    rejectHint,
+    reject,
+    context,
+    entries,
+    snapshot,
+  });
 
   function varint(): number {
     return reader.varint();

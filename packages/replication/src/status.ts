@@ -1,4 +1,4 @@
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, merge } from '@themisdb/base';
 import { confStateOf, StateType } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { MemberStatus, ReplicaStatus, Role } from './contract.ts';
@@ -53,7 +53,7 @@ function membersOf({ core, group }: ReplicaContext, heartbeats: NodeHeartbeats):
       if (known === undefined) return member;
       const isActive = group.isActive(replicaId);
       const isUnsteady = heartbeats.isUnsteady(nodeId);
-      return { ...member, matchIndex: known.match, state: known.state, isActive, isUnsteady };
+      return merge(member, { matchIndex: known.match, state: known.state, isActive, isUnsteady });
     })
     .sort((a, b) => a.nodeId - b.nodeId);
 }

@@ -93,14 +93,14 @@ export class RequestRouter {
    *
    * @param shard If undefined, the request runs on this node.
    */
-  async nearShard<Response extends ClusterResponse>(
+  nearShard<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
     shard: number | undefined,
   ): Promise<Response> {
-    if (request.forwardedBy !== undefined) return await request.run();
+    if (request.forwardedBy !== undefined) return request.run();
     const leadership = shard === undefined ? undefined : this.#options.shards.get(shard);
-    if (leadership?.localReplica?.isAlone === true) return await request.run();
-    return await this.#routed(request, { leadership, run: () => request.run() });
+    if (leadership?.localReplica?.isAlone === true) return request.run();
+    return this.#routed(request, { leadership, run: () => request.run() });
   }
 
   async #routed<Response extends ClusterResponse>(

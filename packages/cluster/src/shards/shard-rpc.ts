@@ -291,7 +291,9 @@ export const chunks: {
     },
     read: (from) => ({ key: from.sized(), value: from.sized() }),
   }),
-  search: c.list(c.struct<RecordHit>({ key: c.bytes, value: c.bytes, score: c.float })),
+  search: c.list(
+    c.struct<Omit<RecordHit, 'local'>>({ key: c.bytes, value: c.bytes, score: c.float }),
+  ),
   measure: c.list(c.float),
   run: c.value,
 };

@@ -1,4 +1,4 @@
-import { emptyBytes, isThemisError, utf8Encode, type Env, type Value } from '@themisdb/base';
+import { emptyBytes, isThemisError, merge, utf8Encode, type Env, type Value } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
@@ -309,7 +309,7 @@ export class ShardServer implements ShardService, SnapshotLender {
       if (other.usedMs > usedMs - idleMsMax) break;
       this.#release(id);
     }
-    this.#held.set(++this.#lastId, { ...held, usedMs });
+    this.#held.set(++this.#lastId, merge(held, { usedMs }));
     return this.#lastId;
   }
 

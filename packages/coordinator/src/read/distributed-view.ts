@@ -609,7 +609,9 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** Records the part of a key range that lies in `ringRanges` and on the shard. */
   #recordRange(shard: number, { gte, lt }: KeyRange, ringRanges: readonly TokenRange[]): void {
     const reads = this.#readsOf(shard);
-    const map = this.#fixed?.map ?? { ranges: ringRanges.map((range) => ({ ...range, shard })) };
+    const map = this.#fixed?.map ?? {
+      ranges: ringRanges.map(({ start, end }) => ({ start, end, shard })),
+    };
     const ranges =
       ringRangeOf(gte, lt) === undefined
         ? [{ gte: onShard(gte, shard), lt: onShard(lt, shard) }]

@@ -95,7 +95,12 @@ export function checkKey(key: Value | undefined): asserts key is string {
  */
 export function withKeyOf(target: Target, document: ValueObject): ValueObject {
   const given = document['_key'];
-  if (given === undefined) return { ...document, _key: target.key ?? target.uuid };
+  if (given === undefined) {
+    // The spread does not come first, for the reason given at `merge`.
+    const keyed: Record<string, Value> = { _key: null, ...document };
+    keyed['_key'] = target.key ?? target.uuid;
+    return keyed;
+  }
   checkKeyOf(target, document);
   return document;
 }

@@ -1,3 +1,4 @@
+import { merge } from '@themisdb/base';
 import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
 import { formatTimestamp, runTransaction } from '@themisdb/storage';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
@@ -40,8 +41,7 @@ export async function runQuery<Result>(
   const { consistency, principal } = caller;
   const signal = caller.cancellation ?? caller.signal;
   const user = 'name' in principal ? principal.name : null;
-  const request: QueryRequest = {
-    ...query,
+  const request: QueryRequest = merge(query, {
     namespace,
     user,
     holder: holderOf(principal),
@@ -49,11 +49,13 @@ export async function runQuery<Result>(
     signal,
     authorize,
     visibleCatalog: see,
-  };
+  });
   if (joined !== undefined || caller.transactionId !== undefined) {
     refuseIdempotencyKey(caller);
     return session.read(async (transaction) => {
-      const text = await form.whole(await database.queries.execute({ ...request, transaction }));
+      const text = await form.whole(
+        await database.queries.execute(merge(request, { transaction })),
+      );
       return {
         value: form.read(text),
         commit: undefined,
@@ -106,7 +108,7 @@ async function runIdempotent<Result>(
   const options = { ...session.retryOptions, isolation: request.options?.isolation };
   const { result, timestamp } = await runTransaction(session, options, async (transaction) => {
     await key.check(transaction);
-    const text = await form.whole(await database.queries.execute({ ...request, transaction }));
+    const text = await form.whole(await database.queries.execute(merge(request, { transaction })));
     key.putRecord(transaction, text);
     return { text, provisional: formatTimestamp(transaction.provisionalVersion) };
   });

@@ -68,9 +68,10 @@ export class Cursors {
     try {
       const batches = run.batches();
       const first = await batches.next();
-      if (first.done === true) return await lastPage(run, []);
+      // A run whose batches have ended has closed itself.
+      if (first.done === true) return { run, rows: [], cursor: undefined };
       const second = await batches.next();
-      if (second.done === true) return await lastPage(run, first.value);
+      if (second.done === true) return { run, rows: first.value, cursor: undefined };
       let slot: Lease;
       try {
         slot = takeSlot(this.#slots, principal, 'cursors', fewerCursors);

@@ -24,7 +24,7 @@ test('a waiter that gives up is skipped without releasing the lock early', async
   const release = await lock.acquire('x', patient);
   await expect(lock.acquire('x', hasty)).rejects.toThrow('no time');
   let isIn = false;
-  const third = lock.acquire('x', patient).then((releaseToo) => {
+  const third = Promise.resolve(lock.acquire('x', patient)).then((releaseToo) => {
     isIn = true;
     releaseToo();
   });

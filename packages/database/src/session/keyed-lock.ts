@@ -1,4 +1,4 @@
-import { ShortLivedMap } from '@themisdb/base';
+import { ShortLivedMap, type Awaitable } from '@themisdb/base';
 
 /** A caller that can stop waiting, for example at its deadline. */
 export interface Waiter {
@@ -8,33 +8,44 @@ export interface Waiter {
 
 /** A FIFO mutex per key. */
 export class KeyedLock {
-  readonly #last = new ShortLivedMap<string, Promise<void>>();
+  /** For each locked key, the functions that pass the lock to its waiters. */
+  readonly #queues = new ShortLivedMap<string, (() => void)[]>();
 
   /**
-   * Acquires the lock and returns the function that releases it. A waiter that gives up leaves the
-   * queue.
+   * Acquires the lock and returns the function that releases it. The result is a promise only if the caller has to wait.
+   * A waiter that gives up leaves the queue.
    */
-  async acquire(key: string, waiter: Waiter): Promise<() => void> {
-    const before = this.#last.get(key);
-    let end!: () => void;
-    const own = new Promise<void>((resolve) => (end = resolve));
-    this.#last.set(key, own);
+  acquire(key: string, waiter: Waiter): Awaitable<() => void> {
+    const held = this.#queues.get(key);
+    const queue = held ?? [];
     const release = (): void => {
-      if (this.#last.get(key) === own) this.#last.delete(key);
-      end();
+      if (queue.length === 0) this.#queues.delete(key);
+      else queue.shift()!();
     };
-    if (before === undefined) return release;
-    try {
-      await waiter.wait(before);
-    } catch (error) {
-      void before.then(release);
-      throw error;
+    if (held === undefined) {
+      this.#queues.set(key, queue);
+      return release;
     }
-    return release;
+    return waitInQueue(queue, waiter, release);
   }
 
   /** The number of locked keys. */
   get size(): number {
-    return this.#last.size;
+    return this.#queues.size;
   }
+}
+
+async function waitInQueue(
+  queue: (() => void)[],
+  waiter: Waiter,
+  release: () => void,
+): Promise<() => void> {
+  const turn = new Promise<void>((resolve) => queue.push(resolve));
+  try {
+    await waiter.wait(turn);
+  } catch (error) {
+    void turn.then(release);
+    throw error;
+  }
+  return release;
 }

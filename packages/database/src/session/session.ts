@@ -1,9 +1,9 @@
-import { hasCode, type Value } from '@themisdb/base';
+import { hasCode, merge, type Value, type Awaitable } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
   attemptsMaxDefault,
   formatTimestamp,
-  runTransaction,
+  retryOnConflict,
   validatedError,
   type Catalog,
   type RetryOptions,
@@ -93,7 +93,7 @@ export class Session implements TransactionSource {
   /** Begins an authorized transaction.  @throws SHUTTING_DOWN */
   begin(options?: TransactionOptions): Transaction {
     this.database.mustBeOpen();
-    return this.authorize(this.database.store.begin({ ...this.caller.consistency, ...options }));
+    return this.authorize(this.database.store.begin(merge(this.caller.consistency, options)));
   }
 
   acquirePriority: TransactionSource['acquirePriority'] = (conflicted, ...more) =>
@@ -189,31 +189,26 @@ export class Session implements TransactionSource {
    * is retried after a conflict, and stores its result under the caller's idempotency key. `work` must
    * have no effects outside the transaction. If there is an idempotency key, its result must be JSON.
    */
-  async write<Result>(
+  write<Result>(
     work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
     { entity }: WriteOptions = {},
   ): Promise<Written<Result>> {
+    if ((this.#joined ?? this.caller.transactionId) !== undefined) return this.#writeInOpen(work);
+    return this.database.idempotency.once(
+      this.caller,
+      (key) => this.#commit(work, key, entity),
+      ({ text, commit }) => replayed(parseJson(text) as Result, commit),
+    );
+  }
+
+  async #writeInOpen<Result>(
+    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
+  ): Promise<Written<Result>> {
     if (this.#joined !== undefined) return uncommitted(this.#joined, await work(this.#joined));
-    const { transactionId } = this.caller;
-    const { transactions, idempotency, entityLocks } = this.database;
-    if (transactionId !== undefined) {
-      refuseIdempotencyKey(this.caller);
-      return transactions.use(this.caller, transactionId, async (transaction) =>
-        uncommitted(transaction, await work(this.authorize(transaction))),
-      );
-    }
-    const run = async (key: IdempotentWrite | undefined): Promise<Written<Result>> => {
-      if (entity === undefined) return await this.#commit(work, key);
-      const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
-      const release = await entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
-      try {
-        return await this.#commit(work, key);
-      } finally {
-        release();
-      }
-    };
-    return await idempotency.once(this.caller, run, ({ text, commit }) =>
-      replayed(parseJson(text) as Result, commit),
+    refuseIdempotencyKey(this.caller);
+    const { caller, database } = this;
+    return await database.transactions.use(caller, caller.transactionId!, async (transaction) =>
+      uncommitted(transaction, await work(this.authorize(transaction))),
     );
   }
 
@@ -227,21 +222,32 @@ export class Session implements TransactionSource {
   async #commit<Result>(
     work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
+    entity: EntityReference | undefined,
   ): Promise<Written<Result>> {
-    let isLeadershipConfirmed = false;
-    const { result, timestamp } = await runTransaction(
-      this,
-      this.retryOptions,
-      async (transaction) => {
-        const makeResult = await unlessAlreadyExecuted(key, transaction, work(transaction));
+    const locking = entity === undefined ? undefined : this.#lock(entity);
+    const release = locking instanceof Promise ? await locking : locking;
+    try {
+      return await retryOnConflict(this, this.retryOptions, async (begin) => {
+        const transaction = begin();
+        const working = work(transaction);
+        if (key !== undefined) await mustBeFirst(key, transaction, working);
+        const makeResult = await working;
         const rev = formatTimestamp(transaction.provisionalVersion);
         key?.putRecord(transaction, stringifyJson(makeResult(rev) as Value));
-        isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
-        return makeResult;
-      },
-    );
-    const value = result(formatTimestamp(timestamp));
-    return { value, commit: timestamp, isLeadershipConfirmed, isReplayed: false };
+        const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
+        this.caller.checkDeadline();
+        const commit = await transaction.commit();
+        const value = makeResult(formatTimestamp(commit));
+        return { value, commit, isLeadershipConfirmed, isReplayed: false };
+      });
+    } finally {
+      release?.();
+    }
+  }
+
+  #lock(entity: EntityReference): Awaitable<() => void> {
+    const name = typeof entity === 'string' ? entity : `${entity.collection}/${entity.key}`;
+    return this.database.entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
   }
 }
 
@@ -262,20 +268,16 @@ function uncommitted<Result>(
  * Looks up the idempotency record concurrently with the work, to save a round trip. Both read the same
  * snapshot. An existing record takes precedence over the work's result or error.
  */
-async function unlessAlreadyExecuted<Result>(
-  key: IdempotentWrite | undefined,
+function mustBeFirst(
+  key: IdempotentWrite,
   transaction: Transaction,
-  work: Promise<Result>,
-): Promise<Result> {
-  if (key === undefined) return await work;
+  work: Promise<unknown>,
+): Promise<void> {
   const settled = work.catch(() => undefined);
-  try {
-    await key.check(transaction);
-  } catch (error) {
+  return key.check(transaction).catch(async (error: unknown) => {
     await settled;
     throw error;
-  }
-  return await work;
+  });
 }
 
 /** Inside a transaction, only the commit may have an idempotency key. @throws BAD_REQUEST */

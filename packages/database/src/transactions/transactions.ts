@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { merge, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import { formatTimestamp, type TransactionOptions } from '@themisdb/storage';
 import { replayed, type Session, type Written } from '../session/session.ts';
@@ -32,7 +32,7 @@ export async function beginTransaction(
   database.mustBeOpen();
   const { transactions, limits } = database;
   const restMs = Math.min(idleMs, limits.transactionIdleMs);
-  const demanded = { ...caller.consistency, ...options };
+  const demanded = merge(caller.consistency, options);
   if (retryOf === undefined) return transactions.begin(caller, demanded, restMs);
   return transactions.beginRetry(caller, retryOf, demanded, restMs);
 }

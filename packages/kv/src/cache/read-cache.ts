@@ -1,4 +1,4 @@
-import { assert, compareBytes, hasCode } from '@themisdb/base';
+import { assert, compareBytes, hasCode, merge } from '@themisdb/base';
 import type {
   KvBatch,
   KvEngine,
@@ -363,7 +363,7 @@ class CachedEngine implements KvEngine {
     const start = gaps?.skip(gte, view.since) ?? gte;
     const range = { gte: lt !== undefined && compareBytes(start, lt) > 0 ? lt : start, lt };
     try {
-      const below = { ...options, limit: rest.left, snapshot: view.snapshot };
+      const below = merge(options, { limit: rest.left, snapshot: view.snapshot });
       for await (const batch of this.#engine.scan(range, below)) {
         if (entries === 0) this.#noteEmpty(gaps, gte, batch[0]!.key, view.since);
         this.#misses++;

@@ -1,4 +1,11 @@
-import { hasCode, isNumber, isThemisError, type Value, type ValueObject } from '@themisdb/base';
+import {
+  hasCode,
+  isNumber,
+  isThemisError,
+  merge,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { tryFormatIso } from '@themisdb/protocol';
 import type { CollectionInfo, StoredRecord, WriteOptions, WriteResult } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
@@ -242,11 +249,15 @@ export async function writeChange(
   const writing =
     operation === 'replace'
       ? run.transaction.replace(collection, target.uuid, change, writeOptions)
-      : run.transaction.update(collection, target.uuid, change, {
-          ...writeOptions,
-          removeNulls: !options.keepNull,
-          mergeObjects: options.mergeObjects,
-        });
+      : run.transaction.update(
+          collection,
+          target.uuid,
+          change,
+          merge(writeOptions, {
+            removeNulls: !options.keepNull,
+            mergeObjects: options.mergeObjects,
+          }),
+        );
   if (options.isStatement !== true) return writing;
   return writing.catch(async (error: unknown) => {
     throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);

@@ -6,7 +6,8 @@ const delayMaxMs = 0x7fff_ffff;
 
 /** Timers that do not keep the process alive. */
 export const nodeTimers: Timers = {
-  ...lazyTimers(nodeClock, after),
+  // Under load, many requests outlast the first sweep, but few the second.
+  ...lazyTimers(nodeClock, lazyTimers(nodeClock, after, 100).after),
   sleep(delayMs, signal) {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);

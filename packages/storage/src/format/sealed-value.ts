@@ -7,13 +7,17 @@ import { defaultLimits } from './limits.ts';
 
 /** Encodes a value as msgpack with a checksum, the format of catalog entries and other metadata. */
 export function sealValue(value: Value): Uint8Array {
-  const writer = new ByteWriter(pooledBytes(768));
+  const writer = new ByteWriter(scratch);
   writer.u32(0);
   encodeValue(writer, value, sealedLimits);
-  const out = writer.subarray();
-  setU32(out, 0, crc32c(out, 4));
+  const { bytes, length } = writer;
+  setU32(bytes, 0, crc32c(bytes, 4, length));
+  const out = pooledBytes(length);
+  out.set(writer.subarray());
   return out;
 }
+
+const scratch = new Uint8Array(4096);
 
 const sealedLimits = { ...defaultLimits, depthMax: 1000 };
 

@@ -1,3 +1,4 @@
+import { type Timestamp } from '../contract/transaction.ts';
 import { assert, emptyBytes } from '@themisdb/base';
 import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -103,7 +104,7 @@ export class ApplyStep {
     this.own.push(own);
     this.commands++;
     assert(timestamp > this.applied.timestamp, 'timestamps rise from command to command');
-    this.applied = { ...this.applied, timestamp };
+    this.#setTimestamp(timestamp);
   }
 
   /**
@@ -125,7 +126,12 @@ export class ApplyStep {
     clock.observe(timestamp);
     this.bytes += payload.length;
     this.commands++;
-    this.applied = { ...this.applied, timestamp };
+    this.#setTimestamp(timestamp);
+  }
+
+  #setTimestamp(timestamp: Timestamp): void {
+    const { index, term } = this.applied;
+    this.applied = { index, term, timestamp };
   }
 
   #setCatalog(index: number, catalog: CatalogView): void {

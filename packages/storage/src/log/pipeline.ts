@@ -313,7 +313,8 @@ export class CommitPipeline implements Proposer {
     }
     const { term } = outcome;
     assert(log.nextIndex === firstIndex + entries.length, 'the log appends exactly what it took');
-    this.#proposals.add(batch.map((each) => ({ ...each, term })));
+    for (const each of batch) each.term = term;
+    this.#proposals.add(batch);
     await outcome.stored;
   }
 
@@ -351,15 +352,15 @@ export class CommitPipeline implements Proposer {
     return { batch, entries };
   }
 
-  #build(waiting: Waiting, firstIndex: number): Proposed {
+  #build({ proposal, resolve, reject }: Waiting, firstIndex: number): Proposed {
     const { clock, recent } = this.#context;
     const timestamp = clock.next();
-    const built = waiting.proposal.build(timestamp);
+    const built = proposal.build(timestamp);
     const { payload } = built.command;
     const index = firstIndex + entriesNeeded(payload.length, this.#partBytesMax) - 1;
     recent.record(index, built.written, built.ranges ?? []);
     if (built.catalog !== undefined) this.#catalogs.push({ index, catalog: built.catalog });
-    return { ...waiting, built, firstIndex, index, timestamp, term: 0 };
+    return { proposal, resolve, reject, built, firstIndex, index, timestamp, term: 0 };
   }
 
   #undo(batch: readonly Proposed[]): void {

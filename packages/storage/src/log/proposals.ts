@@ -7,7 +7,8 @@ export interface Proposed extends Waiting, CommitPosition {
   readonly built: BuiltCommand;
   /** The index of its first entry; `index` is that of the last. */
   readonly firstIndex: number;
-  readonly term: number;
+  /** Set when the log has accepted the entries. */
+  term: number;
 }
 
 /** Commits of this replica that are in the log and not yet applied, in log order. */

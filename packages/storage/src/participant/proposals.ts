@@ -1,4 +1,4 @@
-import { assert, ByteReader, ByteWriter } from '@themisdb/base';
+import { assert, ByteReader, ByteWriter, merge } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
@@ -199,7 +199,7 @@ function finishCommand(
   deciding: Deciding | undefined,
 ): BuiltCommand {
   if (deciding === undefined || deciding.others.length === 0)
-    return { ...built, command: command.finish() };
+    return merge(built, { command: command.finish() });
   const decision = { version: built.version!, others: deciding.others };
   command.put(keys.transaction('decided', deciding.id), encodeDecision(decision));
   return {
@@ -251,10 +251,10 @@ export function prepareProposal(
     const command = new CommandWriter(timestamp, sizeHint);
     // The definitions were already committed on shard 1, so they are kept even if this transaction aborts.
     const definitions = new SchemaWriter(context).addDefinitions(command, missing);
-    const entry = new Prepared({ ...given, bytes, prepareTimestamp: timestamp }, writeSet);
+    const entry = new Prepared(merge(given, { bytes, prepareTimestamp: timestamp }), writeSet);
     command.put(keys.transaction('prepared', entry.id), encodePrepared(entry));
     prepared.add(entry);
-    return { ...definitions, command: command.finish(), undo: () => prepared.remove(entry.id) };
+    return merge(definitions, { command: command.finish(), undo: () => prepared.remove(entry.id) });
   };
   return { sizeHint, build };
 }

@@ -4,7 +4,7 @@ import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { SearchRequest } from '../contract/search-index.ts';
+import { type SearchRequest, type SearchHit } from '../contract/search-index.ts';
 import type { BackfillRequest, IndexedBatch, OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { WaitPolicy } from '../contract/locks.ts';
@@ -272,4 +272,6 @@ export interface FragmentRequest {
 /** A record that a search found. */
 export interface RecordHit extends KvEntry {
   readonly score: number;
+  /** The same record, whose checksum has been verified. Only a shard on this node provides it. */
+  readonly local?: SearchHit['record'];
 }

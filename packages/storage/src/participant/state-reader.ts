@@ -1,4 +1,4 @@
-import { emptyBytes, type Value } from '@themisdb/base';
+import { emptyBytes, merge, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -110,7 +110,7 @@ export class StateReader implements ShardSnapshot {
     const own = patches?.slice(keyText(gte), lt && keyText(lt)) ?? [];
     const isOwned = splits.disowned.filterFor(view, range.gte);
     if (own.length === 0 && isOwned === undefined)
-      return void (yield* engine.scan(range, { ...options, snapshot }));
+      return void (yield* engine.scan(range, merge(options, { snapshot })));
     const { limit, ...rest } = options;
     let left = limit ?? Infinity;
     const sources = {
@@ -118,7 +118,7 @@ export class StateReader implements ShardSnapshot {
       fromEngine: (entry: KvEntry): KvEntry => entry,
       fromOwn: ({ key, value }: Patch): KvEntry | undefined => value && { key, value },
     };
-    const batches = engine.scan(range, { ...rest, snapshot });
+    const batches = engine.scan(range, merge(rest, { snapshot }));
     for await (const merged of mergeScan(batches, sources, options.reverse ?? false)) {
       const rows = isOwned === undefined ? merged.rows : merged.rows.filter(isOwned);
       if (rows.length === 0) continue;
@@ -153,7 +153,7 @@ export class StateReader implements ShardSnapshot {
     for await (const hits of found)
       yield hits.map(({ record, score }) => {
         const { recordKey: key, envelope: value } = record as CommittedRecord;
-        return { key, value, score };
+        return { key, value, score, local: record };
       });
   }
 

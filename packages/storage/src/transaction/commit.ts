@@ -61,19 +61,20 @@ export class TransactionProposal implements Proposal {
  * Rejects a commit whose idempotency key already has a record in the snapshot, because the request was
  * already executed. Validation catches records written after the snapshot.
  */
-export async function checkIdempotencyKeys(state: TransactionState): Promise<void> {
-  for (const [key, { fingerprint }] of state.idempotencyRecords) {
-    if (state.unusedKeys.has(key)) continue;
-    const idempotencyRecord = await findIdempotencyRecord(state, key);
-    if (idempotencyRecord === undefined) continue;
-    if (idempotencyRecord.fingerprint !== fingerprint)
-      throw themisError('IDEMPOTENCY_MISMATCH', {
-        message: 'the idempotency key was used before with another request',
-      });
-    throw themisError('WRITE_CONFLICT', {
-      message: 'a request with this idempotency key was already executed; read its stored response',
+export async function mustBeUnused(
+  state: TransactionState,
+  key: string,
+  { fingerprint }: IdempotencyRecord,
+): Promise<void> {
+  const idempotencyRecord = await findIdempotencyRecord(state, key);
+  if (idempotencyRecord === undefined) return;
+  if (idempotencyRecord.fingerprint !== fingerprint)
+    throw themisError('IDEMPOTENCY_MISMATCH', {
+      message: 'the idempotency key was used before with another request',
     });
-  }
+  throw themisError('WRITE_CONFLICT', {
+    message: 'a request with this idempotency key was already executed; read its stored response',
+  });
 }
 
 /** Returns the unexpired idempotency record for `key` in the transaction's snapshot. */

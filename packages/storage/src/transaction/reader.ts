@@ -1,4 +1,4 @@
-import { assert, compareBytes, concatBytes, type Value } from '@themisdb/base';
+import { assert, compareBytes, concatBytes, merge, type Value } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
@@ -173,17 +173,12 @@ export async function* scanEntries(
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
     new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
   const own = state.writeBuffer.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
-  yield* trackedScan(
-    state,
-    scanned,
-    { ...request, ringRanges },
-    {
-      own,
-      rowsAtOnce: scanBatchEntries,
-      fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
-      fromOwn: ({ key, value }) => value && entryOf(key, value),
-    },
-  );
+  yield* trackedScan(state, scanned, merge(request, { ringRanges }), {
+    own,
+    rowsAtOnce: scanBatchEntries,
+    fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
+    fromOwn: ({ key, value }) => value && entryOf(key, value),
+  });
 }
 
 /**

@@ -1,4 +1,4 @@
-import { hasCode, isThemisError } from '@themisdb/base';
+import { hasCode, isThemisError, merge } from '@themisdb/base';
 import { revealsState } from '../contract/errors.ts';
 import type { Store } from '../contract/store.ts';
 import type {
@@ -41,12 +41,9 @@ export async function retryOnConflict<Result>(
   let last: Transaction | undefined;
   let number = 1;
   const begin: Store['begin'] = (options) =>
-    (last = store.begin({
-      ...options,
-      priorityLock,
-      attempt: number,
-      signal: options?.signal ?? signal,
-    }));
+    (last = store.begin(
+      merge(options, { priorityLock, attempt: number, signal: options?.signal ?? signal }),
+    ));
   try {
     for (; ; number++) {
       check?.();

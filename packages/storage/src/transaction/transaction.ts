@@ -41,7 +41,7 @@ import type {
   WriteResult,
   WriteStatement,
 } from '../contract/transaction.ts';
-import { checkIdempotencyKeys, findIdempotencyRecord } from './commit.ts';
+import { mustBeUnused, findIdempotencyRecord } from './commit.ts';
 import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from './footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';
@@ -334,7 +334,8 @@ export class StoreTransaction implements Transaction {
     state.status = 'committing';
     try {
       if (state.points !== undefined) await state.points.encode(state.context.env.timers);
-      if (state.idempotencyRecords.size > 0) await checkIdempotencyKeys(state);
+      for (const [key, record] of state.idempotencyRecords)
+        if (!state.unusedKeys.has(key)) await mustBeUnused(state, key, record);
       const { retryPriority, keys } = state.context;
       // A transaction with priority may be waiting for the row locks of this one.
       if (retryPriority.isTaken && (state.priorityLock ?? this.locks) === undefined) {

@@ -436,9 +436,9 @@ export class TransactionWriter {
     const plain = toStored(collection, prepared, key);
     const uuid = uuidOfKey(collection, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
-    const parts = { uuid, key, before: undefined, document, old: undefined };
     const isKnown = options.isAbsent === true;
-    return this.#draft('insert', collection, { ...parts, isMade, isKnown });
+    const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
+    return this.#draft('insert', collection, parts);
   }
 
   /** Returns a promise only if an index needs time slices for the old or the new document. */

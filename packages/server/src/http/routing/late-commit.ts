@@ -11,6 +11,8 @@ const graceMs = 100;
 export class CommitTimeout {
   readonly #timers: Timers;
   #isAwaited = false;
+  /** Whether the timer is running, and ends at the deadline of the request. */
+  #isAtDeadline = false;
   #timer: TimerHandle | undefined;
   #reject: ((error: Error) => void) | undefined;
   #givenUp: Error | undefined;
@@ -29,14 +31,22 @@ export class CommitTimeout {
   begin(remainingMs: number, describe?: Describe): void {
     if (this.#givenUp !== undefined) throw this.#givenUp;
     if (describe !== undefined) this.#describe = describe;
-    this.#timer?.cancel();
+    this.pause();
     this.#timer = this.#timers.after(remainingMs + graceMs, () => this.giveUp(commitTimedOut()));
     this.#isAwaited = true;
+  }
+
+  /** Like `begin`, for the time until the request's deadline. A timer that an earlier call has set is kept. */
+  beginUntilDeadline(remainingMs: number): void {
+    if (this.#isAtDeadline) return;
+    this.begin(remainingMs);
+    this.#isAtDeadline = true;
   }
 
   /** Stops the timer until the next commit begins. A shutdown can still abandon the request. */
   pause(): void {
     this.#timer?.cancel();
+    this.#isAtDeadline = false;
   }
 
   /** Fails the request with `error`. Has no effect unless a commit is pending. */
@@ -54,12 +64,15 @@ export class CommitTimeout {
   within<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       this.#reject = reject;
-      void work.then(resolve, reject).then(() => this.#end());
+      work.then(
+        (result) => (this.#end(), resolve(result)),
+        (error: Error) => (this.#end(), reject(error)),
+      );
     });
   }
 
   #end(): void {
-    this.#timer?.cancel();
+    this.pause();
     this.#isAwaited = false;
   }
 }

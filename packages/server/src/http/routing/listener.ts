@@ -134,7 +134,9 @@ export class Listener {
         await response.stream?.[Symbol.asyncIterator]().return?.();
         throw ctx.denied;
       }
-      status = await this.#send(ctx, response);
+      const sending = this.#send(ctx, response);
+      if (sending !== undefined) await sending;
+      status = response.status;
     } catch (error) {
       status = await this.#fail(ctx, ctx.reportedError(error));
     }
@@ -219,12 +221,10 @@ export class Listener {
     throw refusedOnArrival();
   }
 
-  async #send(ctx: RequestContext, response: HttpResponse): Promise<number> {
+  /** Returns a promise only for a streamed response. */
+  #send(ctx: RequestContext, response: HttpResponse): Promise<unknown> | undefined {
     const { transport } = ctx;
-    if (transport.isDisconnected) {
-      await response.stream?.[Symbol.asyncIterator]().return?.();
-      return response.status;
-    }
+    if (transport.isDisconnected) return response.stream?.[Symbol.asyncIterator]().return?.();
     const { env, config, stopping, cluster, access } = this.#services;
     const isDirect = transport.forwardedBy === undefined && transport.isRouted !== true;
     const isAdmitted = ctx.principal.type !== 'anonymous' || access.snapshot.isOpen;
@@ -241,13 +241,13 @@ export class Listener {
       response.status < 400
     )
       ctx.chargeResponse(length);
-    if (response.stream === undefined) sendWhole(transport, response, options);
-    else {
-      const stallMs = config.limits.receiveTimeoutMs;
-      const after = env.timers.after.bind(env.timers);
-      await sendStream(transport, response, { ...options, stallMs, after });
+    if (response.stream === undefined) {
+      sendWhole(transport, response, options);
+      return undefined;
     }
-    return response.status;
+    const stallMs = config.limits.receiveTimeoutMs;
+    const after = env.timers.after.bind(env.timers);
+    return sendStream(transport, response, { ...options, stallMs, after });
   }
 
   async #fail(ctx: RequestContext, error: unknown): Promise<number> {
@@ -275,7 +275,8 @@ export class Listener {
       headers['allow'] = (error.details['allowed'] as string[]).join(', ');
     }
     const body = problemText(problem) + '\n';
-    return this.#send(ctx, { status, contentType: problemType, body, headers });
+    await this.#send(ctx, { status, contentType: problemType, body, headers });
+    return status;
   }
 
   /** Quarantines a replica that has read corrupt data, so that it fetches an intact copy from a peer. */

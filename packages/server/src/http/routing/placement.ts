@@ -1,8 +1,9 @@
+import { merge } from '@themisdb/base';
 import { resolveReference, type EntityReference } from '@themisdb/database';
 import { tokenOf, tokenOfShardKey } from '@themisdb/sharding';
 import { looksLikeUrn } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
-import { type HttpResponse } from '../transport/response.ts';
+import { withHeaders, type HttpResponse } from '../transport/response.ts';
 
 type PathParams = Readonly<Record<string, string>>;
 
@@ -81,7 +82,7 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
 export function routedByRingToken(placement: Placement, ringToken: bigint | undefined): Placement {
   if (ringToken === undefined) return placement;
   return placement.type === 'read'
-    ? { ...placement, ringToken }
+    ? merge(placement, { ringToken })
     : { type: 'write', ringToken: () => ringToken };
 }
 
@@ -118,12 +119,9 @@ export function withPlacementRule(
   if (collection === undefined || collection.colocatedIn !== undefined) return response;
   const rule = `${namespace}/${name}=${collection.shardKey === undefined ? 'uuid' : 'shard-key'}`;
   const { shardKey } = collection;
-  const attribute =
-    shardKey === undefined ? {} : { 'x-themis-shard-key': encodeURIComponent(shardKey) };
-  return {
-    ...response,
-    headers: { ...response.headers, 'x-themis-placement': rule, ...attribute },
-  };
+  const headers: Record<string, string> = { 'x-themis-placement': rule };
+  if (shardKey !== undefined) headers['x-themis-shard-key'] = encodeURIComponent(shardKey);
+  return withHeaders(response, headers);
 }
 
 /**
@@ -138,5 +136,5 @@ export function withOwner(
 ): HttpResponse {
   if (id === undefined || transport.forwardedBy !== undefined || !services.cluster.nodes.hasOthers)
     return response;
-  return { ...response, headers: { ...response.headers, 'x-themis-owner': id.split('-')[0]! } };
+  return withHeaders(response, { 'x-themis-owner': id.split('-')[0]! });
 }

@@ -253,11 +253,10 @@ export class RequestContext implements Caller {
     for (const name of ['if-match', 'if-none-match', 'x-themis-transaction']) {
       head += `${this.header(name) ?? ''}\n`;
     }
-    return hash(
-      'sha256',
-      Buffer.concat([Buffer.from(head), this.#received ?? noBytes]),
-      'base64url',
-    );
+    const body = this.#received ?? noBytes;
+    const bytes = Buffer.allocUnsafe(Buffer.byteLength(head) + body.length);
+    bytes.set(body, bytes.write(head));
+    return hash('sha256', bytes, 'base64url');
   }
 
   /**
@@ -287,7 +286,7 @@ export class RequestContext implements Caller {
     if (this.denied !== undefined) throw this.denied;
     const remainingMs = this.remainingMs();
     if (remainingMs <= 0) throw requestTimeout();
-    this.#commitTimeout.begin(remainingMs);
+    this.#commitTimeout.beginUntilDeadline(remainingMs);
   }
 
   /**

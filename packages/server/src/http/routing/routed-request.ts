@@ -2,7 +2,7 @@ import type { Peer } from '@themisdb/channel';
 import type { ClusterRequest, Forwarded } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { forwardRequest } from './forward-request.ts';
-import type { HttpResponse } from '../transport/response.ts';
+import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import type { RequestContext } from './request-context.ts';
 
 /**
@@ -62,7 +62,7 @@ export class RoutedRequest implements ClusterRequest<HttpResponse> {
     try {
       const { response, refusal } = await forwardRequest(peer, ctx);
       if (ctx.denied === undefined || response.stream !== undefined) return { response, refusal };
-      return { response: { ...response, isLeadershipConfirmed: true }, refusal };
+      return { response: withHeaders(response, undefined, true), refusal };
     } finally {
       ctx.isWriteForwarded = false;
     }

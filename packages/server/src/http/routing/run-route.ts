@@ -1,9 +1,16 @@
-import { andThen, hasCode, isThemisError, type Awaitable, type ThemisError } from '@themisdb/base';
+import {
+  andThen,
+  hasCode,
+  isThemisError,
+  merge,
+  type Awaitable,
+  type ThemisError,
+} from '@themisdb/base';
 import { tokenAhead } from '@themisdb/cluster';
 import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
-import type { HttpResponse } from '../transport/response.ts';
+import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { audited } from './audited.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
@@ -107,7 +114,9 @@ export async function runRoute(
       return cluster.requests.atOwner(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute, isUnknownName), placement.commits),
         {
-          ...placement,
+          of: placement.of,
+          id: placement.id,
+          commits: placement.commits,
           findStoredResponse: (otherwise) => findResponse(ctx, otherwise),
           fence: () => fence(ctx),
         },
@@ -130,7 +139,7 @@ async function readLocallyOrForward(
     remote = shard;
     throw themisError('NOT_LEADER', { message: `this node has no replica of shard ${shard}` });
   };
-  ctx.consistency = { ...consistency, beforeRemoteRead };
+  ctx.consistency = merge(consistency, { beforeRemoteRead });
   try {
     return await read();
   } catch (error) {
@@ -302,12 +311,10 @@ async function withReadToken(
     if (revealsState(error)) ctx.readToken = readToken(ctx);
     throw error;
   }
-  if (isColocated(ctx)) {
-    const headers = { ...response.headers, 'x-themis-placement': `${ctx.namespace}=colocated` };
-    response = { ...response, headers };
-  }
+  if (isColocated(ctx))
+    response = withHeaders(response, { 'x-themis-placement': `${ctx.namespace}=colocated` });
   if (response.headers?.['x-themis-commit-token'] !== undefined) return response;
-  return { ...response, headers: { ...response.headers, 'x-themis-commit-token': readToken(ctx) } };
+  return withHeaders(response, { 'x-themis-commit-token': readToken(ctx) });
 }
 
 let lastRead: { readonly version: bigint; readonly text: string } = { version: -1n, text: '' };

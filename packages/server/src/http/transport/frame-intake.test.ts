@@ -20,3 +20,13 @@ test('a burst is spread over several event loop iterations, and a later request 
   }
   expect(begun).toEqual(admitted);
 });
+
+test('bursts below the limit are not divided', async () => {
+  const intake = new FrameIntake({ yield: () => Promise.resolve() });
+  for (let turn = 0; turn < 5; turn++) {
+    let begun = 0;
+    for (let i = 0; i < requestsPerTurn - 1; i++) intake.admit(() => begun++);
+    expect(begun).toBe(requestsPerTurn - 1);
+    await Promise.resolve();
+  }
+});

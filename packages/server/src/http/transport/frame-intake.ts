@@ -11,6 +11,12 @@ export class FrameIntake {
   readonly #timers: Pick<Timers, 'yield'>;
   readonly #waiting: (() => void)[] = [];
   #begun = 0;
+  /**
+   * The request that schedules the restart of the count. Without a restart in every iteration, the limit would divide a
+   * later, small burst, and each part would pay for a read and a log sync. A connection with one request at a time
+   * schedules it rarely.
+   */
+  #scheduleAt = 1;
 
   constructor(timers: Pick<Timers, 'yield'>) {
     this.#timers = timers;
@@ -18,11 +24,12 @@ export class FrameIntake {
 
   admit(begin: (hasWaited: boolean) => void): void {
     if (this.#begun === requestsPerTurn) return void this.#waiting.push(() => begin(true));
-    if (++this.#begun === requestsPerTurn) void this.#timers.yield().then(this.#nextTurn);
+    if (++this.#begun === this.#scheduleAt) void this.#timers.yield().then(this.#nextTurn);
     begin(false);
   }
 
   readonly #nextTurn = (): void => {
+    this.#scheduleAt = this.#begun > this.#scheduleAt ? 1 : requestsPerTurn / 3;
     this.#begun = 0;
     for (const begin of this.#waiting.splice(0, requestsPerTurn)) this.admit(begin);
   };

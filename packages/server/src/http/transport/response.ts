@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { merge, type Value } from '@themisdb/base';
 import type { ClusterResponse } from '@themisdb/cluster';
 import { stringifyJson } from '@themisdb/protocol';
 import type { RequestTransport, WriteTimeout } from './request-transport.ts';
@@ -7,14 +7,14 @@ import { jsonType } from './media-type.ts';
 /** The response that a handler returns. Header names are in lower case. */
 export interface HttpResponse extends ClusterResponse {
   readonly status: number;
-  readonly headers?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Default `application/json`, when there is a body. */
-  readonly contentType?: string;
-  readonly body?: string;
+  readonly contentType?: string | undefined;
+  readonly body?: string | undefined;
   /** Used instead of `body` for a body that is already encoded, such as the response of another node. */
-  readonly bytes?: Uint8Array;
+  readonly bytes?: Uint8Array | undefined;
   /** Used instead of `body` for a streamed response, which is read as fast as the client accepts it. */
-  readonly stream?: AsyncIterable<string | Uint8Array>;
+  readonly stream?: AsyncIterable<string | Uint8Array> | undefined;
 }
 
 /**
@@ -32,6 +32,17 @@ export function json(
 
 export function empty(status: number, headers?: Readonly<Record<string, string>>): HttpResponse {
   return headers === undefined ? { status } : { status, headers };
+}
+
+/** Copies a response and adds headers. It names each property for the reason given at `merge`. */
+export function withHeaders(
+  response: HttpResponse,
+  more: Readonly<Record<string, string>> | undefined,
+  isLeadershipConfirmed: boolean = response.isLeadershipConfirmed ?? false,
+): HttpResponse {
+  const { status, headers: own, contentType, body, bytes, stream } = response;
+  const headers = own === undefined || more === undefined ? (own ?? more) : merge(own, more);
+  return { status, headers, contentType, body, bytes, stream, isLeadershipConfirmed };
 }
 
 export interface SendOptions {

@@ -1,17 +1,15 @@
 import type { Written } from '@themisdb/database';
 import { formatTimestamp, type Timestamp } from '@themisdb/storage';
-import type { HttpResponse } from './response.ts';
+import { withHeaders, type HttpResponse } from './response.ts';
 
 /** Builds the response to a write, with the commit token if the write committed anything. */
 export function responseToWrite<Result>(
   written: Written<Result>,
   toResponse: (value: Result) => HttpResponse,
 ): HttpResponse {
-  const response = toResponse(written.value);
-  const { isLeadershipConfirmed } = written;
-  if (written.commit === undefined) return { ...response, isLeadershipConfirmed };
-  const headers = { ...response.headers, ...commitHeaders(written.commit, written.isReplayed) };
-  return { ...response, headers, isLeadershipConfirmed };
+  const { value, commit, isReplayed, isLeadershipConfirmed } = written;
+  const headers = commit === undefined ? undefined : commitHeaders(commit, isReplayed);
+  return withHeaders(toResponse(value), headers, isLeadershipConfirmed);
 }
 
 /** Builds a response from the idempotency record of an earlier request with the same key. */

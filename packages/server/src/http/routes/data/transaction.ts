@@ -1,3 +1,4 @@
+import { merge } from '@themisdb/base';
 import { z } from 'zod';
 import {
   beginTransaction,
@@ -166,7 +167,7 @@ function idOf(ctx: RequestContext, inBody: string | undefined): string {
 }
 
 function committed(open: OpenTransaction, rev: string): TransactionResponse {
-  return { ...factsOf(open), state: 'committed', commit_timestamp: rev };
+  return merge(factsOf(open), { state: 'committed', commit_timestamp: rev });
 }
 
 function transactionResponse(
@@ -177,14 +178,13 @@ function transactionResponse(
   const { clock } = ctx.services.env;
   const leftMs = open.expiresMs - clock.monotonicMs();
   const state = open.state === 'open' && open.isCommitting ? 'unknown' : open.state;
-  const body: TransactionResponse = {
-    ...factsOf(open),
+  const body: TransactionResponse = merge(factsOf(open), {
     state,
     ...(state === 'open' ? { expires: new Date(clock.nowMs() + leftMs).toISOString() } : {}),
     ...(open.commitTimestamp === undefined
       ? {}
       : { commit_timestamp: formatTimestamp(open.commitTimestamp) }),
-  };
+  });
   return json(status, body);
 }
 

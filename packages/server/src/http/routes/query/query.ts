@@ -235,7 +235,7 @@ async function run(
   more: { readonly profile?: true },
 ): Promise<HttpResponse> {
   const query = requestOf(body);
-  const request = { ...query, options: { ...query.options, ...more } };
+  const request = more.profile ? { ...query, options: { ...query.options, ...more } } : query;
   const written = await runQuery(ctx.session, request, pagesOrStream(ctx));
   return responseToWrite(written, (response) => response);
 }

@@ -1,0 +1,13 @@
+/**
+ * Returns `{ ...base, ...more }`, for code that runs on every request. On Node 20, an object literal that begins with a
+ * spread and then adds a property creates a new hidden class each time. That takes several microseconds, and makes every
+ * function that reads the result megamorphic. A literal that names all properties is faster still.
+ *
+ * Neither object may come from a user, because an own property `__proto__` would replace the result's prototype.
+ */
+export function merge<Base extends object, const More extends object>(
+  base: Base | undefined,
+  more: More | undefined,
+): Omit<Base, keyof More> & More {
+  return Object.assign({}, base, more);
+}

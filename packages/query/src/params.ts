@@ -8,8 +8,9 @@ export function engineValue(value: Value): Value {
   if (isArray(value)) {
     let copy: Value[] | undefined;
     for (let i = 0; i < value.length; i++) {
+      if (typeof value[i] !== 'object') continue;
       const item = engineValue(value[i]!);
-      if (typeof item === 'object' && item !== value[i]) (copy ??= [...value])[i] = item;
+      if (item !== value[i]) (copy ??= [...value])[i] = item;
     }
     return copy ?? value;
   }

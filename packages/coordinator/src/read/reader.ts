@@ -2,6 +2,7 @@ import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   mergeSorted,
+  determinesPrefix,
   type CollectionInfo,
   type EdgeLists,
   type EdgeRequest,
@@ -11,7 +12,7 @@ import {
   type SearchRequest,
   type ShardSnapshot,
   type SlotSet,
-  determinesPrefix,
+  type RecordHit,
 } from '@themisdb/storage';
 import {
   CommittedRecord,
@@ -28,7 +29,7 @@ import {
 import { tokenOf, prefixOfId, ringRangesOfPrefixes, type TokenRange } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';
-import { coverCollection, recovering } from './engine.ts';
+import { coverCollection } from './engine.ts';
 import { type ShardStates, ownersOf } from './shard-states.ts';
 
 export interface DistributedReaderDeps {
@@ -55,22 +56,35 @@ export class DistributedReader implements IndexReader {
   async *search(
     view: TransactionView,
     index: IndexInfo,
-    { ringRanges = viewOf(view.snapshot()).ringOf(index.collectionId), ...request }: SearchRequest,
+    given: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
-    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ringRanges);
+    const distributed = viewOf(view.snapshot());
+    const { query, among, where, ringRanges = distributed.ringOf(index.collectionId) } = given;
+    const snapshot = await coverCollection(distributed, index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
-    const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
-    const order = hitOrder(this.#deps, collection);
-    const bestFirst = (a: RankedHit, b: RankedHit): number => order(a, b);
+    const request = { query, among, where, wanted: given.wanted && given.wanted + changed.length };
+    const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
     const own = this.#scored(index, request, changed).sort(bestFirst);
-    const wanted = request.wanted && request.wanted + changed.length;
-    const found = this.#requests(snapshot, collection, ringRanges, { ...request, wanted }).map(
-      ([state, part]) => hitsOf(state.search(index.id, part), collection, isChanged),
+    const found = this.#requests(snapshot, collection, ringRanges, request).map(([state, part]) =>
+      state.search(index.id, part),
     );
-    yield* recovering(viewOf(view.snapshot()), mergeSorted([asOneList(own), ...found], bestFirst));
+    const ranked = (hits: readonly RecordHit[]): RankedHit[] =>
+      rankedHits(hits, collection).filter(({ uuid }) => !isChanged.has(uuid));
+    try {
+      if (found.length === 1 && own.length === 0)
+        for await (const hits of found[0]!) yield ranked(hits);
+      else
+        yield* mergeSorted(
+          [asOneList(own), ...found.map((each) => mapped(each, ranked))],
+          bestFirst,
+        );
+    } catch (error) {
+      await distributed.recover(error);
+      throw error;
+    }
   }
 
   async *measure(
@@ -92,10 +106,10 @@ export class DistributedReader implements IndexReader {
         const steps = await Promise.all(open.map((each) => each.next()));
         for (const step of steps) if (step.done === true) add(step.value, 1);
         open = open.filter((_, i) => steps[i]!.done !== true);
-        yield;
+        if (open.length > 0) yield;
       }
     } finally {
-      await Promise.all(open.map((each) => each.return([])));
+      if (open.length > 0) await Promise.all(open.map((each) => each.return([])));
     }
     const one = this.#emptyOf(index);
     for (const { committed, after } of changes) {
@@ -177,16 +191,18 @@ async function* asOneList<T>(all: readonly T[]): AsyncGenerator<readonly T[], vo
   yield await Promise.resolve(all);
 }
 
-async function* hitsOf(
-  found: ReturnType<ShardSnapshot['search']>,
-  collection: CollectionInfo,
-  isChanged: ReadonlySet<Uuid>,
-): AsyncGenerator<readonly RankedHit[], void> {
-  for await (const hits of found) {
-    const all = hits.map(({ key, value, score }) => {
-      const record = new CommittedRecord(collection, onShard(key, virtualShard), value);
-      return { uuid: record.uuid, score, record };
-    });
-    yield all.filter(({ uuid }) => !isChanged.has(uuid));
-  }
+async function* mapped<From, To>(
+  items: AsyncIterable<From>,
+  change: (item: From) => To,
+): AsyncGenerator<To, void> {
+  for await (const item of items) yield change(item);
+}
+
+function rankedHits(hits: readonly RecordHit[], collection: CollectionInfo): RankedHit[] {
+  return hits.map(({ key, value, score, local }) => {
+    const isChecked = local !== undefined;
+    const virtual = onShard(key, virtualShard);
+    const record = new CommittedRecord(collection, virtual, value, 0, 0, value.length, isChecked);
+    return { uuid: local?.uuid ?? record.uuid, score, record };
+  });
 }

@@ -71,7 +71,12 @@ type WellFormedText = string & { isWellFormed?(): boolean };
 function fromObject(input: object, path: string, depth: number): Value {
   if (input instanceof Uint8Array) return toHex(input);
   if (Array.isArray(input)) {
-    return input.map((item: unknown, i) => toValue(item ?? null, `${path}[${i}]`, depth + 1));
+    // A vector has hundreds of numbers, whose paths are not worth building.
+    return input.map((item: unknown, i) =>
+      typeof item === 'number' && Number.isFinite(item)
+        ? fromDouble(item)
+        : toValue(item ?? null, `${path}[${i}]`, depth + 1),
+    );
   }
   if (typeof (input as { toJSON?: unknown }).toJSON === 'function') {
     return toValue((input as { toJSON(): unknown }).toJSON(), path, depth + 1);

@@ -45,9 +45,8 @@ export function searchWords(
   analyzer: Analyzer,
   fuzzy: Fuzziness,
 ): readonly PatternLeaf[] {
-  // Check the work limit on the whole text first, because many short words can cost as much as one long
-  // word.
-  searchTokens(text, analyzer);
+  // The work limit applies to the whole text, because many short words can cost as much as one long word.
+  const budget = budgetFor(text);
   const leaves = new Map<string, PatternLeaf>();
   const parsed = [...text.matchAll(items)];
   mustHavePositiveTerm(parsed);
@@ -55,7 +54,7 @@ export function searchWords(
     const typed = phrase ?? word!;
     const isPrefix = star === '*' || word?.endsWith('*') === true;
     const isLiteral = minus === '-' || phrase !== undefined;
-    const tokens = typedTokens(typed, analyzer, isPrefix, !isLiteral && fuzzy);
+    const tokens = typedTokens(typed, analyzer, isPrefix, !isLiteral && fuzzy, budget);
     const add = (
       wanted: Alternatives,
       role: Pick<PatternLeaf, 'isExcluded' | 'isOptional'>,
@@ -115,6 +114,7 @@ export function searchClauses(
  * nothing.
  */
 function mustHavePositiveTerm(parsed: readonly RegExpMatchArray[]): void {
+  if (parsed.every(([, minus]) => minus !== '-')) return;
   const words = parsed.filter(([item]) => /[^\p{P}\s]/u.test(item));
   if (words.length === 0 || words.some(([, minus]) => minus !== '-')) return;
   throw themisError('AQL_INVALID_ARGUMENT', {
@@ -127,10 +127,11 @@ function typedTokens(
   analyzer: Analyzer,
   isPrefix: boolean,
   fuzzy: Fuzziness,
+  budget?: AnalysisBudget,
 ): readonly TypedToken[] {
   // Analyzers that keep punctuation must not see the star.
   const word = isPrefix ? text.replace(/(?<!\*)\*+$/, '') : text;
-  const tokens = word === '' ? [] : searchTokens(word, analyzer);
+  const tokens = word === '' ? [] : searchTokens(word, analyzer, false, budget);
   const last = isPrefix && word !== '' ? searchTokens(word, analyzer, true).at(-1) : undefined;
   const lastKept = tokens.at(-1);
   if (last !== undefined && last.start !== lastKept?.start)
@@ -140,11 +141,10 @@ function typedTokens(
     const isOpenEnded = isPrefix && i === tokens.length - 1;
     const exact = isOpenEnded ? { ...sameWord(token), forms: startingWith(form) } : sameWord(token);
     const max = editsFor(form, fuzzy);
-    const name = JSON.stringify([
-      term,
-      alias,
-      (isOpenEnded || max > 0) && [form, isOpenEnded, max],
-    ]);
+    const isPlain = alias === undefined && !isOpenEnded && max === 0;
+    const name = isPlain
+      ? `<${term.length}>${term}`
+      : JSON.stringify([term, alias, (isOpenEnded || max > 0) && [form, isOpenEnded, max]]);
     if (max === 0) return { term, position, start, end, name, test: exact };
     const forms = withinEdits({ target: form, prefix: '', max, transpositions: true, isOpenEnded });
     return { term, position, start, end, name, test: { ...exact, forms }, exact };
@@ -220,16 +220,30 @@ const unitsMax = 65_536;
 /** The work limit for analyzing a search text, in the units of `Meter`. This analysis cannot yield. */
 const analysisUnitsMax = 4_000_000;
 
-/** Returns the tokens of a search text. @throws LIMIT_EXCEEDED if there are too many. */
-export function searchTokens(text: string, analyzer: Analyzer, keepsStopwords = false): Token[] {
+/** The work that is left for the analysis of one search text. */
+interface AnalysisBudget {
+  readonly textLength: number;
+  units: number;
+}
+
+function budgetFor(text: string): AnalysisBudget {
   checkLength(text);
+  return { textLength: text.length, units: analysisUnitsMax };
+}
+
+/** Returns the tokens of a search text, or of a part of it. @throws LIMIT_EXCEEDED if there are too many. */
+export function searchTokens(
+  text: string,
+  analyzer: Analyzer,
+  keepsStopwords = false,
+  budget: AnalysisBudget = budgetFor(text),
+): Token[] {
   const tokens: Token[] = [];
-  let units = 0;
   for (const token of analyzer.tokens(text, keepsStopwords)) {
     if (typeof token !== 'number') tokens.push(token);
-    if ((units += unitsOfToken(token)) <= analysisUnitsMax) continue;
+    if ((budget.units -= unitsOfToken(token)) >= 0) continue;
     throw themisError('LIMIT_EXCEEDED', {
-      message: `The analyzer makes too many tokens of a search text of ${text.length} characters: shorten the text.`,
+      message: `The analyzer makes too many tokens of a search text of ${budget.textLength} characters: shorten the text.`,
       details: { limit: analysisUnitsMax },
     });
   }

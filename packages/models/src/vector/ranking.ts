@@ -3,6 +3,8 @@ import { ScoreHeap } from './score-heap.ts';
 
 /** The factor by which each batch is longer than the previous one. */
 const growth = 4;
+/** Scratch space, which `take` leaves empty. */
+const heap = new ScoreHeap();
 
 export interface RankedVector extends ScoredVector {
   /** See `SlotHit.likely`. */
@@ -34,21 +36,23 @@ export class Ranking {
   /** Removes the best vectors, and returns them best first. */
   take(size: number): RankedVector[] {
     const cells = this.#cells;
-    const heap = new ScoreHeap();
     for (let i = 0, worst = -Infinity; i < this.left; i++) {
       if (cells[3 * i + 1]! <= worst && heap.size === size) continue;
       heap.push(i, cells[3 * i + 1]!);
       if (heap.size > size) heap.pop();
       worst = heap.lowest;
     }
-    const taken = Int32Array.from({ length: heap.size }, () => heap.pop()).reverse();
-    const best = Array.from(taken, (i) => ({
+    const taken: number[] = [];
+    while (heap.size > 0) taken.push(heap.pop());
+    const best = taken.toReversed().map((i) => ({
       position: cells[3 * i]!,
       score: cells[3 * i + 1]!,
       likely: cells[3 * i + 2]!,
     }));
-    for (const i of taken.sort().reverse())
-      cells.copyWithin(3 * i, 3 * --this.left, 3 * this.left + 3);
+    for (const i of taken.sort((a, b) => b - a)) {
+      const last = 3 * --this.left;
+      for (let cell = 0; cell < 3; cell++) cells[3 * i + cell] = cells[last + cell]!;
+    }
     return best;
   }
 

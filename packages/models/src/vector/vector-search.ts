@@ -1,4 +1,4 @@
-import { isArray, isNumber, isObject, objectFrom } from '@themisdb/base';
+import { isArray, isNumber, isObject, objectFrom, type Value } from '@themisdb/base';
 import type { IndexInfo, SearchRequest, StoredRecord } from '@themisdb/storage';
 import { metricOf } from './metric.ts';
 import { searchOptionsOf } from './search-options.ts';
@@ -23,12 +23,13 @@ export interface VectorSearch {
 }
 
 /** A request is validated once for all segments. */
-const known = new WeakMap<SearchRequest, VectorSearch>();
+let last: { readonly query: Value; readonly search: VectorSearch } | undefined;
 
 /** @throws INVALID_VECTOR, AQL_INVALID_OPTION */
 export function vectorSearchOf(index: IndexInfo, request: SearchRequest): VectorSearch {
-  if (known.get(request)?.index === index) return known.get(request)!;
   const { query, wanted = wantedDefault } = request;
+  if (last?.query === query && last.search.index === index && last.search.wanted === wanted)
+    return last.search;
   const { vector, options } = isObject(query) ? query : objectFrom({ vector: query });
   const { recall } = searchOptionsOf(options ?? objectFrom({}));
   const target = targetOf(vector!, index);
@@ -40,7 +41,7 @@ export function vectorSearchOf(index: IndexInfo, request: SearchRequest): Vector
     return name === 'l2' ? -(value ** 2) : value;
   };
   const search = { index, target, recall, wanted, firstHits: wanted + 10 + (wanted >> 1), score };
-  known.set(request, search);
+  last = { query, search };
   return search;
 }
 

@@ -15,6 +15,7 @@ export function mustVector(value: Value, what: string): readonly number[] {
   if (!isArray(value))
     throw invalid(`${what} must be an array of numbers; it is ${typeName(value)}`);
   if (value.length === 0) throw invalid(`${what} is empty`);
+  if (areComponents(value)) return value;
   return value.map((each, i) => {
     if (!isNumber(each))
       throw invalid(`${what} must hold numbers only; element ${i} is ${typeName(each)}`);
@@ -24,6 +25,14 @@ export function mustVector(value: Value, what: string): readonly number[] {
       `${what} has a number past 3e38 at element ${i}, which is too large for a vector`,
     );
   });
+}
+
+function areComponents(values: readonly Value[]): values is readonly number[] {
+  for (let i = 0; i < values.length; i++) {
+    const each = values[i];
+    if (typeof each !== 'number' || !(Math.abs(each) <= largest)) return false;
+  }
+  return true;
 }
 
 /**

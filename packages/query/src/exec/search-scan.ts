@@ -37,13 +37,15 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   return {
     isEager: true,
     async *open(outer, run, _limit, ringRanges) {
-      const count = await run.evaluate((context) => wanted?.(outer, context));
-      const request: SearchRequest = {
-        ringRanges,
-        query: await run.evaluate((context) => query(outer, context)),
-        wanted: typeof count === 'number' ? count : undefined,
-        where: (await run.evaluate((context) => where?.(outer, context))) as SearchRequest['where'],
-      };
+      const request = await run.evaluate((context): SearchRequest => {
+        const count = wanted?.(outer, context);
+        return {
+          ringRanges,
+          query: query(outer, context),
+          wanted: typeof count === 'number' ? count : undefined,
+          where: where?.(outer, context) as SearchRequest['where'],
+        };
+      });
       const seen = new Set<Uuid>();
       const isKept = rest || within !== undefined;
       let isNarrow = within?.isNarrow === true;

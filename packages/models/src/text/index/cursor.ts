@@ -1,4 +1,4 @@
-import { noSlot } from './posting-list.ts';
+import { noSlot, PostingCursor } from './posting-list.ts';
 
 /** Iterates over slots (the index's document numbers) in ascending order. */
 export interface Cursor {
@@ -49,6 +49,41 @@ export class IntersectionCursor implements Cursor {
     }
     this.slot = target;
   }
+}
+
+/** The postings that are also set in a bitmap. A bit is tested several times faster than a cursor seeks. */
+class BitmapFilteredCursor implements Cursor {
+  slot: number;
+  readonly #cursor: PostingCursor;
+  readonly #bitmap: Uint32Array;
+
+  constructor(cursor: PostingCursor, bitmap: Uint32Array) {
+    this.#cursor = cursor;
+    this.#bitmap = bitmap;
+    cursor.seekIn(bitmap);
+    this.slot = cursor.slot;
+  }
+
+  seek(target: number): void {
+    if (this.slot >= target) return;
+    const cursor = this.#cursor;
+    if (target === this.slot + 1) cursor.next();
+    else cursor.seek(target);
+    cursor.seekIn(this.#bitmap);
+    this.slot = cursor.slot;
+  }
+}
+
+/** Intersects cursors, which are given rarest first. Their positions are undefined afterwards. */
+export function intersectionOf(cursors: readonly Cursor[]): Cursor {
+  const [first] = cursors;
+  const at = cursors.findIndex(
+    (each, i) => i > 0 && each instanceof PostingCursor && each.list.bitmap !== undefined,
+  );
+  if (at < 0 || !(first instanceof PostingCursor)) return new IntersectionCursor(cursors);
+  const lead = new BitmapFilteredCursor(first, (cursors[at] as PostingCursor).list.bitmap!);
+  const others = cursors.filter((_, i) => i > 0 && i !== at);
+  return others.length === 0 ? lead : new IntersectionCursor([lead, ...others]);
 }
 
 /**

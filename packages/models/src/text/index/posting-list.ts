@@ -11,17 +11,33 @@ export class PostingList {
   textLengthMin: number = Infinity;
   /** Three cells for each posting: slot, count and text length. */
   cells: Uint32Array;
+  #bitmap: Uint32Array | undefined;
 
   constructor(capacity = 4) {
     this.cells = new Uint32Array(3 * capacity);
   }
 
   get byteLength(): number {
-    return this.cells.byteLength + 150;
+    return this.cells.byteLength + 4 * this.#bitmapWords + 150;
+  }
+
+  /** One bit for each slot up to the last posting, or undefined if that would take more memory than the postings. */
+  get bitmap(): Uint32Array | undefined {
+    if (this.#bitmap !== undefined || this.#bitmapWords === 0) return this.#bitmap;
+    const { cells, length } = this;
+    const bitmap = new Uint32Array(this.#bitmapWords);
+    for (let at = 0; at < 3 * length; at += 3) bitmap[cells[at]! >> 5]! |= 1 << cells[at]!;
+    return (this.#bitmap = bitmap);
+  }
+
+  get #bitmapWords(): number {
+    const words = this.length === 0 ? 0 : (this.cells[3 * this.length - 3]! >> 5) + 1;
+    return words <= 3 * this.length ? words : 0;
   }
 
   add(slot: number, count: number, textLength: number): void {
     const at = 3 * this.length++;
+    this.#bitmap = undefined;
     if (at === this.cells.length) {
       const cells = new Uint32Array(2 * at + 3);
       cells.set(this.cells);
@@ -45,14 +61,25 @@ export const noSlot = 0x7fff_ffff;
 /** Iterates over a `PostingList`. */
 export class PostingCursor {
   slot: number;
+  readonly list: PostingList;
   readonly #cells: Uint32Array;
   readonly #length: number;
+  /** The average number of postings per slot. */
+  readonly #density: number;
   #at = 0;
 
-  constructor({ cells, length }: PostingList) {
+  constructor(list: PostingList) {
+    const { cells, length } = list;
+    this.list = list;
     this.#cells = cells;
     this.#length = length;
+    this.#density = length > 0 ? length / (cells[3 * length - 3]! + 1) : 0;
     this.slot = length > 0 ? cells[0]! : noSlot;
+  }
+
+  /** The number of postings before the current one. */
+  get position(): number {
+    return this.#at;
   }
 
   get count(): number {
@@ -67,18 +94,43 @@ export class PostingCursor {
     this.slot = ++this.#at < this.#length ? this.#cells[3 * this.#at]! : noSlot;
   }
 
-  /** Advances to the first slot at or after `target`, by galloping search, because the target is usually close. */
+  /** Advances to the first slot, from the current one on, that is set in `bitmap`. */
+  seekIn(bitmap: Uint32Array): void {
+    const [cells, length] = [this.#cells, this.#length];
+    let at = this.#at;
+    for (; at < length; at++) {
+      const slot = cells[3 * at]!;
+      if (slot >> 5 >= bitmap.length) at = length - 1;
+      else if (((bitmap[slot >> 5]! >>> slot) & 1) === 1) break;
+    }
+    this.#at = at;
+    this.slot = at < length ? cells[3 * at]! : noSlot;
+  }
+
+  /**
+   * Advances to the first slot at or after `target`. The slots of a segment on disk are in the order of a hash, so
+   * interpolation predicts the position well, and a galloping search from the prediction touches few cache lines.
+   */
   seek(target: number): void {
     if (this.slot >= target) return;
     const cells = this.#cells;
     let low = this.#at + 1;
     let high = this.#length;
-    for (let step = 1; low + step < high; step *= 2) {
-      if (cells[3 * (low + step)]! >= target) {
-        high = low + step;
-        break;
-      }
-      low += step;
+    const guess = Math.min(high - 1, low + Math.floor((target - this.slot) * this.#density));
+    if (cells[3 * guess]! < target) {
+      low = guess + 1;
+      for (let step = 1; low + step < high; low += step, step *= 2)
+        if (cells[3 * (low + step)]! >= target) {
+          high = low + step;
+          break;
+        }
+    } else {
+      high = guess;
+      for (let step = 2; high - step > low; high -= step, step *= 2)
+        if (cells[3 * (high - step)]! < target) {
+          low = high - step + 1;
+          break;
+        }
     }
     while (low < high) {
       const middle = (low + high) >> 1;

@@ -14,38 +14,42 @@ import { patternsIn, type AttributePattern, type TextCondition } from './text-qu
 /** A search pattern whose words and phrases have been looked up in a segment. */
 export interface PreparedPattern {
   readonly text: InvertedText;
-  /** Equal for equal patterns. */
-  readonly key: string;
   readonly pattern: Pattern;
   readonly sources: readonly PostingList[];
 }
 
-interface CompiledPattern extends Pick<PreparedPattern, 'key' | 'pattern'> {
+interface CompiledPattern {
+  readonly pattern: Pattern;
   readonly path: readonly string[];
   readonly analyzer: Analyzer;
   /** The cache key of each leaf. A plain word has the same key in every pattern. */
   readonly leafKeys: readonly string[];
 }
 
-/** A query compiles its patterns once for all segments, and once for its statistics, its condition and its score. */
-const compiled = new WeakMap<AttributePattern | Pattern, CompiledPattern>();
+/**
+ * The latest compilations. A query needs its patterns for each segment, and for its statistics, its condition and its
+ * score. A `WeakMap` would cost more than a short pattern takes to compile.
+ */
+const recent: { readonly given: AttributePattern; readonly result: CompiledPattern }[] = [];
+const recentMax = 32;
 
 function compile(given: AttributePattern, analyzer: Analyzer): CompiledPattern {
-  const known = compiled.get(given);
+  const known = recent.findLast((each) => each.given === given)?.result;
   if (known?.analyzer === analyzer) return known;
   const { path } = given;
   const pattern = patternOf(given.pattern, analyzer);
-  let result = compiled.get(pattern);
+  let result = recent.findLast((each) => each.result.pattern === pattern)?.result;
   if (result?.analyzer !== analyzer || !equalValues(result.path, path)) {
-    const key = stringifyJson(given.pattern);
+    const attribute = JSON.stringify(path);
+    let key: string | undefined;
     const leafKeys = pattern.leaves.map((leaf, i) =>
       leaf.type === 'terms' && leaf.test.terms !== undefined && leaf.test.forms === undefined
-        ? JSON.stringify([path, leaf.test.terms])
-        : JSON.stringify([path, i, key]),
+        ? attribute + JSON.stringify(leaf.test.terms)
+        : `${attribute}${i}${(key ??= stringifyJson(given.pattern))}`,
     );
-    compiled.set(pattern, (result = { path, analyzer, key, pattern, leafKeys }));
+    result = { path, analyzer, pattern, leafKeys };
   }
-  compiled.set(given, result);
+  if (recent.push({ given, result }) > recentMax) recent.shift();
   return result;
 }
 
@@ -64,7 +68,7 @@ export class PreparedPatterns {
   /** The postings are cached, because scoring needs them twice: first for statistics, then for hits. */
   *prepare(given: AttributePattern, end: number, meter: Meter): Reads<PreparedPattern> {
     const text = this.#textOf(given.path);
-    const { key, pattern, leafKeys } = compile(given, this.#analyzer);
+    const { pattern, leafKeys } = compile(given, this.#analyzer);
     const sources: PostingList[] = [];
     for (const [i, leaf] of pattern.leaves.entries()) {
       // Only a segment in memory grows.
@@ -73,7 +77,7 @@ export class PreparedPatterns {
       sources.push(known ?? (yield* leafPostings(leaf, text, end, meter)));
       if (known === undefined) text.cache.set(leafKey, sources[i]!);
     }
-    return { text, key, pattern, sources };
+    return { text, pattern, sources };
   }
 
   /**

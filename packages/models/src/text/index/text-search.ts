@@ -1,3 +1,4 @@
+import { equalValues } from '@themisdb/base';
 import type { Pause, Reads, SlotHit, SlotSet } from '@themisdb/storage';
 import type { Meter } from '../../contract/meter.ts';
 import { isWanted, type PatternLeaf } from '../leaf.ts';
@@ -6,12 +7,13 @@ import { scorersOf } from '../score-text.ts';
 import { BestHits, type HitOrder } from './best-hits.ts';
 import {
   AllSlotsCursor,
-  IntersectionCursor,
-  MinMatchCursor,
   ExclusionCursor,
+  IntersectionCursor,
+  intersectionOf,
+  MinMatchCursor,
   type Cursor,
 } from './cursor.ts';
-import type { PostingCursor, PostingList } from './posting-list.ts';
+import { PostingCursor, type PostingList } from './posting-list.ts';
 import type { PreparedPattern, PreparedPatterns } from './prepared-patterns.ts';
 import {
   patternsIn,
@@ -66,6 +68,10 @@ export class TextSearch {
     yield* this.#prepare();
     let count = 0;
     const found = this.#open(this.#query.condition);
+    if (found instanceof PostingCursor && this.#visible.isWhole) {
+      found.seek(this.#visible.end);
+      return found.position;
+    }
     for (; found.slot < this.#visible.end; found.seek(found.slot + 1)) {
       if (this.#visible.has(found.slot)) count++;
       if (this.#meter.work(2)) yield;
@@ -134,10 +140,11 @@ export class TextSearch {
     if (patterns?.length !== score!.terms.length) return undefined;
     const terms: SearchedWord[] = [];
     for (const [i, scored] of score!.terms.entries()) {
-      const { text, key, pattern, sources } = this.#prepared.get(patterns[i]!)!;
+      const { text, pattern, sources } = this.#prepared.get(patterns[i]!)!;
       const { needed, leaves } = pattern;
       const its = this.#prepared.get(scored)!;
-      if (its.text !== text || its.key !== key || !(scored.boost > 0)) return undefined;
+      const isSame = its.pattern === pattern || equalValues(scored.pattern, patterns[i]!.pattern);
+      if (its.text !== text || !isSame || !(scored.boost > 0)) return undefined;
       if (leaves.some(({ isOptional }) => isOptional === true)) return undefined;
       if (patterns.length > 1 && (needed !== 1 || leaves.some(isSpecial))) return undefined;
       const scorers = scorersOf(leaves, scored.counts, scoringOf(score!.by));
@@ -230,9 +237,7 @@ function isSpecial({ isExcluded, type }: PatternLeaf): boolean {
 function atLeast(needed: number, cursors: readonly Cursor[]): Cursor {
   if (needed > cursors.length) return new AllSlotsCursor(0);
   if (cursors.length === 1) return cursors[0]!;
-  return needed === cursors.length
-    ? new IntersectionCursor(cursors)
-    : new MinMatchCursor(cursors, needed);
+  return needed === cursors.length ? intersectionOf(cursors) : new MinMatchCursor(cursors, needed);
 }
 
 /**

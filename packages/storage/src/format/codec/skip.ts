@@ -18,7 +18,10 @@ export function skipValue(bytes: Uint8Array, start: number): number {
     if (type < 0x90) pending += 2 * (type & 0x0f);
     else if (type < 0xa0) pending += type & 0x0f;
     else if (type < 0xc0) at += type & 0x1f;
-    else if (type === 0xcb || type === 0xcf || type === 0xd3) at += 8;
+    else if (type === 0xcb) {
+      // The elements of a vector are skipped without the other tests.
+      for (at += 8; pending > 1 && bytes[at] === 0xcb; pending--) at += 9;
+    } else if (type === 0xcf || type === 0xd3) at += 8;
     else if (type === 0xce || type === 0xd2) at += 4;
     else if (type === 0xcd || type === 0xd1) at += 2;
     else if (type === 0xcc || type === 0xd0) at += 1;

@@ -113,7 +113,7 @@ export class DiskSegment implements Segment, SegmentBlocks {
     for (let from = 0; from < slots.length; from += 4 * pagesAtOnce) {
       const some = slots.slice(from, from + 4 * pagesAtOnce);
       const pages = yield* this.#pages(some.map((slot) => Math.floor(slot / ownersPerPage)));
-      for (const [i, slot] of some.entries()) owners.push(ownerAt(pages[i]!, slot % ownersPerPage));
+      some.forEach((slot, i) => owners.push(ownerAt(pages[i]!, slot % ownersPerPage)));
     }
     return owners;
   }

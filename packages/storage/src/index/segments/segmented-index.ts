@@ -24,7 +24,14 @@
 // 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
 // 2. The segments of the manifest, the journal and the records from `position` on together cover all entities.
 // 3. Manifests are committed one at a time, each based on the one before.
-import { concatBytes, emptyBytes, hasCode, Serial, type TimerHandle } from '@themisdb/base';
+import {
+  concatBytes,
+  emptyBytes,
+  hasCode,
+  pooledBytes,
+  Serial,
+  type TimerHandle,
+} from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../../contract/catalog.ts';
@@ -169,7 +176,10 @@ export class SegmentedIndex {
   }
 
   recordKey(owner: Uint8Array): Uint8Array {
-    return concatBytes(this.#prefix, owner);
+    const key = pooledBytes(this.#prefix.length + owner.length);
+    key.set(this.#prefix);
+    key.set(owner, this.#prefix.length);
+    return key;
   }
 
   /** Applies the writes of the batch that ends at log index `at`. */

@@ -18,7 +18,7 @@ import type { ShardState } from '../../mvcc/shard-state.ts';
 import { filterSlots } from './filter-slots.ts';
 import { hitOrder } from './hit-order.ts';
 import type { EntityChange, IndexReader } from './index-reader.ts';
-import { segmentsAt, type Layout } from './layout.ts';
+import { segmentsAt, type Layout, type VisibleSegment } from './layout.ts';
 import type { ColumnDeps } from './load-column.ts';
 import {
   isBatch,
@@ -130,7 +130,10 @@ export class ShardIndexReader implements IndexReader {
     const { among } = request;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const wanted = request.wanted && request.wanted + changed.length;
-    const searches = yield* this.#prepare(asked, { ...request, wanted });
+    const searches = yield* this.#prepare(
+      asked,
+      wanted === request.wanted ? request : { ...request, wanted },
+    );
     const { search } = searches.at(-1)!;
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
     const bestFirst = hitOrder(this.#context, asked.collection);
@@ -174,7 +177,7 @@ export class ShardIndexReader implements IndexReader {
     const canSpare = (bytes: number): boolean => searchIndexes.canSpare(bytes);
     const columns: ColumnDeps = { views, collection, index: segmented, canSpare };
     const searches: SegmentSearch[] = [];
-    for (const { segment, visible } of yield* segmentsAt(layout, view.index)) {
+    for (const { segment, visible } of withEntities(yield* segmentsAt(layout, view.index))) {
       const slots = owners && (yield* segment.slotsOf(owners, view.index));
       const few = slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
       const search = segment.index.search(
@@ -222,6 +225,12 @@ interface Asked {
   readonly layout: Layout;
 }
 
+/** Leaves out empty segments. One segment always remains, because it validates the request. */
+function withEntities(all: readonly VisibleSegment[]): readonly VisibleSegment[] {
+  const filled = all.filter(({ segment }) => segment.count > 0);
+  return filled.length > 0 ? filled : all.slice(-1);
+}
+
 /** Measures each segment, without the entities that the transaction has changed. */
 function* measureAll(
   layout: Layout,
@@ -229,7 +238,7 @@ function* measureAll(
   { query, changed }: { readonly query: Value; readonly changed: readonly Uint8Array[] },
   add: (numbers: readonly number[]) => void,
 ): Reads<void> {
-  for (const { segment, visible } of yield* segmentsAt(layout, at)) {
+  for (const { segment, visible } of withEntities(yield* segmentsAt(layout, at))) {
     assert(segment.index.measure !== undefined, 'only indexes that can measure are asked to');
     const slots = changed.length === 0 ? [] : yield* segment.slotsOf(changed, at);
     const hidden = slots.filter((slot) => slot >= 0);

@@ -141,23 +141,32 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     const { timeoutMs, signal, consistency, ...options } = this.#options;
     const isWrite = modifyingWords.test(this.#text);
     const { shardKey } = options;
-    const call = {
-      placement:
-        shardKey === undefined
+    const { caller, namespace, transaction } = this.#session;
+    const placing =
+      shardKey !== undefined
+        ? caller.routes.placementOfValue(shardKey)
+        : isWrite || transaction !== undefined
           ? undefined
-          : await this.#session.caller.routes.placementOfValue(shardKey),
+          : caller.routes.placementOfQuery(namespace, this.#text, this.#params);
+    const call = {
+      placement: placing instanceof Promise ? await placing : placing,
       method: 'POST',
       path: '/query/aql',
       json: { query: this.#text, params: unlessEmpty(this.#params), options: unlessEmpty(options) },
       isWrite,
-      isRepeatable: this.#session.transaction === undefined,
+      isRepeatable: transaction === undefined,
       // Inside a transaction the response has all rows.
-      opens: this.#session.transaction === undefined ? ('cursor' as const) : undefined,
+      opens: transaction === undefined ? ('cursor' as const) : undefined,
       consistency,
       timeoutMs,
       signal,
     };
     const response = await (isWrite ? this.#session.write(call) : this.#session.call(call));
+    if (transaction === undefined)
+      caller.routes.recordRoutingParameter(
+        this.#text,
+        response.header('x-themis-routing-parameter'),
+      );
     const first = this.#keep(response.body);
     if (first.has_more && signal !== undefined) {
       // The application may never ask for another page.

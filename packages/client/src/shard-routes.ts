@@ -1,4 +1,4 @@
-import { isThemisError, type Value } from '@themisdb/base';
+import { isThemisError, type Value, type Awaitable } from '@themisdb/base';
 import {
   collectionUuidNamespace,
   looksLikeUrn,
@@ -26,6 +26,8 @@ export interface ShardRoute {
 /** The minimum interval between refreshes. The shard map changes often during a range move. */
 const refreshMs = 1000;
 const collectionsMax = 1000;
+const queriesMax = 1000;
+const queryLengthMax = 8192;
 const tokenLength = 16;
 
 /**
@@ -48,6 +50,8 @@ export class ShardRoutes {
    * this shard.
    */
   readonly #colocated = new Map<string, string>();
+  /** The `X-Themis-Routing-Parameter` of each query text. */
+  readonly #routingParameters = new Map<string, string>();
 
   /** Records the shard map version from a response's `X-Themis-Shard-Map` header. */
   recordVersion(origin: string, version: string | undefined): void {
@@ -129,6 +133,27 @@ export class ShardRoutes {
   async placementOfValue(shardKey: string | number): Promise<string | undefined> {
     const isKnown = this.isSharded && prefixOfValue(shardKey) !== undefined && (await canHash());
     return isKnown ? tokenText(tokenOfShardKey(shardKey)) : undefined;
+  }
+
+  /** Returns the placement of a query, if an earlier response has named the bind parameter that selects its shard. */
+  placementOfQuery(
+    namespace: string,
+    text: string,
+    params: Readonly<Record<string, unknown>>,
+  ): Awaitable<string | undefined> {
+    const [name, collection] = this.#routingParameters.get(text)?.split('=') ?? [];
+    const value = name === undefined ? undefined : params[decodeURIComponent(name)];
+    if (typeof value !== 'string' && typeof value !== 'number') return undefined;
+    return collection === undefined
+      ? this.placementOfValue(value)
+      : this.placementOf(namespace, `${collection}/${value}`);
+  }
+
+  recordRoutingParameter(text: string, header: string | undefined): void {
+    if (!this.isSharded || text.length > queryLengthMax) return;
+    if (header === undefined) return void this.#routingParameters.delete(text);
+    if (this.#routingParameters.size >= queriesMax) this.#routingParameters.clear();
+    this.#routingParameters.set(text, header);
   }
 
   /**

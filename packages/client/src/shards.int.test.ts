@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { makeTransport, ThemisClient } from './index.ts';
+import { ShardRoutes, type ShardRoute } from './shard-routes.ts';
 
 const keys = Array.from({ length: 24 }, (_, n) => `k${n}`);
 const transport = makeTransport({ connectionsMax: 4 });
@@ -45,6 +46,37 @@ async function shardsOfRequests(): Promise<string[]> {
     });
   return (await Promise.all(shards)).sort();
 }
+
+test('a query goes to the shard that its bind parameter selects, once a response has named the parameter', async () => {
+  const routeOf = vi.spyOn(ShardRoutes.prototype, 'routeOf');
+  onTestFinished(() => routeOf.mockRestore());
+  const shardOfQuery = async (text: string, value: unknown): Promise<string | undefined> => {
+    await client.query(text, { value }).all();
+    return (routeOf.mock.results.at(-1)!.value as ShardRoute | undefined)?.shard;
+  };
+  const prefixed = keys.map((key) => `${key}:1`);
+  for (const [text, values, references] of [
+    ['FOR t IN things FILTER t._key == @value RETURN t', keys, keys.map((key) => `things/${key}`)],
+    [
+      'FOR o IN orders FILTER o.tenant == @value RETURN o',
+      keys,
+      prefixed.map((key) => `orders/${key}`),
+    ],
+    [
+      'FOR o IN orders FILTER o._key == @value RETURN o',
+      prefixed,
+      prefixed.map((key) => `orders/${key}`),
+    ],
+  ] as const) {
+    expect(await shardOfQuery(text, 'first')).toBeUndefined();
+    for (const [i, value] of values.entries())
+      expect(await shardOfQuery(text, value)).toBe(await shardOf(references[i]!));
+    for (const value of [null, '', 1.5, ['k1'], 'x'.repeat(2 ** 20)])
+      expect(await client.query(text, { value }).all()).toEqual([]);
+  }
+  const scan = 'FOR t IN things FILTER t.key == @value RETURN t';
+  for (const key of ['k1', 'k2']) expect(await shardOfQuery(scan, key)).toBeUndefined();
+});
 
 const patiently = { timeout: 60_000, interval: 200 };
 

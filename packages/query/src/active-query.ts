@@ -42,7 +42,7 @@ import { explanationValue } from './optimizer/explain.ts';
 import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
-import { readsOneValue } from './plan/strategy.ts';
+import { readsOneValue, routingParameterOf, type RoutingParameter } from './plan/strategy.ts';
 
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
@@ -178,6 +178,10 @@ export class ActiveQuery implements QueryRun {
     return request.options?.cache === true
       ? { ...stats, resultCache: cached?.use ?? 'bypass' }
       : stats;
+  }
+
+  get routingParameter(): RoutingParameter | undefined {
+    return this.modifies ? undefined : routingParameterOf(this.#prepared.plan);
   }
 
   get warnings(): readonly QueryWarning[] {

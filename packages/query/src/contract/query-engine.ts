@@ -22,7 +22,7 @@ import type {
   Transaction,
 } from '@themisdb/storage';
 import type { Plan } from '../plan/node.ts';
-import type { Strategy } from '../plan/strategy.ts';
+import type { RoutingParameter, Strategy } from '../plan/strategy.ts';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.
@@ -276,6 +276,8 @@ export interface QueryRun {
   readonly id: string;
   /** Whether the query modifies data. */
   readonly modifies: boolean;
+  /** Lets a client send the next execution of a read-only query directly to the node that has its data. */
+  readonly routingParameter?: RoutingParameter | undefined;
   /**
    * Streams the results in non-empty batches of at most `batchSize` rows. May be called only once. An EXPLAIN query
    * returns a single value, the explanation.
@@ -385,7 +387,7 @@ export interface Explanation {
   readonly strategy?: Strategy;
 }
 
-export type { Strategy };
+export type { RoutingParameter, Strategy };
 
 export interface ExplainedNode {
   readonly id: number;

@@ -46,6 +46,35 @@ export function readsOneValue(root: Pipeline): boolean {
   return values.size === 1 && !values.has(undefined);
 }
 
+/** A bind parameter whose value determines the first shard that a query reads. */
+export interface RoutingParameter {
+  readonly name: string;
+  /** The collection of which the value is a `_key`. Undefined if the value is a shard key value. */
+  readonly collection: string | undefined;
+}
+
+const routingParameters = new WeakMap<Plan, RoutingParameter | undefined>();
+
+export function routingParameterOf(plan: Plan): RoutingParameter | undefined {
+  if (!routingParameters.has(plan)) routingParameters.set(plan, findRoutingParameter(plan));
+  return routingParameters.get(plan);
+}
+
+function findRoutingParameter({ root }: Plan): RoutingParameter | undefined {
+  const first = eachNode(root).find(isReading);
+  if (first?.type !== 'scan') return undefined;
+  const { access, routes = [], collection } = first;
+  for (const { attribute, value, many } of access.type === 'primary'
+    ? [access, ...routes]
+    : routes) {
+    if (many || value.type !== 'Reference' || !value.name.startsWith('@')) continue;
+    const name = value.name.slice(1);
+    if (attribute === '_key') return { name, collection: collection.name };
+    if (attribute === collection.shardKey) return { name, collection: undefined };
+  }
+  return undefined;
+}
+
 function isRouted(node: PlanNode): boolean {
   if (node.type === 'scan') return routeOf(node) !== undefined || usesGlobalIndex(node.access);
   if (node.type !== 'traversal' && node.type !== 'path-search') return false;

@@ -1,3 +1,4 @@
+import { withRoutingParameter } from './query-placement.ts';
 import type { ResultFormat } from '@themisdb/database';
 import type { QueryRun } from '@themisdb/query';
 import { withOwner } from '../../routing/placement.ts';
@@ -20,7 +21,7 @@ function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
     async begin(run) {
       const page = await cursors.start(run, ctx, ctx.memory.used);
       if (page.cursor !== undefined) await calls.cursor.mustNotBeAbandoned(ctx);
-      return withOwner(ctx, page.cursor, pageResponse(page));
+      return withRoutingParameter(ctx, run, withOwner(ctx, page.cursor, pageResponse(page)));
     },
     whole: async (run) => pageText({ run, rows: await run.all(), cursor: undefined }),
     read: textResponse,

@@ -1,9 +1,15 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
 import { collectionUuidNamespace } from '@themisdb/protocol';
-import type { QueryRequest } from '@themisdb/query';
+import { type QueryRequest, type QueryRun } from '@themisdb/query';
 import { tokenOf, tokenOfShardKey, uuidOfKey } from '@themisdb/sharding';
-import { dataWrite, type Placement, routedByRingToken } from '../../routing/placement.ts';
+import {
+  dataWrite,
+  routedByRingToken,
+  withPlacementRule,
+  type Placement,
+} from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
+import { withHeaders, type HttpResponse } from '../../transport/response.ts';
 import { locate } from './shards.ts';
 
 interface QueryInput {
@@ -83,4 +89,21 @@ export function ringTokenOf(
     if (!isThemisError(error)) throw error;
     return undefined;
   }
+}
+
+/**
+ * Adds the response header `X-Themis-Routing-Parameter`, which names the bind parameter that selects the query's shard.
+ * If its value is a `_key`, the name is followed by `=` and the collection.
+ */
+export function withRoutingParameter(
+  ctx: RequestContext,
+  run: QueryRun,
+  response: HttpResponse,
+): HttpResponse {
+  const parameter = ctx.services.data.shardMap.shards.length > 1 && run.routingParameter;
+  if (!parameter) return response;
+  const { name, collection } = parameter;
+  const value = encodeURIComponent(name) + (collection === undefined ? '' : `=${collection}`);
+  const headers = { 'x-themis-routing-parameter': value };
+  return withPlacementRule(ctx, collection, withHeaders(response, headers));
 }

@@ -23,7 +23,8 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   raft: { floor: 1 },
   sharding: { floor: 1 },
   aql: { floor: 1 },
-  sql: { floor: 1 },
+  // Only to load the WebAssembly of the parser.
+  sql: { floor: 1, node: ['node:fs', 'node:module', 'node:process', 'node:v8'] },
   pki: { floor: 1, node: true },
   'kv-rocksdb': { floor: 2, node: true },
   wal: { floor: 2 },

@@ -9,7 +9,6 @@ import {
   type SqlParser,
 } from '@themisdb/sql';
 import { LRUCache } from 'lru-cache';
-import { precompileSqlParser } from './sql-parser-code.ts';
 
 /** Longer texts would block the event loop for more than a few milliseconds. */
 const inlineLengthMax = 16_384;
@@ -36,7 +35,6 @@ export class ThreadedSqlParser {
   readonly #queue = new Serial();
 
   parse(text: string): Awaitable<readonly ParsedStatement[]> {
-    precompileSqlParser();
     if (text.length > inlineLengthMax) return this.#parseLong(text);
     if (this.#parser === undefined)
       return loadSqlParser().then((parser) => (this.#parser = parser).parse(text));

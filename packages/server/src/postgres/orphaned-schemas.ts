@@ -1,6 +1,5 @@
 import { dropTemporarySchema, temporarySchemasOf } from '@themisdb/database';
 import { nodesOfConnection, temporarySchemasInUse } from '../contract/sql-connections.ts';
-import { precompileSqlParser } from '../env/sql-parser-code.ts';
 import type { Services } from '../http/routing/services.ts';
 
 const everyMs = 10_000;
@@ -41,9 +40,7 @@ export async function dropOrphanedSchemas({
       // The sessions of an unreachable node may still be open.
       inUse.set(id, (await report.catch(() => undefined)) as readonly string[] | undefined);
     }
-    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false)) {
-      precompileSqlParser();
+    if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false))
       await dropTemporarySchema(database, each);
-    }
   }
 }

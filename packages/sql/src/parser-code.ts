@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { versions } from 'node:process';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+
+/** TypeScript declares this global only for browsers. */
+declare const WebAssembly: { readonly Module: new (code: Uint8Array) => object };
+
+const flags = ['wasm-dynamic-tiering', 'wasm-tier-up', 'wasm-lazy-compilation'];
+/** V8 shares the code of identical modules within a process, for as long as one of them is alive. */
+let compiled: object | undefined;
+
+/**
+ * Compiles the WebAssembly of the parser with V8's baseline compiler only, which takes 0.1 s. From Node 24 on, the
+ * optimizing compiler would otherwise take over 500 MiB for the parser's largest function, which breaks `memoryBytes`,
+ * and would make parsing only a quarter faster.
+ *
+ * The flags apply to the whole process. The compilation is synchronous, so that they affect no other module.
+ */
+export function precompileParser(): void {
+  if (compiled !== undefined || Number.parseInt(versions.node) < 24) return;
+  const path = createRequire(import.meta.url).resolve('libpg-query/wasm/libpg-query.wasm');
+  const code = readFileSync(path);
+  const changed = flags.filter(turnOff);
+  try {
+    compiled = new WebAssembly.Module(code);
+  } finally {
+    for (const flag of changed) setFlagsFromString(`--${flag}`);
+  }
+}
+
+/** Returns whether the flag was on. Flags cannot be read, but the version tag is a hash of their values. */
+function turnOff(flag: string): boolean {
+  const before = cachedDataVersionTag();
+  setFlagsFromString(`--no-${flag}`);
+  return cachedDataVersionTag() !== before;
+}

@@ -72,3 +72,10 @@ test('a leadership check waits for a majority, even on a node that believes it l
   waiting.pop()!();
   expect(await confirm).toBe(true);
 });
+
+test('callers without a signal wait for a leader', async () => {
+  change({ role: 'follower', leader: undefined, term: 2 });
+  const waits = [leadership.awaitLeader(1000), leadership.awaitChange(1000)];
+  change({ leader: 2 });
+  expect(await Promise.all(waits)).toEqual([2, undefined]);
+});

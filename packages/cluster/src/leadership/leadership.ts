@@ -113,30 +113,30 @@ export class Leadership {
   }
 
   /** Waits for a leader and resolves with its id, or with undefined after `timeoutMs`. */
-  async awaitLeader(timeoutMs: number, signal: () => AbortSignal): Promise<number | undefined> {
+  async awaitLeader(timeoutMs: number, signal?: () => AbortSignal): Promise<number | undefined> {
     const endMs = this.#now() + timeoutMs;
     while (this.leader === undefined || this.#isFailed) {
       const leftMs = endMs - this.#now();
       if (leftMs <= 0) return undefined;
-      await this.awaitChange(leftMs, signal());
+      await this.awaitChange(leftMs, signal?.());
     }
     return this.leader;
   }
 
   /** Resolves when role, term or leader change, or after `timeoutMs`. */
-  awaitChange(timeoutMs: number, signal: AbortSignal): Promise<void> {
-    signal.throwIfAborted();
+  awaitChange(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+    signal?.throwIfAborted();
     return new Promise((resolve, reject) => {
       const settle = (then: () => void) => (): void => {
         this.#waiters.delete(wake);
         timer.cancel();
-        signal.removeEventListener('abort', aborted);
+        signal?.removeEventListener('abort', aborted);
         then();
       };
       const wake = settle(resolve);
-      const aborted = settle(() => reject(signal.reason as Error));
+      const aborted = settle(() => reject(signal!.reason as Error));
       const timer = this.#env.timers.after(timeoutMs, wake);
-      signal.addEventListener('abort', aborted, { once: true });
+      signal?.addEventListener('abort', aborted, { once: true });
       this.#waiters.add(wake);
     });
   }

@@ -38,7 +38,6 @@ const retryMs = 20;
 const callMsMin = 100;
 /** These methods are not sent again if their outcome is unknown. */
 const notIdempotent: ReadonlySet<Method> = new Set(['commit', 'prepare', 'decide']);
-const never: AbortSignal = new AbortController().signal;
 
 /**
  * Sends each call to the leader of a shard, wherever that is. A call that certainly had no effect is retried,
@@ -194,7 +193,7 @@ export class ShardClient implements Shard {
     const isOnce = notIdempotent.has(method);
     const endMs = clock.monotonicMs() + leaderWaitMs;
     for (;;) {
-      const node = await leadership.awaitLeader(endMs - clock.monotonicMs(), () => never);
+      const node = await leadership.awaitLeader(endMs - clock.monotonicMs());
       if (node === undefined) throw (this.#outage = this.#noLeader());
       this.#outage = undefined;
       try {
@@ -220,7 +219,7 @@ export class ShardClient implements Shard {
         if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
         const named = hasCode(error, 'NOT_LEADER') ? error.details['leader'] : undefined;
         leadership.setLeaderHint(typeof named === 'number' ? named : undefined);
-        await leadership.awaitChange(retryMs, never);
+        await leadership.awaitChange(retryMs);
       }
     }
   }

@@ -34,7 +34,10 @@ export interface IdempotencyKey {
   readonly fingerprint: string;
 }
 
-const neverAborts: AbortSignal = new AbortController().signal;
+/** Ignores listeners, because any number of operations share it, and Node.js 20 warns of a leak from the eleventh on. */
+const neverAborts: AbortSignal = Object.assign(new AbortController().signal, {
+  addEventListener: () => undefined,
+});
 
 /** Creates the caller for an embedded database, which has no deadline. */
 export function embeddedCaller(

@@ -46,6 +46,17 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       expect(await database.query(changed)).toEqual([[90_000 + 4950 - 45, 3]]);
     }));
 
+  test('is listed once while a batch runs', () =>
+    withDocuments(async (database) => {
+      const listed: number[] = [];
+      const text = 'FOR d IN docs UPDATE d WITH { n: 0 } IN docs OPTIONS { commitEvery: 60 }';
+      for (const batch of [1, 2]) {
+        const listing = beforeCommit(batch, () => listed.push(database.engine.running().length));
+        await database.query(text, {}, {}, listing);
+      }
+      expect(listed).toEqual([1, 1]);
+    }));
+
   test('reads the documents of a batch together', () =>
     withDocuments(async (database) => {
       const sizes: number[] = [];

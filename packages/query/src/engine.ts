@@ -154,7 +154,7 @@ class Engine implements QueryEngine {
       explain: (done) => explainPlan(done, this.#planner.statistics),
       cached: cachedRunOf?.(prepared),
       onEnd: (ended) => {
-        this.#running.remove(link);
+        if (link !== undefined) this.#running.remove(link);
         if (cachedRunOf !== undefined) this.#results.count(ended.stats.resultCache!);
       },
       onFinish: this.#options.onFinish,
@@ -162,7 +162,8 @@ class Engine implements QueryEngine {
       planMs: clock.monotonicMs() - startMs,
       startMs,
     });
-    const link = this.#running.add(query);
+    // The selection of a write with `commitEvery` stands for its batches.
+    const link = request.step?.type === 'write' ? undefined : this.#running.add(query);
     try {
       const modifying = query.start();
       if (modifying !== undefined) await modifying;

@@ -36,12 +36,19 @@ describe.each([1, 3])('a TTL index on %i shards', (shards) => {
         renewed: nowMs,
         seconds: nowMs / 1000,
       };
-      const lasting = { array: [1], future: nowMs + 1e6, none: null, text: '1999', zero: 0 };
+      const lasting = {
+        array: [1],
+        future: nowMs + 1e6,
+        impossible: '1999-02-31',
+        none: null,
+        text: '1999',
+        zero: 0,
+      };
       const all = { ...expiring, ...lasting };
       for (const [key, at] of Object.entries(all)) await sessions.put(key, { at });
 
       await expireFor(world, 15, { isLeading: () => false });
-      expect(await keys(database)).toHaveLength(1109);
+      expect(await keys(database)).toHaveLength(1110);
       await expireFor(world, 15);
       expect(await keys(database)).toEqual(Object.keys(all).sort());
       await sessions.put('renewed', { at: env.clock.nowMs() });

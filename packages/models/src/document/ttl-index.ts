@@ -2,6 +2,7 @@ import { objectFrom, type Value } from '@themisdb/base';
 import { themisError, tryParseDate } from '@themisdb/protocol';
 import { parseAttributePath, valueAt, type IndexInfo } from '@themisdb/storage';
 import type { PlannedIndexKind } from '../contract/index-planner.ts';
+import { isDate } from './formats.ts';
 
 /**
  * An index over a time attribute, by which entities are removed `params.expireAfter` seconds after that time. Its
@@ -37,9 +38,9 @@ const millisecondsMin = 1e11;
 /** Returns the time of a document under a TTL index, in milliseconds since 1970, or undefined if it has none. */
 export function ttlTimeMs({ paths }: IndexInfo, document: Value): number | undefined {
   const value = valueAt(document, paths[0]!.steps);
-  // A string must have a whole date, because `tryParseDate` takes any short number for a year.
+  // A string must begin with a valid date, because `tryParseDate` also accepts a year alone, and February 31st.
   if (typeof value === 'string')
-    return /^\d{4}-\d\d-\d\d/.test(value) ? tryParseDate(value) : undefined;
+    return isDate(value.slice(0, 10)) ? tryParseDate(value) : undefined;
   if (typeof value !== 'number' || value <= 0) return undefined;
   return value < millisecondsMin ? value * 1000 : value;
 }

@@ -34,7 +34,8 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   // Only `metadata/servers` uses Node; the main export is pure.
   metadata: { floor: 3, node: true },
   coordinator: { floor: 3 },
-  models: { floor: 3 },
+  // Only to load large libraries on first use.
+  models: { floor: 3, node: ['node:module'] },
   query: { floor: 3, beside: ['models'] },
   replication: { floor: 4 },
   cluster: { floor: 4, beside: ['replication'] },

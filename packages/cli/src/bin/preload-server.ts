@@ -19,10 +19,11 @@ interface NewerModule {
 
 /**
  * Loads the code of the server in about half the usual time, by caching module resolutions and compiled code. Does nothing
- * before Node 24.
+ * before Node 22.24, the oldest version on which it was tested.
  */
 export async function preloadServer(): Promise<void> {
-  if (Number.parseInt(process.versions.node) < 24) return;
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+  if (major < 24 && (major !== 22 || minor < 24)) return;
   const newer = module as unknown as NewerModule;
   // The default folder is shared by all users, who could plant code in it. This call has no effect if NODE_COMPILE_CACHE
   // is set, or if the folder cannot be written.
@@ -34,9 +35,10 @@ export async function preloadServer(): Promise<void> {
       const { parentURL: parent, conditions } = context;
       if (parent?.startsWith('file:') !== true || ![...conditions].includes('import'))
         return next(specifier, context);
-      const key = specifier.startsWith('.')
-        ? new URL(specifier, parent).href
-        : `${parent.slice(0, parent.lastIndexOf('/'))} ${specifier}`;
+      // The parent is a real path already, and a relative specifier names its file exactly.
+      if (specifier.startsWith('.'))
+        return { url: new URL(specifier, parent).href, shortCircuit: true };
+      const key = `${parent.slice(0, parent.lastIndexOf('/'))} ${specifier}`;
       if (!known.has(key)) known.set(key, { ...next(specifier, context), shortCircuit: true });
       return known.get(key)!;
     },

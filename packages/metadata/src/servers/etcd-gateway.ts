@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import * as http from 'node:http';
-import * as https from 'node:https';
+import type * as http from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { EtcdAddress } from './etcd-url.ts';
 
@@ -43,7 +42,8 @@ export class EtcdGateway {
 
   async #post<T>(method: string, body: object, signal: AbortSignal, token?: string): Promise<T> {
     const { readTls } = this.#address;
-    const protocol = readTls === undefined ? http : https;
+    // An import of `node:http` would delay the start of every server.
+    const protocol = process.getBuiltinModule(readTls === undefined ? 'node:http' : 'node:https');
     this.#agent ??= new protocol.Agent({ keepAlive: true, secureContext: readTls?.() });
     const request = protocol.request(`${this.#origin}/v3/${method}`, {
       method: 'POST',

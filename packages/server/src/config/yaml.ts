@@ -1,18 +1,15 @@
+import { createRequire } from 'node:module';
 import type { Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import {
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseDocument,
-  Parser,
-  type CST,
-  type Document,
-  type Node,
-  type Pair,
-} from 'yaml';
+import type * as Yaml from 'yaml';
+import type { CST, Document, LineCounter, Node, Pair } from 'yaml';
+
+let library: typeof Yaml | undefined;
+
+/** Loads the library on first use, because many servers start without a YAML file. */
+function yaml(): typeof Yaml {
+  return (library ??= createRequire(import.meta.url)('yaml') as typeof Yaml);
+}
 
 const depthMax = 32;
 
@@ -34,6 +31,7 @@ const options = {
  * and numbers that would be rounded.
  */
 export function parseYaml(text: string): Value {
+  const { LineCounter, parseDocument } = yaml();
   const lines = new LineCounter();
   checkDepth(text);
   const document = parseDocument(text, { ...options, lineCounter: lines });
@@ -47,6 +45,7 @@ export function parseYaml(text: string): Value {
 
 /** Returns a function that finds the position of the value at a path in a valid YAML or JSON text. */
 export function placesOf(text: string): (steps: readonly (string | number)[]) => string {
+  const { LineCounter, parseDocument } = yaml();
   const lines = new LineCounter();
   const document = parseDocument(text, { ...options, lineCounter: lines });
   return (steps) => {
@@ -57,6 +56,7 @@ export function placesOf(text: string): (steps: readonly (string | number)[]) =>
 
 /** The offset of a value's name in an object, or of the value itself in a list. */
 function offsetAt(root: Node | null, steps: readonly (string | number)[]): number {
+  const { isMap, isScalar, isSeq } = yaml();
   let node: unknown = root;
   let offset = root?.range?.[0] ?? 0;
   for (const step of steps) {
@@ -74,6 +74,7 @@ function offsetAt(root: Node | null, steps: readonly (string | number)[]): numbe
 
 /** Checks the nesting depth first, because the YAML composer is recursive. */
 function checkDepth(text: string): void {
+  const { LineCounter, Parser } = yaml();
   const lines = new LineCounter();
   const open: { token: CST.Token; depth: number }[] = [];
   for (const token of new Parser(lines.addNewLine).parse(text)) open.push({ token, depth: 0 });
@@ -93,6 +94,7 @@ function childrenOf(token: CST.Token): CST.Token[] {
 }
 
 function valueOf(node: unknown, lines: LineCounter): Value {
+  const { isAlias, isMap, isScalar, isSeq } = yaml();
   const offset = (node as Node | null)?.range?.[0] ?? 0;
   if (node === null) return null;
   if (isAlias(node))

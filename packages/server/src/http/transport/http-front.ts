@@ -1,10 +1,4 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerOptions,
-  type ServerResponse,
-} from 'node:http';
+import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -163,6 +157,8 @@ function makeServer(
   principals: WeakMap<Socket, Principal>,
   options: ServerOptions,
 ): Server {
+  // From Node 22 on, an import of this module also loads the WebSocket client, which takes 70 ms.
+  const { createServer } = process.getBuiltinModule('node:http');
   if (certificates === undefined) return createServer(options);
   const server = createTlsServer({
     ...options,

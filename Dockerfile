@@ -22,7 +22,7 @@ RUN --mount=type=bind,from=build,source=/package,target=/package \
 COPY deploy/docker/health-check.mjs ./
 USER 10001:10001
 VOLUME /data
-ENV UV_THREADPOOL_SIZE=8 THEMIS_DATA=/data
+ENV UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 THEMIS_DATA=/data
 EXPOSE 8080 7080
 HEALTHCHECK --interval=10s --start-period=5m CMD ["node", "/themisdb/health-check.mjs"]
 ENTRYPOINT ["themisdb"]

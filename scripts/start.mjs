@@ -15,7 +15,7 @@ const child = spawn(
     'start',
     ...process.argv.slice(2),
   ],
-  { stdio: 'inherit', env: { UV_THREADPOOL_SIZE: '8', ...process.env } },
+  { stdio: 'inherit', env: { UV_THREADPOOL_SIZE: '8', MALLOC_ARENA_MAX: '2', ...process.env } },
 );
 // npm forwards SIGTERM only to the shell between itself and this script, so watch for that shell's exit.
 const parent = process.ppid;

@@ -25,7 +25,7 @@ export async function startThemis(
     ['--disallow-code-generation-from-strings', binary, ...flags, ...moreFlags],
     {
       stdio: ['ignore', 'ignore', 'inherit'],
-      env: { UV_THREADPOOL_SIZE: '8', ...process.env },
+      env: { UV_THREADPOOL_SIZE: '8', MALLOC_ARENA_MAX: '2', ...process.env },
     },
   );
   const client = new ThemisClient({ url, connectionsMax: 64, timeoutMs: 600_000 });

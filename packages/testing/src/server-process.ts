@@ -91,6 +91,7 @@ export class ServerProcess {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
         UV_THREADPOOL_SIZE: '8',
+        MALLOC_ARENA_MAX: '2',
         ...process.env,
         ...this.#options.variables,
         ...variables,

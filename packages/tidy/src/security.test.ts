@@ -23,7 +23,7 @@ test.each([
   ],
   ['evaluates text', /\beval\(|new Function\(|runIn\w+Context|compileFunction/, []],
   // The guard takes `gc` from an empty context, and evaluates nothing.
-  ['imports node:vm', /node:vm/, ['memory-guard.ts']],
+  ['imports node:vm', /node:vm/, ['tune-gc.ts']],
   // The key identifier of RFC 5280 is only a label, so its hash need not be secure.
   ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
   // Backup files exceed the size limit of GCM, and XAES derives its keys from single blocks.

@@ -1,7 +1,12 @@
 #!/usr/bin/env node
-import { main } from './main.ts';
+import { limitArenas } from './limit-arenas.ts';
 import { preloadServer } from './preload-server.ts';
 import { processTerminal } from '../terminal.ts';
+
+if (process.argv[2] === 'start') {
+  limitArenas();
+  await preloadServer();
+}
 
 // A closed pipe, as in `themisdb export films | head`, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -9,5 +14,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(0);
 });
 
-if (process.argv[2] === 'start') await preloadServer();
+// Imported late, so that `limitArenas` discards little work.
+const { main } = await import('./main.ts');
 process.exitCode = await main(process.argv.slice(2), processTerminal());

@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { text as readAll } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
@@ -68,3 +69,21 @@ test.skipIf(!isCommandBuilt() || process.platform === 'win32')(
     expect(await readAll(shell.stderr)).toContain('shutting down');
   },
 );
+
+test.skipIf(!isCommandBuilt() || process.platform !== 'linux' || !('execve' in process)).each([
+  [undefined, '2'],
+  ['8', '8'],
+])('started with MALLOC_ARENA_MAX=%s, the server runs with %s', async (given, expected) => {
+  const child = spawn(
+    process.execPath,
+    [commandPath, 'start', '--engine', 'memory', '--port', '0'],
+    {
+      stdio: ['ignore', 'pipe', 'ignore'],
+      env: { ...process.env, MALLOC_ARENA_MAX: given },
+    },
+  );
+  started.push(child);
+  await until(child.stdout, 'Stop with Ctrl-C');
+  const variables = readFileSync(`/proc/${child.pid}/environ`, 'utf8').split('\0');
+  expect(variables).toContain(`MALLOC_ARENA_MAX=${expected}`);
+});

@@ -1,19 +1,25 @@
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { constants, createContext } from 'node:vm';
+import { getHeapStatistics } from 'node:v8';
 import type { Log } from '@themisdb/base';
+import { memoryBytesMin } from '../config/memory.ts';
+import { exposeGarbageCollector, youngGeneration } from './tune-gc.ts';
 
 /** Checks are frequent only near the limit, so that an idle process rarely wakes up. */
 const checkMs = { min: 50, max: 1000 };
 /** A generous estimate of how fast the process can grow. */
 const growthBytesPerMs = 1e6;
 /** Below this share of the limit, V8 alone decides when to collect garbage. */
-const guardedShare = 0.7;
+const guardedShare = 0.5;
 /**
  * A full collection stops the process for up to a second, so the next one waits until half of the room below this share
  * of the limit is used, and until the process has grown by at least `growthShareMin`.
  */
 const targetShare = 0.9;
 const growthShareMin = 1 / 24;
+/**
+ * Between collections, buffers may grow only by `growthShareMin` and this share of the memory above the minimum, however much
+ * room is left. The allocator rarely returns their memory to the operating system, so their peak stays resident.
+ */
+const buffersShare = 1 / 4;
 const warnEveryMs = 600_000;
 
 /**
@@ -24,43 +30,47 @@ const warnEveryMs = 600_000;
  * @returns A function that stops the guard.
  */
 export function guardMemory(memoryBytes: number, log: Log): () => void {
-  setFlagsFromString('--expose-gc');
-  // The flag adds `gc` only to contexts that are created afterwards. No code runs in this one.
-  const collectGarbage = createContext(constants.DONT_CONTEXTIFY)['gc'] as (options?: {
-    type: 'minor';
-  }) => void;
-  let [lowestResident, lowestRetained, warnedMs] = [0, 0, -Infinity];
+  const collectGarbage = exposeGarbageCollector();
+  const buffersGrowthBytes =
+    memoryBytes * growthShareMin + (memoryBytes - memoryBytesMin) * buffersShare;
+  let lowest = measure();
+  let warnedMs = -Infinity;
   let hasScavenged = false;
   let timer = setTimeout(check, checkMs.min).unref();
   function check(): void {
-    const resident = process.memoryUsage.rss();
-    const spareBytes = memoryBytes * guardedShare - resident;
+    const now = measure();
+    const spareBytes = memoryBytes * guardedShare - now.resident;
     const delayMs = Math.min(checkMs.max, Math.max(checkMs.min, spareBytes / growthBytesPerMs));
     timer = setTimeout(check, delayMs).unref();
     if (spareBytes > 0) return;
-    const retained = retainedBytes();
-    lowestResident = Math.min(lowestResident, resident);
-    lowestRetained = Math.min(lowestRetained, retained);
-    const roomBytes = memoryBytes * targetShare - lowestResident;
+    for (const name of measures) lowest[name] = Math.min(lowest[name], now[name]);
+    const roomBytes = memoryBytes * targetShare - lowest.resident;
     const growthBytes = Math.max(roomBytes / 2, memoryBytes * growthShareMin);
-    const hasGrown = Math.max(resident - lowestResident, retained - lowestRetained) >= growthBytes;
+    const hasGrown =
+      Math.max(now.resident - lowest.resident, now.retained - lowest.retained) >= growthBytes ||
+      now.buffers - lowest.buffers >= buffersGrowthBytes;
     // A large scan leaves short-lived buffers, which a much cheaper minor collection frees by the next check.
     hasScavenged = hasGrown && !hasScavenged;
     if (hasScavenged) collectGarbage({ type: 'minor' });
     if (hasScavenged || !hasGrown) return;
     collectGarbage();
-    [lowestResident, lowestRetained] = [process.memoryUsage.rss(), retainedBytes()];
-    if (lowestResident <= memoryBytes || performance.now() - warnedMs < warnEveryMs) return;
+    lowest = measure();
+    if (lowest.resident <= memoryBytes || performance.now() - warnedMs < warnEveryMs) return;
     warnedMs = performance.now();
-    const fields = { residentBytes: lowestResident, memoryBytes };
+    const fields = { residentBytes: lowest.resident, memoryBytes };
     log.write('warn', 'the process uses more memory than memoryBytes allows', fields);
   }
   return () => clearTimeout(timer);
 }
 
-/** The old generation and all buffers. V8 collects the young generation often enough. */
-function retainedBytes(): number {
+const measures = ['resident', 'retained', 'buffers'] as const;
+
+function measure(): Record<(typeof measures)[number], number> {
   const { used_heap_size, external_memory } = getHeapStatistics();
-  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-  return used_heap_size + external_memory - (young?.space_used_size ?? 0);
+  return {
+    resident: process.memoryUsage.rss(),
+    // The old generation and all buffers. V8 collects the young generation often enough.
+    retained: used_heap_size + external_memory - youngGeneration().usedBytes,
+    buffers: external_memory,
+  };
 }

@@ -1,4 +1,11 @@
-import { setFlagsFromString } from 'node:v8';
+import { PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { constants, createContext } from 'node:vm';
+
+/** A semi-space of V8's young generation stops doubling when it exceeds this share of `memoryBytes`. */
+const semiSpaceShare = 1 / 64;
+/** V8's own limit. */
+const semiSpaceBytesMax = 64 * 2 ** 20;
 
 /**
  * Tunes V8's garbage collector for a server. Node 24 runs very frequent full collections when large
@@ -6,6 +13,48 @@ import { setFlagsFromString } from 'node:v8';
  * this flag. Other Node versions are left alone, because V8's flags differ between releases.
  */
 export function tuneGarbageCollector(): void {
-  if (process.versions.v8.startsWith('13.6.'))
-    setFlagsFromString('--external-memory-accounted-in-global-limit');
+  if (isNode24()) setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
+
+/**
+ * Keeps the young generation in proportion to `memoryBytes`. Node 24 lets it grow to 128 MiB, four times as much as earlier
+ * versions. Its limit cannot be changed after startup, but its growth factor can. V8 also shrinks it when the process is
+ * idle, so the factor is chosen again after every collection.
+ */
+export function limitYoungGeneration(memoryBytes: number): void {
+  const bytesMax = memoryBytes * semiSpaceShare;
+  if (!isNode24() || 2 * bytesMax >= semiSpaceBytesMax) return;
+  let factor = 2;
+  let mustShrink = youngGeneration().semiSpaceBytes > 2 * bytesMax;
+  const adjust = (): void => {
+    // Loading the code has grown it already. Shrinking takes two full collections, which should not delay the start.
+    if (mustShrink && process.memoryUsage.rss() > memoryBytes / 2) {
+      mustShrink = false;
+      // Otherwise V8 would discard the precompiled SQL parser, and then take 500 MiB to optimize it.
+      setFlagsFromString('--no-flush-liftoff-code');
+      exposeGarbageCollector()({ type: 'major', flavor: 'last-resort' });
+    }
+    const wanted = youngGeneration().semiSpaceBytes > bytesMax ? 1 : 2;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${(factor = wanted)}`);
+  };
+  adjust();
+  new PerformanceObserver(adjust).observe({ type: 'gc' });
+}
+
+export function youngGeneration(): { readonly usedBytes: number; readonly semiSpaceBytes: number } {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  const usedBytes = space?.space_used_size ?? 0;
+  return { usedBytes, semiSpaceBytes: usedBytes + (space?.space_available_size ?? 0) };
+}
+
+type CollectGarbage = (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void;
+
+export function exposeGarbageCollector(): CollectGarbage {
+  setFlagsFromString('--expose-gc');
+  // The flag adds `gc` only to contexts that are created afterwards. No code runs in this one.
+  return createContext(constants.DONT_CONTEXTIFY)['gc'] as CollectGarbage;
+}
+
+function isNode24(): boolean {
+  return process.versions.v8.startsWith('13.6.');
 }

@@ -2,7 +2,7 @@ import { isRouter } from '../config/cluster.ts';
 import { processMemoryBytes } from '../config/memory.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { guardMemory } from '../env/memory-guard.ts';
-import { tuneGarbageCollector } from '../env/tune-gc.ts';
+import { limitYoungGeneration, tuneGarbageCollector } from '../env/tune-gc.ts';
 import { DatabaseNode } from '../node/node.ts';
 import { openFronts } from '../http/transport/open-fronts.ts';
 import { startRouter } from './router/start-router.ts';
@@ -30,6 +30,7 @@ export async function startInThisProcess(
   if (watchdog) tuneGarbageCollector();
   if (isRouter(config)) return startRouter(config, options);
   const memoryBytes = processMemoryBytes(config.memoryBytes);
+  if (watchdog) limitYoungGeneration(memoryBytes);
   const node = await DatabaseNode.open(
     config,
     nodeOptions,

@@ -22,6 +22,14 @@ const growthShareMin = 1 / 24;
 const buffersShare = 1 / 4;
 const warnEveryMs = 600_000;
 
+const measures = ['resident', 'retained', 'buffers'] as const;
+type Usage = Record<(typeof measures)[number], number>;
+
+interface Runtime {
+  readonly measure: () => Usage;
+  readonly collectGarbage: (options?: { type: 'minor' }) => void;
+}
+
 /**
  * Keeps garbage from raising the resident memory of this process above `memoryBytes`. The budgets of `MemoryPlan`
  * bound only live data. V8 lets its heap grow to several times that size, and its limit cannot be changed
@@ -29,8 +37,14 @@ const warnEveryMs = 600_000;
  *
  * @returns A function that stops the guard.
  */
-export function guardMemory(memoryBytes: number, log: Log): () => void {
-  const collectGarbage = exposeGarbageCollector();
+export function guardMemory(
+  memoryBytes: number,
+  log: Log,
+  { measure, collectGarbage }: Runtime = {
+    measure: measureProcess,
+    collectGarbage: exposeGarbageCollector(),
+  },
+): () => void {
   const buffersGrowthBytes =
     memoryBytes * growthShareMin + (memoryBytes - memoryBytesMin) * buffersShare;
   let lowest = measure();
@@ -63,9 +77,7 @@ export function guardMemory(memoryBytes: number, log: Log): () => void {
   return () => clearTimeout(timer);
 }
 
-const measures = ['resident', 'retained', 'buffers'] as const;
-
-function measure(): Record<(typeof measures)[number], number> {
+function measureProcess(): Usage {
   const { used_heap_size, external_memory } = getHeapStatistics();
   return {
     resident: process.memoryUsage.rss(),

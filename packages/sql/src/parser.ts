@@ -3,7 +3,6 @@ import { utf8Decode, utf8Encode, type ThemisError } from '@themisdb/base';
 import type { ParsedStatement, SqlParser } from './contract.ts';
 import { sqlError } from './errors.ts';
 import { packLongLists } from './packed-rows.ts';
-import { precompileParser } from './parser-code.ts';
 
 /** The deepest nesting of objects in a tree. Most nodes take two levels. */
 const depthMax = 2_000;
@@ -18,7 +17,6 @@ export function loadSqlParser(): Promise<SqlParser> {
 }
 
 async function load(): Promise<SqlParser> {
-  precompileParser();
   const library = await import('libpg-query');
   await library.loadModule();
   return {

@@ -23,8 +23,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   raft: { floor: 1 },
   sharding: { floor: 1 },
   aql: { floor: 1 },
-  // Only to load the WebAssembly of the parser.
-  sql: { floor: 1, node: ['node:fs', 'node:module', 'node:process', 'node:v8'] },
+  sql: { floor: 1 },
   pki: { floor: 1, node: true },
   'kv-rocksdb': { floor: 2, node: true },
   wal: { floor: 2 },
@@ -34,8 +33,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   // Only `metadata/servers` uses Node; the main export is pure.
   metadata: { floor: 3, node: true },
   coordinator: { floor: 3 },
-  // Only to load large libraries on first use.
-  models: { floor: 3, node: ['node:module'] },
+  models: { floor: 3 },
   query: { floor: 3, beside: ['models'] },
   replication: { floor: 4 },
   cluster: { floor: 4, beside: ['replication'] },

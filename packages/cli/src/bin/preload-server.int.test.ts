@@ -16,5 +16,5 @@ test.skipIf(!isCommandBuilt())('a start loads no large library that it does not 
   const flags = ['--input-type=module', '--eval', script, dist];
   const { stdout } = await promisify(execFile)(process.execPath, flags);
   expect(stdout).toContain('rocksdb-native');
-  expect(stdout.match(/\b(yaml|s2js|snowball-stemmers|undici)\b/g)).toBeNull();
+  expect(stdout.match(/\b(yaml|undici)\b/g)).toBeNull();
 });

@@ -1,6 +1,5 @@
 import { mustName, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
-import { loadSqlParser } from '@themisdb/sql';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
 import { unrestricted } from '../access/principal.ts';
 import { embeddedCaller } from '../access/caller.ts';
@@ -97,7 +96,7 @@ async function startSql(
   session.database.mustBeOpen();
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
   try {
-    const statements = (await loadSqlParser()).parse(text);
+    const statements = (await session.database.sqlParser()).parse(text);
     return (await runSql(session, { text, statements, params })).value as SqlResponse<never>;
   } catch (error) {
     throw withPosition(error, text);

@@ -1,6 +1,7 @@
 import type { Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryEngine } from '@themisdb/query';
+import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec, ChangeFeed, Store } from '@themisdb/storage';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
@@ -22,6 +23,8 @@ export interface DatabaseDeps {
   readonly queries: QueryEngine;
   /** Encrypts document attributes. Without it, operations on encrypted attributes fail. */
   readonly cipher?: DocumentCipher | undefined;
+  /** Default: `loadSqlParser`. */
+  readonly loadSqlParser?: (() => Promise<SqlParser>) | undefined;
   /**
    * Throws if a collection's declaration is not supported. Called before the declaration reaches the
    * store.
@@ -110,6 +113,10 @@ export class OpenDatabase {
       onFailure,
     });
     this.idempotency = new Idempotency(store, cipher, this.isAllowed);
+  }
+
+  sqlParser(): Promise<SqlParser> {
+    return (this.#deps.loadSqlParser ?? loadSqlParser)();
   }
 
   checkSpec(namespace: string, spec: CollectionSpec): void {

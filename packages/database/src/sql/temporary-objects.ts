@@ -4,7 +4,7 @@
  * after a crash, the server finds the schema with `temporarySchemasOf` and drops it.
  */
 import { sqlNameOf, temporaryOwnerOf } from '@themisdb/models';
-import { loadSqlParser, qualifiedName } from '@themisdb/sql';
+import { qualifiedName } from '@themisdb/sql';
 import { embeddedCaller } from '../access/caller.ts';
 import { unrestricted } from '../access/principal.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
@@ -56,7 +56,7 @@ export async function dropTemporarySchema(
   database: OpenDatabase,
   { namespace, schema }: TemporarySchema,
 ): Promise<void> {
-  const statements = (await loadSqlParser()).parse(discardTemporary);
+  const statements = (await database.sqlParser()).parse(discardTemporary);
   const session = new Session(database, embeddedCaller(namespace, unrestricted));
   await runSql(session, { text: discardTemporary, statements, temporarySchema: schema });
 }

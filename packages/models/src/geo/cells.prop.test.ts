@@ -74,9 +74,7 @@ test('positions of cells, areas and insides of rings are those of S2', () => {
     const centre = shape.centroid;
     expect(angle(centre, positionOf(numberAt(centre))) * earthRadius).toBeLessThan(0.5);
     for (const { outer } of shape.polygons) {
-      const loop = new (s2().Loop)(
-        outer.vertices.slice(1).map((each) => s2().Point.fromCoords(...each)),
-      );
+      const loop = new s2.Loop(outer.vertices.slice(1).map((each) => s2.Point.fromCoords(...each)));
       expect(outer.area / loop.area()).toBeCloseTo(1, 6);
       expect(outer.enclosesOrigin).toBe(loop.originInside);
       const { x, y, z } = loop.centroid().vector;

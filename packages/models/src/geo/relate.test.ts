@@ -46,9 +46,9 @@ test('points are inside where S2 says so', () => {
     const [x, y, size] = [prng.pick([0, 77, 180]), prng.between(-70, 70), prng.pick([1e-4, 1])];
     const ring = star(prng.between(5, 60), () => size * (0.3 + prng.float()), [x, y]);
     const area = shape('Polygon', [round % 2 === 0 ? ring : ring.toReversed()]);
-    const loop = new (s2().Loop)(
+    const loop = new s2.Loop(
       (ring.slice(1) as [number, number][]).map((each) =>
-        s2().Point.fromCoords(...fromDegrees(...each)),
+        s2.Point.fromCoords(...fromDegrees(...each)),
       ),
     );
     for (let i = 0; i < 50; i++) {
@@ -56,7 +56,7 @@ test('points are inside where S2 says so', () => {
         x + size * (2 * prng.float() - 1),
         y + size * (2 * prng.float() - 1),
       );
-      const expected = loop.bruteForceContainsPoint(s2().Point.fromCoords(...point));
+      const expected = loop.bruteForceContainsPoint(s2.Point.fromCoords(...point));
       expect(isInside(area, point, unmetered)).toBe(expected);
     }
   }

@@ -1,9 +1,9 @@
-import { createRequire } from 'node:module';
-import type * as S2js from 's2js';
+// The default export is `module.exports`.
+// eslint-disable-next-line import/default
+import s2js from 's2js';
 
-let library: typeof S2js | undefined;
-
-/** S2 cells, points and regions. The library is large, so it is loaded on first use. */
-export function s2(): typeof S2js.s2 {
-  return (library ??= createRequire(import.meta.url)('s2js') as typeof S2js).s2;
-}
+/**
+ * S2 cells, points and regions. The default import is needed because Node 20.19 finds no named exports
+ * in this CommonJS package when code generation from strings is disabled, as it is in the server.
+ */
+export const s2: typeof s2js.s2 = s2js.s2;

@@ -1,5 +1,4 @@
-import { createRequire } from 'node:module';
-import type SnowballStemmers from 'snowball-stemmers';
+import snowballStemmers from 'snowball-stemmers';
 import { languageOf } from './normalise.ts';
 
 const algorithms: ReadonlyMap<string, string> = new Map([
@@ -40,15 +39,6 @@ export type Stemmer = (word: string) => string;
 export function stemmerOf(locale: string): Stemmer | undefined {
   const algorithm = algorithms.get(languageOf(locale));
   if (algorithm === undefined) return undefined;
-  let snowball: Snowball | undefined;
-  return (word) =>
-    word.length > wordUnitsMax ? word : (snowball ??= loadSnowball(algorithm)).stem(word);
-}
-
-type Snowball = ReturnType<typeof SnowballStemmers.newStemmer>;
-
-/** The library is large, so it is loaded for the first word. */
-function loadSnowball(algorithm: string): Snowball {
-  const library = createRequire(import.meta.url)('snowball-stemmers') as typeof SnowballStemmers;
-  return library.newStemmer(algorithm);
+  const snowball = snowballStemmers.newStemmer(algorithm);
+  return (word) => (word.length > wordUnitsMax ? word : snowball.stem(word));
 }

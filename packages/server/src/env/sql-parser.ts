@@ -1,14 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Serial, type Awaitable } from '@themisdb/base';
-import {
-  loadSqlParser,
-  sqlError,
-  type ParsedStatement,
-  type SqlErrorFacts,
-  type SqlParser,
-} from '@themisdb/sql';
+import { sqlError, type ParsedStatement, type SqlErrorFacts, type SqlParser } from '@themisdb/sql';
 import { LRUCache } from 'lru-cache';
+import { loadPrecompiledParser, precompileParser } from './sql-parser-code.ts';
 
 /** Longer texts would block the event loop for more than a few milliseconds. */
 const inlineLengthMax = 16_384;
@@ -35,9 +30,11 @@ export class ThreadedSqlParser {
   readonly #queue = new Serial();
 
   parse(text: string): Awaitable<readonly ParsedStatement[]> {
+    // The worker thread shares the compiled code.
+    precompileParser();
     if (text.length > inlineLengthMax) return this.#parseLong(text);
     if (this.#parser === undefined)
-      return loadSqlParser().then((parser) => (this.#parser = parser).parse(text));
+      return loadPrecompiledParser().then((parser) => (this.#parser = parser).parse(text));
     let statements = this.#recent.get(text);
     if (statements === undefined) this.#recent.set(text, (statements = this.#parser.parse(text)));
     return statements;

@@ -38,6 +38,7 @@ import {
 import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
 import { makeNodeEnv } from '../../env/index.ts';
+import { loadPrecompiledParser } from '../../env/sql-parser-code.ts';
 import { FolderVersion } from './folder-version.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
@@ -199,6 +200,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     },
     queries,
     cipher,
+    loadSqlParser: loadPrecompiledParser,
     checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
     stats: {
       engine: () => engine.stats(),

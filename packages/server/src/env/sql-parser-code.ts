@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { versions } from 'node:process';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
+import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 
 /** TypeScript declares this global only for browsers. */
 declare const WebAssembly: { readonly Module: new (code: Uint8Array) => object };
@@ -9,6 +9,12 @@ declare const WebAssembly: { readonly Module: new (code: Uint8Array) => object }
 const flags = ['wasm-dynamic-tiering', 'wasm-tier-up', 'wasm-lazy-compilation'];
 /** V8 shares the code of identical modules within a process, for as long as one of them is alive. */
 let compiled: object | undefined;
+
+/** Loads the SQL parser so that it stays within `memoryBytes`. The main thread must use this instead of `loadSqlParser`. */
+export function loadPrecompiledParser(): Promise<SqlParser> {
+  precompileParser();
+  return loadSqlParser();
+}
 
 /**
  * Compiles the WebAssembly of the parser with V8's baseline compiler only, which takes 0.1 s. From Node 24 on, the
@@ -18,9 +24,9 @@ let compiled: object | undefined;
  * The flags apply to the whole process. The compilation is synchronous, so that they affect no other module.
  */
 export function precompileParser(): void {
-  if (compiled !== undefined || Number.parseInt(versions.node) < 24) return;
-  const path = createRequire(import.meta.url).resolve('libpg-query/wasm/libpg-query.wasm');
-  const code = readFileSync(path);
+  if (compiled !== undefined || Number.parseInt(process.versions.node) < 24) return;
+  const sqlPackage = createRequire(import.meta.url).resolve('@themisdb/sql');
+  const code = readFileSync(createRequire(sqlPackage).resolve('libpg-query/wasm/libpg-query.wasm'));
   const changed = flags.filter(turnOff);
   try {
     compiled = new WebAssembly.Module(code);

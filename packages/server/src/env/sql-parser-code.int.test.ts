@@ -4,16 +4,16 @@ import { expect, test } from 'vitest';
 
 const script = `
   import { cachedDataVersionTag } from 'node:v8';
-  const { loadSqlParser } = await import(process.argv[1]);
+  const { loadPrecompiledParser } = await import(process.argv[1]);
   const before = cachedDataVersionTag();
-  await loadSqlParser();
+  await loadPrecompiledParser();
   console.log(cachedDataVersionTag() === before ? 'unchanged' : 'changed');
 `;
 
 test.each([[[]], [['--no-wasm-tier-up']]])(
   'loading the parser leaves the flags %j of the program unchanged',
   async (flags) => {
-    const module = new URL('../dist/parser.js', import.meta.url).href;
+    const module = new URL('../../dist/env/sql-parser-code.js', import.meta.url).href;
     const all = [...flags, '--input-type=module', '--eval', script, module];
     expect((await promisify(execFile)(process.execPath, all)).stdout).toBe('unchanged\n');
   },

@@ -42,41 +42,55 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     return keys.length === 0 ? Promise.resolve([]) : viewOf(options?.snapshot).get(keys);
   }
 
-  async *scan(
+  scan(
     { gte, lt }: KvRange,
     request: ScanOptions & Pick<ScanRequest, 'ringRanges'>,
   ): AsyncIterableIterator<KvEntry[]> {
     const { snapshot, ringRanges, reverse, limit, batchEntries, keysOnly } = request;
     const options = { reverse, limit, batchEntries, keysOnly };
     assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
-    let left = limit ?? Infinity;
-    if (left <= 0) return;
-    const view = viewOf(snapshot);
-    const range = { gte, lt };
-    const byToken = ringRangeOf(gte, lt);
-    const ring = view.ringOf(view.useKey(gte));
-    const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
-    if (wanted.length === 0) return;
-    const states = view.sole ?? (await view.cover(wanted, range));
-    const { shards } = states.map;
-    const batches =
-      shards.length === 1 && spaceOf(gte) !== space.version
-        ? scanShard(states, shards[0]!, range, options)
-        : byToken === undefined
-          ? merged(states, shardsToMerge(states, gte, wanted), range, options)
-          : concatenated(states, wanted, range, options);
-    try {
-      for await (const batch of batches) {
-        if (batch.length === 0) continue;
-        const entries = batch.length > left ? batch.slice(0, left) : batch;
-        left -= entries.length;
-        yield entries;
-        if (left <= 0) return;
-      }
-    } catch (error) {
-      await view.recover(error);
-      throw error;
+    const [view, range] = [viewOf(snapshot), { gte, lt }];
+    const { sole } = view;
+    // Each generator between the engine and the query costs a small scan about 2 %.
+    if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
+      return scanShards(view, range, ringRanges, options);
+    view.useKey(gte);
+    return scanShard(sole, virtualShard, range, options);
+  }
+}
+
+async function* scanShards(
+  view: DistributedView,
+  range: KeyRange,
+  ringRanges: readonly TokenRange[] | undefined,
+  options: ShardScanOptions,
+): AsyncIterableIterator<KvEntry[]> {
+  const { gte, lt } = range;
+  let left = options.limit ?? Infinity;
+  if (left <= 0) return;
+  const byToken = ringRangeOf(gte, lt);
+  const ring = view.ringOf(view.useKey(gte));
+  const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
+  if (wanted.length === 0) return;
+  const states = view.sole ?? (await view.cover(wanted, range));
+  const { shards } = states.map;
+  const batches =
+    shards.length === 1 && spaceOf(gte) !== space.version
+      ? scanShard(states, shards[0]!, range, options)
+      : byToken === undefined
+        ? merged(states, shardsToMerge(states, gte, wanted), range, options)
+        : concatenated(states, wanted, range, options);
+  try {
+    for await (const batch of batches) {
+      if (batch.length === 0) continue;
+      const entries = batch.length > left ? batch.slice(0, left) : batch;
+      left -= entries.length;
+      yield entries;
+      if (left <= 0) return;
     }
+  } catch (error) {
+    await view.recover(error);
+    throw error;
   }
 }
 

@@ -111,11 +111,13 @@ async function* joinRows<Item>(outers: Batches, deps: HashJoinDeps<Item>, run: R
       : buildTable(batch[0]!.slice(), deps, run, wanted));
     if (!(table instanceof KeyTable)) return yield* mergeRows(batch, input, table, deps, run);
     const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
-    for (const [i, outer] of batch.entries()) {
-      const values = table.get(keys[i]!) ?? [];
+    for (let i = 0; i < batch.length; i++) {
+      const values = table.get(keys[i]!);
+      if (values === undefined) continue;
+      const outer = batch[i]!;
       const matches = values.length / Math.max(1, width);
       for (let match = 0; match < matches;) {
-        const row = outer.slice();
+        const row = match === matches - 1 ? outer : outer.slice();
         for (let w = 0; w < width; w++) row[registers[w]!] = values[match * width + w]!;
         try {
           if (test === undefined || test(row, pausable)) out.push(row);

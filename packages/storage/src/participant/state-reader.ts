@@ -1,4 +1,4 @@
-import { emptyBytes, merge, type Value } from '@themisdb/base';
+import { emptyBytes, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -99,7 +99,7 @@ export class StateReader implements ShardSnapshot {
 
   async *scan(
     range: KvRange,
-    options: Omit<ScanOptions, 'snapshot'>,
+    { reverse, limit, batchEntries, keysOnly }: Omit<ScanOptions, 'snapshot'>,
   ): AsyncGenerator<KvEntry[], void> {
     const settling = this.#pinned.settle({ range }, this.#schema);
     if (settling !== undefined) await settling;
@@ -110,16 +110,15 @@ export class StateReader implements ShardSnapshot {
     const own = patches?.slice(keyText(gte), lt && keyText(lt)) ?? [];
     const isOwned = splits.disowned.filterFor(view, range.gte);
     if (own.length === 0 && isOwned === undefined)
-      return void (yield* engine.scan(range, merge(options, { snapshot })));
-    const { limit, ...rest } = options;
+      return void (yield* engine.scan(range, { snapshot, reverse, limit, batchEntries, keysOnly }));
     let left = limit ?? Infinity;
     const sources = {
       own,
       fromEngine: (entry: KvEntry): KvEntry => entry,
       fromOwn: ({ key, value }: Patch): KvEntry | undefined => value && { key, value },
     };
-    const batches = engine.scan(range, merge(rest, { snapshot }));
-    for await (const merged of mergeScan(batches, sources, options.reverse ?? false)) {
+    const batches = engine.scan(range, { snapshot, reverse, batchEntries, keysOnly });
+    for await (const merged of mergeScan(batches, sources, reverse ?? false)) {
       const rows = isOwned === undefined ? merged.rows : merged.rows.filter(isOwned);
       if (rows.length === 0) continue;
       yield rows.length > left ? rows.slice(0, left) : rows;

@@ -173,12 +173,17 @@ export async function* scanEntries(
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
     new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
   const own = state.writeBuffer.entries.slice(keyText(scanned.gte), keyText(scanned.lt));
-  yield* trackedScan(state, scanned, merge(request, { ringRanges }), {
-    own,
-    rowsAtOnce: scanBatchEntries,
-    fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
-    fromOwn: ({ key, value }) => value && entryOf(key, value),
-  });
+  yield* trackedScan(
+    state,
+    scanned,
+    ringRanges === request.ringRanges ? request : merge(request, { ringRanges }),
+    {
+      own,
+      rowsAtOnce: scanBatchEntries,
+      fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
+      fromOwn: ({ key, value }) => value && entryOf(key, value),
+    },
+  );
 }
 
 /**

@@ -1,7 +1,8 @@
 // Compares the CPU time of text and vector indexes in two builds, with the data and the queries of W8 to W10.
 // `node bench/compare-search.mjs OLD_CHECKOUT NEW_CHECKOUT [texts | 128 | 768 ...]` opens an embedded database from each
 // built checkout, in processes of their own. They load at the same time and then search in turn, so that drift in the
-// machine's speed affects both alike. The CPU time includes all threads.
+// machine's speed affects both alike. The CPU time includes all threads. In the environment, ROUNDS sets the number of
+// measured bursts of each search (12). The first few thousand searches include the time of V8's compiler.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -13,7 +14,7 @@ import { Prng } from '@themisdb/base';
 import { definitions, searches } from './dist/definitions.js';
 import { makeVectors } from './dist/workloads/vectors.js';
 
-const [warmUps, rounds, burst] = [10, 12, 100];
+const [warmUps, rounds, burst] = [10, Number(process.env.ROUNDS ?? 12), 100];
 const cpuUs = () => process.cpuUsage().user + process.cpuUsage().system;
 
 async function insert(db, name, count, documentOf) {

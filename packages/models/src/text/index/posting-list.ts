@@ -30,6 +30,13 @@ export class PostingList {
     return (this.#bitmap = bitmap);
   }
 
+  /** Returns false only if the list has no posting for the slot. */
+  mayHave(slot: number): boolean {
+    const { bitmap } = this;
+    if (bitmap === undefined) return true;
+    return slot >> 5 < bitmap.length && ((bitmap[slot >> 5]! >>> slot) & 1) === 1;
+  }
+
   get #bitmapWords(): number {
     const words = this.length === 0 ? 0 : (this.cells[3 * this.length - 3]! >> 5) + 1;
     return words <= 3 * this.length ? words : 0;

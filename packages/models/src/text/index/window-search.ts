@@ -141,6 +141,8 @@ function takeCandidates(
       sums[at] = 0;
       for (let i = weak.length - 1; i >= 0 && sum + reached[i]! >= least; i--) {
         const word = weak[i]!;
+        // A low-scoring term is frequent, so it usually has a bitmap.
+        if (!word.postings.mayHave(base + at)) continue;
         word.reader.seek(base + at);
         if (word.reader.slot === base + at) sum += scoreAt(word, word.reader) * word.boost;
       }

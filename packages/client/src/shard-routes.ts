@@ -142,7 +142,7 @@ export class ShardRoutes {
     params: Readonly<Record<string, unknown>>,
   ): Awaitable<string | undefined> {
     const [name, collection] = this.#routingParameters.get(text)?.split('=') ?? [];
-    const value = name === undefined ? undefined : params[decodeURIComponent(name)];
+    const value = name === undefined ? undefined : params[name];
     if (typeof value !== 'string' && typeof value !== 'number') return undefined;
     return collection === undefined
       ? this.placementOfValue(value)

@@ -7,7 +7,6 @@ import {
   type IndexInfo,
   type IndexRange,
   type StoredRecord,
-  type ScanRequest,
 } from '@themisdb/storage';
 import type { Evaluate } from '../runtime/contract.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
@@ -39,9 +38,22 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
   return {
     async *open(outer, run, limit, ringRanges) {
       const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
+      const { collection, reverse } = deps;
+      const request = { ringRanges, reverse, limit: seen === undefined ? limit : undefined };
       for (const code of deps.ranges) {
-        for await (const range of rangesOf(code, outer, run, deps.reverse)) {
-          yield* scanRange(deps, code.index, range, run, seen, { limit, ringRanges });
+        for await (const range of rangesOf(code, outer, run, reverse)) {
+          for await (const all of run.transaction.scanIndex(
+            collection,
+            code.index,
+            range,
+            request,
+          )) {
+            run.counters.scannedIndex += all.length;
+            const entries = seen
+              ? all.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid))
+              : all;
+            if (entries.length > 0) yield entries;
+          }
           // Check the time slice here, because the usual check happens once per batch. Empty ranges
           // produce no batches, so a long list of them would block the event loop.
           if (run.checkpoint()) await run.pause();
@@ -49,30 +61,6 @@ export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
       }
     },
   };
-}
-
-async function* scanRange(
-  deps: IndexScanDeps,
-  index: IndexInfo,
-  range: IndexRange,
-  run: Run,
-  seen: Set<Uuid> | undefined,
-  { limit, ringRanges }: ScanRequest,
-): AsyncGenerator<readonly IndexEntry[], void> {
-  const request = {
-    ringRanges,
-    reverse: deps.reverse,
-    ...(limit === undefined || seen !== undefined ? {} : { limit }),
-  };
-  for await (const entries of run.transaction.scanIndex(deps.collection, index, range, request)) {
-    run.counters.scannedIndex += entries.length;
-    if (seen === undefined) {
-      yield entries;
-      continue;
-    }
-    const fresh = entries.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid));
-    if (fresh.length > 0) yield fresh;
-  }
 }
 
 /** Fetches the records of the index entries in batches. */
@@ -109,8 +97,11 @@ export async function* rangesOf(
       : [computed];
     lists.push(list);
   }
-  const lower = await boundOf(code.lower, row, run);
-  const upper = await boundOf(code.upper, row, run);
+  const [lower, upper] = await run.evaluate((context) =>
+    [code.lower, code.upper].map(
+      (bound) => bound && { value: bound.value(row, context), inclusive: bound.inclusive },
+    ),
+  );
   if (lower !== undefined && upper !== undefined && isEmpty(lower, upper)) return;
   for (const equal of combinations(lists)) yield { equal, lower, upper };
 }
@@ -130,16 +121,6 @@ async function distinctInOrder(
   const sorted = await run.finish(sortInSteps(values, compareValues, run.pausable));
   const distinct = sorted.filter((value, i) => i === 0 || !equalValues(value, sorted[i - 1]!));
   return reverse ? distinct.reverse() : distinct;
-}
-
-async function boundOf(
-  code: BoundCode | undefined,
-  row: Row,
-  run: Run,
-): Promise<IndexBound | undefined> {
-  if (code === undefined) return undefined;
-  const value = await run.evaluate((context) => code.value(row, context));
-  return { value, inclusive: code.inclusive };
 }
 
 function isEmpty(lower: IndexBound, upper: IndexBound): boolean {

@@ -103,7 +103,7 @@ export function withRoutingParameter(
   const parameter = ctx.services.data.shardMap.shards.length > 1 && run.routingParameter;
   if (!parameter) return response;
   const { name, collection } = parameter;
-  const value = encodeURIComponent(name) + (collection === undefined ? '' : `=${collection}`);
+  const value = collection === undefined ? name : `${name}=${collection}`;
   const headers = { 'x-themis-routing-parameter': value };
   return withPlacementRule(ctx, collection, withHeaders(response, headers));
 }

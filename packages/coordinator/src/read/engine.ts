@@ -51,7 +51,7 @@ export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
     assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
     const [view, range] = [viewOf(snapshot), { gte, lt }];
     const { sole } = view;
-    // Each generator between the engine and the query costs a small scan about 2 %.
+    // The index of a lone shard needs no routing, so a small scan can do without another generator.
     if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
       return scanShards(view, range, ringRanges, options);
     view.useKey(gte);

@@ -58,7 +58,7 @@ export interface ScanOptions extends ReadOptions {
   readonly reverse?: boolean | undefined;
   /** The maximum total number of entries. Default: unlimited. */
   readonly limit?: number | undefined;
-  /** The maximum number of entries per batch. Default 256. */
+  /** The maximum number of entries per batch. Any batch may be smaller, not only the last. Default 256. */
   readonly batchEntries?: number | undefined;
   /** Returns empty values, which is cheaper when only the keys are needed. */
   readonly keysOnly?: boolean | undefined;

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
+import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
+import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
-import { allOf, doc, idOf, withStore, write } from '../testing/test-store.ts';
+import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 
 // Writers modify a collection while readers with snapshots of various ages scan all or part of it. Every
 // full scan must match the point reads of the same transaction, which detects a page served to the wrong
@@ -132,3 +134,27 @@ test('large records are read a few at a time', () =>
     expect(Math.max(...sizes)).toBeLessThanOrEqual(3);
     t.rollback();
   }));
+
+test.each([1, 5, 31, 32, 33])(
+  'a scan is complete after one with a limit of %i has filled the read cache',
+  (limit) => {
+    const env = makeSimEnv(limit);
+    return env.run(async () => {
+      const engine = withReadCache(makeMemoryEngine(), { bytesMax: 2 ** 20 });
+      const { store, wal } = await openTestStore(env, engine);
+      const c = await store.createCollection('default', { name: 'c' });
+      await write(store, (t) =>
+        t.insertMany(
+          c,
+          Array.from({ length: 100 }, (_, n) => doc({ n })),
+        ),
+      );
+      const t = store.begin({ readOnly: true });
+      expect(await allOf(t.scan(c, { limit }))).toHaveLength(limit);
+      expect(await allOf(t.scan(c))).toHaveLength(100);
+      t.rollback();
+      await store.close();
+      await wal.close();
+    });
+  },
+);

@@ -61,6 +61,7 @@ async function* readGap(
   };
   let gte = gap.gte;
   let last: readonly KvEntry[] = [];
+  let count = 0;
   for await (const batch of shard.engine.scan(gap, options)) {
     if (last.length > 0) {
       const lt = concatBytes(last[last.length - 1]!.key, zero);
@@ -68,9 +69,10 @@ async function* readGap(
       gte = lt;
     }
     last = batch;
+    count += batch.length;
   }
   // The last page covers the rest of the gap, even if that is empty.
-  const isCut = options.limit !== undefined && last.length === options.limit;
+  const isCut = count === options.limit;
   const lt = isCut ? concatBytes(last[last.length - 1]!.key, zero) : gap.lt;
   const end = keep(state, shard, collection, { gte, lt }, last);
   if (end.rows.length > 0) yield end;

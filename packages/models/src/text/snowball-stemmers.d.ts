@@ -1,6 +1,6 @@
 declare module 'snowball-stemmers' {
   interface Stemmer {
-    stem(word: string): string;
+    readonly stem: (word: string) => string;
   }
   const snowballStemmers: { newStemmer(algorithm: string): Stemmer };
   export default snowballStemmers;

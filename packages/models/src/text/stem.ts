@@ -1,3 +1,4 @@
+import { stem as stemEnglish } from 'porter2';
 import snowballStemmers from 'snowball-stemmers';
 import { languageOf } from './normalise.ts';
 
@@ -35,10 +36,10 @@ const wordUnitsMax = 255;
 
 export type Stemmer = (word: string) => string;
 
-/** The Snowball stemmer of a locale, or undefined where there is none. A stem takes about 8 µs. */
+/** The Snowball stemmer of a locale, or undefined where there is none. A stem takes about 8 µs, and a tenth of that in English. */
 export function stemmerOf(locale: string): Stemmer | undefined {
   const algorithm = algorithms.get(languageOf(locale));
   if (algorithm === undefined) return undefined;
-  const snowball = snowballStemmers.newStemmer(algorithm);
-  return (word) => (word.length > wordUnitsMax ? word : snowball.stem(word));
+  const stem = algorithm === 'english' ? stemEnglish : snowballStemmers.newStemmer(algorithm).stem;
+  return (word) => (word.length > wordUnitsMax ? word : stem(word));
 }

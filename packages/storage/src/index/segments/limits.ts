@@ -18,8 +18,8 @@ export interface SegmentLimits {
 
 export const defaultSegmentLimits: SegmentLimits = {
   memoryEntities: 4096,
-  memoryBytes: 16 * MiB,
-  recordBytes: 48 * MiB,
+  memoryBytes: 8 * MiB,
+  recordBytes: 24 * MiB,
   builtEntities: 262_144,
   diskEntities: 1_250_000,
   diskBytes: 256 * MiB,

@@ -1,5 +1,6 @@
 import { Serial, type MemoryBudget } from '@themisdb/base';
 import type { Cached, SegmentCache } from '../../contract/search-index.ts';
+import { ReplayQueue } from './replay-queue.ts';
 import { UnsealedWrites } from './unsealed-writes.ts';
 
 /** The memory for the key and the bookkeeping of a cache entry. */
@@ -15,14 +16,13 @@ interface Entry {
   isUsed: boolean;
 }
 
-/** The cache and the merge queue that the search indexes of all shards with one memory budget share. */
+/** The cache and the queues that the search indexes of all shards with one memory budget share. */
 export class NodeResources {
   /** Merges run one at a time, because each needs `writeBytes` of memory. */
   readonly merges: Serial = new Serial();
   readonly writeBytes: number;
   readonly unsealed: UnsealedWrites = new UnsealedWrites();
-  /** Set while indexes replay their journals after a restart. Searches wait for that, so optional work does too. */
-  recovered: Promise<unknown> | undefined;
+  readonly replays: ReplayQueue = new ReplayQueue();
   readonly #budget: MemoryBudget;
   /** All entries, oldest first. They are evicted by the clock algorithm, so a hit only sets a flag. */
   readonly #entries = new Set<Entry>();
@@ -43,15 +43,6 @@ export class NodeResources {
 
   get cachedBytes(): number {
     return this.#cachedBytes;
-  }
-
-  /** Registers the replay of a journal, and returns it. */
-  recovering(replay: Promise<void>): Promise<void> {
-    const all = Promise.allSettled([this.recovered, replay]).then(() => {
-      if (this.recovered === all) this.recovered = undefined;
-    });
-    this.recovered = all;
-    return replay;
   }
 
   /** Returns the part of the cache for a new segment. Its entries age out after the segment is deleted. */

@@ -8,11 +8,12 @@ export interface ReplayDeps {
   read(
     owners: readonly Uint8Array[],
   ): Promise<readonly (Pick<KvEntry, 'key'> & { readonly value: Uint8Array | undefined })[]>;
-  /** Called after each batch of records. */
+  /** Called before each step, which indexes records of about `stepBytes`. */
   pause(): Promise<void>;
 }
 
 const batchEntries = 256;
+const stepBytes = 16 * 1024;
 
 /** Indexes the records that a journal lists into an empty segment, each only once. */
 export async function replayJournal(
@@ -27,10 +28,19 @@ export async function replayJournal(
   }
   for (const left = [...first.values()]; left.length > 0;) {
     const writes = left.splice(-batchEntries);
-    for (const [i, record] of (await deps.read(writes.map(({ owner }) => owner))).entries())
-      into.write({ ...record, previous: writes[i]!.previous }, 0);
-    await deps.pause();
+    let bytes = Infinity;
+    for (const [i, { key, value }] of (
+      await deps.read(writes.map(({ owner }) => owner))
+    ).entries()) {
+      if (bytes >= stepBytes) {
+        await deps.pause();
+        bytes = 0;
+      }
+      into.write({ key, value, previous: writes[i]!.previous }, 0);
+      bytes += value?.length ?? 0;
+    }
   }
+  if (first.size > 0) await deps.pause();
   // The journal also has an entry for each repeated write, and only a sealing trims it.
   into.writes = journal.length;
 }

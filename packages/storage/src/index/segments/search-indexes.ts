@@ -107,8 +107,10 @@ export class SearchIndexes implements MemoryHolder {
   /** Returns a promise if the next batch has to wait, because an index does not keep up with the writes. */
   throttle(): Promise<void> | undefined {
     if (this.#clearing !== undefined) return this.#clearing.then(() => this.throttle());
-    for (const { segmented } of this.#byId.values())
-      if (segmented.isBehind) return segmented.changed().then(() => this.throttle());
+    for (const { segmented } of this.#byId.values()) {
+      const throttle = segmented.throttle();
+      if (throttle !== undefined) return throttle.then(() => this.throttle());
+    }
     return undefined;
   }
 

@@ -86,6 +86,8 @@ export class SegmentStore {
    * undefined if no segment has been sealed yet.
    */
   async recover(at: number): Promise<StoredIndex | undefined> {
+    // A failed attempt may have opened the same segments already.
+    this.#stored.clear();
     try {
       const stored = await this.#read(at);
       await this.#deleteOrphans();

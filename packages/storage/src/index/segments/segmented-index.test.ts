@@ -19,6 +19,7 @@ import {
 import { runTransaction } from '../../transaction/run.ts';
 import { LocalKeys, segmentIdOf } from './local-keys.ts';
 import { NodeResources } from './node-resources.ts';
+import type { SegmentedIndex } from './segmented-index.ts';
 
 const options = {
   indexKinds: [nearIndex],
@@ -211,12 +212,104 @@ test('many indexes together leave as little work for a restart as two', () =>
       await insert(store, all[i]!, 5);
     }
     await settle(env);
-    const unsealed = all
-      .map(({ id }) => store.context.searchIndexes.find(store.catalog().byId(id)!.indexes[0]!))
-      .flatMap(({ layout }) => layout.memory)
-      .reduce((sum, { writes }) => sum + writes, 0);
-    expect(unsealed).toBe(2 * options.segmentLimits.memoryEntities);
+    expect(unsealedIn(store, all)).toBe(2 * options.segmentLimits.memoryEntities);
   }));
+
+/** Creates indexed collections, and returns them. */
+async function createMany(store: ShardStore, count: number): Promise<CollectionInfo[]> {
+  for (let i = 0; i < count; i++)
+    await store.createIndex(await store.createCollection('default', { name: `c${i}` }), spec);
+  return Array.from({ length: count }, (_, i) => store.catalog().find('default', `c${i}`)!);
+}
+
+function indexOf(store: ShardStore, { id }: CollectionInfo): SegmentedIndex {
+  return store.context.searchIndexes.find(store.catalog().byId(id)!.indexes[0]!);
+}
+
+function unsealedIn(store: ShardStore, all: readonly CollectionInfo[]): number {
+  return all
+    .flatMap((each) => indexOf(store, each).layout.memory)
+    .reduce((sum, { writes }) => sum + writes, 0);
+}
+
+test('writers wait when the sealings of many indexes do not keep up', () =>
+  withIndex(async ({ store, env, engine }) => {
+    const all = await createMany(store, 12);
+    const write = engine.write.bind(engine);
+    engine.write = async (batch, given) => {
+      if (batch.some((each) => each.type === 'put' && isBlock(each))) await env.timers.sleep(500);
+      return write(batch, given);
+    };
+    let most = 0;
+    for (let round = 0; round < 5; round++)
+      for (const each of all) {
+        await insert(store, each, 5);
+        most = Math.max(most, unsealedIn(store, all));
+      }
+    // An index with few unsealed writes may always take one more batch.
+    expect(most).toBeLessThanOrEqual(3 * options.segmentLimits.memoryEntities + 5 * all.length);
+    await settle(env);
+  }));
+
+test('after a restart, the index that a search waits for is recovered first', async () => {
+  const env = makeSimEnv(1);
+  const [engine, roomy] = [
+    makeMemoryEngine(),
+    { ...options, segmentLimits: { memoryEntities: 60 } },
+  ];
+  await env.run(async () => {
+    const before = await openTestStore(env, engine, roomy);
+    const all = await createMany(before.store, 6);
+    for (const each of all) await insert(before.store, each, 60);
+    await settle(env);
+    const padding = 'x'.repeat(20_000);
+    for (const each of all)
+      await write(before.store, async (t) => {
+        for (let n = 0; n < 15; n++) await t.insert(each, doc({ n, padding }));
+      });
+    await close(before);
+    env.timers.yield = () => env.timers.sleep(100);
+    const again = await openTestStore(env, engine, roomy);
+    await env.timers.sleep(500);
+    const loaded = (): boolean[] => all.map((each) => indexOf(again.store, each).isLoaded);
+    await again.store.context.searchIndexes.loaded(all[4]!.indexes[0]!);
+    expect(loaded()).toEqual([false, false, false, false, true, false]);
+    await settle(env);
+    expect(loaded()).not.toContain(false);
+    await close(again);
+  });
+});
+
+test.each(['a write', 'a read error'])(
+  '%s during the recovery of an index leaves its segments intact',
+  (event) =>
+    withIndex(async (scene) => {
+      const { env, engine, store, c, logged } = scene;
+      await insert(store, c, 100);
+      await settle(env);
+      const segments = layoutOf(store);
+      await close(scene);
+      const scan = engine.scan.bind(engine);
+      let failures = event === 'a read error' ? 1 : 0;
+      engine.scan = async function* (range, given) {
+        if (range.gte?.[0] === 0x80 && range.gte[9] === 2) {
+          if (failures-- > 0)
+            throw themisError('DISK_IO', { message: 'the journal is unreadable' });
+          await env.timers.sleep(1000);
+        }
+        yield* scan(range, given);
+      };
+      const again = await openTestStore(env, engine, options);
+      await env.timers.sleep(100);
+      if (event === 'a write') await write(again.store, (t) => t.insert(c, doc({ n: 1 })));
+      await settle(env);
+      await check(again.store);
+      expect(layoutOf(again.store)).toEqual(segments);
+      await mustHaveNoOrphans(engine, again.store);
+      expect(logged().join()).not.toContain('damaged');
+      return again;
+    }),
+);
 
 test.each(['block', 'missing block', 'manifest', 'journal'])(
   'an index with a damaged %s is rebuilt from the records',

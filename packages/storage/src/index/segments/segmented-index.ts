@@ -18,7 +18,8 @@
 //
 // Restart. The engine recovers a prefix of its batches, so the manifest is never ahead of the records or the blocks.
 // After a crash before a commit point, the new blocks are orphans, and after a crash behind it, the old ones are.
-// Orphans are deleted, and the records that the journal lists are indexed again. `UnsealedWrites` bounds their number.
+// Orphans are deleted, and the records that the journal lists are indexed again. `UnsealedWrites` bounds their number,
+// and `ReplayQueue` orders the work.
 //
 // Invariants:
 // 1. A snapshot sees each entity in exactly one segment of the layout that serves it.
@@ -76,7 +77,7 @@ const waitingMaxDefault = 1000;
 /** The size at which a segment is sealed, as multiples of the bytes in `SegmentLimits` and of the index's share of the memory. */
 const writtenSize = { isBuilt: false, bytes: 1, share: 1 };
 /** A build does not depend on the journal, so its segments can be larger, which saves merges. */
-const builtSize = { isBuilt: true, bytes: 4, share: 2 };
+const builtSize = { isBuilt: true, bytes: 8, share: 2 };
 /** The work of a restart does not depend on the available memory. */
 const replayedSize = { ...writtenSize, share: Infinity };
 /** A smaller segment is not sealed for its memory use, because even an empty segment takes some memory. */
@@ -210,14 +211,16 @@ export class SegmentedIndex {
     this.follow();
   }
 
-  /** Whether writes arrive faster than they are sealed. They must then wait for `changed`. */
-  get isBehind(): boolean {
-    if (this.#sealing === undefined || this.#failure !== undefined) return false;
-    return !this.store.isStopped && this.#fillOf([this.#active]) >= 1;
+  /** Returns a promise if writes have to wait, because they arrive faster than they are sealed. */
+  throttle(): Promise<unknown> | undefined {
+    if (this.store.isStopped || this.#failure !== undefined) return undefined;
+    if (this.#sealing !== undefined && this.#fillOf([this.#active]) >= 1) return this.changed();
+    return this.#deps.node.unsealed.throttle(this.#fillOf([this.#active], replayedSize));
   }
 
-  /** Resolves when `isLoaded` or `isBehind` may have changed. */
+  /** Resolves when `isLoaded` or the result of `throttle` may have changed. The caller's index is recovered first. */
   changed(): Promise<void> {
+    this.#deps.node.replays.expedite(this);
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
@@ -277,6 +280,7 @@ export class SegmentedIndex {
     this.#stopping.abort();
     this.#timer?.cancel();
     this.#deps.node.unsealed.note(this, 0);
+    this.#deps.node.replays.expedite(this);
     this.#wake();
   }
 
@@ -397,11 +401,11 @@ export class SegmentedIndex {
     this.#layout = { ...this.#layout, disk };
     this.#committed = { upTo, position };
     this.#hasCleared ||= journal.some((write) => !('owner' in write));
-    const replay = replayJournal(journal, into, {
-      read: (owners) => this.readRecords(owners, snapshot),
-      pause: () => this.#catchUp(into),
-    });
-    await this.#deps.node.recovering(replay);
+    const { replays } = this.#deps.node;
+    const pause = (): Promise<void> => replays.turn(this).then(() => this.#catchUp(into));
+    await replays.run(this, () =>
+      replayJournal(journal, into, { read: (owners) => this.readRecords(owners, snapshot), pause }),
+    );
     this.#position = position;
     this.#isJustRecovered = disk.length > 0;
   }
@@ -443,6 +447,15 @@ export class SegmentedIndex {
   async #seal(): Promise<void> {
     // The journal is complete only from the batch after the clearing on.
     await this.#deps.cleared;
+    const { replays, unsealed } = this.#deps.node;
+    if (this.#isJustRecovered) await replays.drained(this.#stopping.signal);
+    const sealing = this.#sealMemory();
+    if (this.isLoaded)
+      unsealed.noteSealing(sealing, () => this.#fillOf(this.#layout.memory, replayedSize));
+    await sealing;
+  }
+
+  async #sealMemory(): Promise<void> {
     // After a failed attempt, the last segment may still be empty.
     const memory = this.#layout.memory.filter((segment, i) => i === 0 || isUsed(segment));
     const from = this.#writtenAt;
@@ -541,7 +554,8 @@ export class SegmentedIndex {
   /** Runs the deferred work of the segments in memory. It would be wasted on segments that are about to be sealed. */
   async #workLoop(): Promise<void> {
     const { env, node } = this.#deps;
-    do await (node.recovered ?? env.timers.yield());
+    const { signal } = this.#stopping;
+    do await (node.replays.isEmpty ? env.timers.yield() : node.replays.drained(signal));
     while (
       !this.store.isStopped &&
       this.#sealing === undefined &&
@@ -553,7 +567,8 @@ export class SegmentedIndex {
   /** Frees the layouts and segments that no transaction needs any more. */
   #release(): void {
     const { views, env } = this.#deps;
-    if (this.store.isStopped) return;
+    // The segments that a recovery has read so far are not in the layout yet.
+    if (this.store.isStopped || this.#needsRecovery) return;
     this.#older = this.#older.filter(({ layout, until }) =>
       views.isHeldBetween(layout.from, until),
     );
@@ -568,8 +583,8 @@ export class SegmentedIndex {
     this.#timer ??= env.timers.after(tidyMs, () => {
       this.#timer = undefined;
       this.#isSealDue ||= this.#hasCleared && this.#layout.disk.length > 0;
-      this.#isJustRecovered &&= this.#deps.node.recovered !== undefined;
-      this.#isIdle = this.#writtenAt === writtenAt && this.#deps.node.recovered === undefined;
+      this.#isJustRecovered &&= !this.#deps.node.replays.isEmpty;
+      this.#isIdle = this.#writtenAt === writtenAt && this.#deps.node.replays.isEmpty;
       this.follow();
       this.#startMerging();
     });

@@ -69,7 +69,7 @@ function newestSource(folder) {
   return newest;
 }
 
-/** Runs `tsc -b` if any source file is newer than the last build. */
+/** Compiles and bundles if any source file is newer than the last build. */
 export function build() {
   const built = existsSync(buildStamp) ? statSync(buildStamp).mtimeMs : 0;
   const folders = ['packages', 'examples', 'bench'].map((name) => join(root, name));
@@ -81,6 +81,7 @@ export function build() {
   if (newest < built && existsSync(join(root, 'packages/cli/dist'))) return;
   console.error('Building; this takes a few seconds …');
   mustRun('The build', process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-b']);
+  mustRun('The bundling', process.execPath, [join(root, 'scripts/bundle.mjs')]);
   writeFileSync(buildStamp, '');
 }
 

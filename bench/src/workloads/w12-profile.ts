@@ -25,7 +25,11 @@ export const w12Profile: ClusterWorkload = {
     const folder = join(context.folder, 'w12-profile');
     const profiles = (node: number): string => join(folder, `profile${node + 1}`);
     for (let node = 0; node < context.nodes; node++) mkdirSync(profiles(node), { recursive: true });
-    const flags = (node: number): string[] => ['--cpu-prof', `--cpu-prof-dir=${profiles(node)}`];
+    const flags = (node: number): string[] => [
+      '--conditions=themis-unbundled',
+      '--cpu-prof',
+      `--cpu-prof-dir=${profiles(node)}`,
+    ];
     const cluster = await startThemisCluster(folder, context.nodes, { nodeFlagsOf: flags });
     let load;
     let leader: number;

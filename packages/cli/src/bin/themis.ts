@@ -1,12 +1,8 @@
 #!/usr/bin/env node
 import { limitArenas } from './limit-arenas.ts';
-import { preloadServer } from './preload-server.ts';
 import { processTerminal } from '../terminal.ts';
 
-if (process.argv[2] === 'start') {
-  limitArenas();
-  await preloadServer();
-}
+if (process.argv[2] === 'start') limitArenas();
 
 // A closed pipe, as in `themisdb export films | head`, is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
@@ -15,5 +11,5 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 });
 
 // Imported late, so that `limitArenas` discards little work.
-const { main } = await import('./main.ts');
+const { main } = await import('#main');
 process.exitCode = await main(process.argv.slice(2), processTerminal());

@@ -33,7 +33,7 @@ function edited(edits: Edits): Build {
     return { ...loaded, source: String(loaded.source).replace(text, replacement) };
   }`;
   const main = `import { register } from 'node:module'; register(${JSON.stringify(url(hooks))});`;
-  return { NODE_OPTIONS: `--no-warnings --import=${url(main)}` };
+  return { NODE_OPTIONS: `--no-warnings --conditions=themis-unbundled --import=${url(main)}` };
 }
 
 const patiently = { timeout: 120_000, interval: 200 };

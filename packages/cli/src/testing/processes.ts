@@ -11,7 +11,8 @@ export const commandPath: string = fileURLToPath(
 /** Whether the command has been built. Prints a warning if not. */
 export function isCommandBuilt(): boolean {
   const isBuilt = existsSync(commandPath);
-  if (!isBuilt) console.warn('server processes: not tested, the command is not built (npx tsc -b)');
+  if (!isBuilt)
+    console.warn('server processes: not tested, the command is not built (npm run build)');
   return isBuilt;
 }
 

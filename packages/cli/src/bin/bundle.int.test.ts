@@ -5,15 +5,13 @@ import { isCommandBuilt } from '../testing/processes.ts';
 
 const script = `
   import { createRequire } from 'node:module';
-  const { preloadServer } = await import(new URL('bin/preload-server.js', process.argv[1]));
-  await preloadServer();
-  await import(new URL('commands/start.js', process.argv[1]));
+  await import(process.argv[1]).then(({ main }) => main(['start', '--help'], process));
   console.log([...Object.keys(createRequire(process.argv[1]).cache), ...process.moduleLoadList].join('\\n'));
 `;
 
 test.skipIf(!isCommandBuilt())('a start loads no large library that it does not need', async () => {
-  const dist = new URL('../../dist/', import.meta.url).href;
-  const flags = ['--input-type=module', '--eval', script, dist];
+  const main = new URL('../../dist/bundle/main.js', import.meta.url).href;
+  const flags = ['--input-type=module', '--eval', script, main];
   const { stdout } = await promisify(execFile)(process.execPath, flags);
   expect(stdout).toContain('rocksdb-native');
   expect(stdout.match(/\b(yaml|undici)\b/g)).toBeNull();

@@ -129,7 +129,8 @@ export class SearchIndexes implements MemoryHolder {
     for (const [id, { index, collection, segmented }] of this.#byId) {
       const own = writes.get(collection.id);
       if (!declared.has(id)) {
-        segmented.stop(replacedError(index));
+        // The index stays visible until the batch is written, which takes long on a full disk.
+        segmented.store.stopWriting(replacedError(index));
         operations.push(deletePrefix(this.#local.index(id)));
       } else if (own !== undefined) {
         const key = this.#local.journal(id, at);

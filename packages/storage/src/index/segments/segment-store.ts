@@ -53,6 +53,7 @@ export class SegmentStore {
   /** The segments on disk that a manifest has named. */
   readonly #stored = new Set<DiskSegment>();
   #stoppedBy: Error | undefined;
+  #isReadable = true;
 
   constructor(deps: SegmentStoreDeps) {
     this.#deps = deps;
@@ -64,7 +65,17 @@ export class SegmentStore {
 
   /** Makes all later reads and writes fail with `reason`. The engine applies writes in call order. */
   stop(reason: Error = closingError()): void {
+    this.stopWriting(reason);
+    this.#isReadable = false;
+  }
+
+  /** Like `stop`, but searches continue. They fail with `reason` when they find that a block has been deleted. */
+  stopWriting(reason: Error): void {
     this.#stoppedBy ??= reason;
+  }
+
+  mustBeReadable(): void {
+    if (!this.#isReadable) this.mustBeCurrent();
   }
 
   mustBeCurrent(): void {
@@ -224,7 +235,7 @@ export class SegmentStore {
       cache: node.newCache(),
       open: (blocks) => kind.open(index, blocks),
       mustBeCurrent: () => {
-        this.mustBeCurrent();
+        this.mustBeReadable();
         if (!this.#stored.has(segment)) throw replacedError(index);
       },
       damaged: (what) => this.#damaged(what),

@@ -429,6 +429,21 @@ test('a build that fills the disk fails with DISK_FULL, and leaves nothing behin
   });
 });
 
+test('an index can be searched while its drop waits for disk space', () =>
+  withIndex(async ({ env, engine, store, c }) => {
+    await insert(store, c, 105);
+    await settle(env);
+    const writeBatch = engine.write.bind(engine);
+    engine.write = () => Promise.reject(themisError('DISK_FULL', { message: 'the disk is full' }));
+    const dropped = store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
+    await settle(env);
+    await check(store);
+    engine.write = writeBatch;
+    await dropped;
+    await settle(env);
+    expect(await allOf(engine.scan(allLocal))).toEqual([]);
+  }));
+
 test('truncating and dropping a collection free its segments', async () => {
   await withIndex(async ({ env, engine, store, c }) => {
     await insert(store, c, 100);

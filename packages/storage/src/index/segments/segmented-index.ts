@@ -235,7 +235,7 @@ export class SegmentedIndex {
    * @throws WRITE_CONFLICT if no layout is old enough.
    */
   pin(at: number): PinnedLayout {
-    this.store.mustBeCurrent();
+    this.store.mustBeReadable();
     const layout =
       this.#layout.from <= at
         ? this.#layout

@@ -1,6 +1,6 @@
 import { assert, hasCode, type Env } from '@themisdb/base';
 import type { MetadataStore } from '@themisdb/metadata';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type DiskSpace } from '@themisdb/protocol';
 import type { MemberChange, Replica } from '@themisdb/replication';
 import { EmbeddedMetadata } from './directory/embedded-metadata.ts';
 import { LeaderLookup } from './directory/leader-lookup.ts';
@@ -12,7 +12,7 @@ import type { WaitOptions } from './manager/context.ts';
 import { Manager, type ManagerOptions } from './manager/manager.ts';
 import { handleMemberChange } from './members/change-members.ts';
 import type { ClusterNodes, NodeService } from './nodes/cluster-nodes.ts';
-import { statusOfNode, type Readiness } from './nodes/topology.ts';
+import { canLead, isOutOfSpace, statusOfNode, type Readiness } from './nodes/topology.ts';
 import { OwnedIds } from './requests/owned-ids.ts';
 import { RequestRouter } from './requests/request-router.ts';
 import type { ShardDirectory } from './state/shard-directory.ts';
@@ -59,6 +59,7 @@ export class Cluster {
   #ranges: ManagerOptions['ranges'] | undefined;
   #guard: ManagerOptions['guard'];
   #spread: LeaderSpread | undefined;
+  #isOutOfSpace = (): boolean => false;
   #follower: LogFollower | undefined;
   #isDraining = false;
   #wasReady = false;
@@ -130,11 +131,15 @@ export class Cluster {
   }
 
   /** Starts the background services of a sharded database: the manager, the directory and leader balancing. */
-  manageShards(options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards' | 'follower'>): void {
+  manageShards(
+    options: Omit<ManagerOptions, 'env' | 'nodes' | 'shards' | 'follower'>,
+    diskSpace: () => DiskSpace | undefined,
+  ): void {
     const { nodes, shards } = this;
     const env = this.#env;
     this.#ranges = options.ranges;
     this.#guard = options.guard;
+    this.#isOutOfSpace = () => isOutOfSpace(diskSpace());
     const onDirectory = (directory: ShardDirectory): void => this.#leaders.follow(directory);
     const follower = (this.#follower = new LogFollower({
       env,
@@ -149,7 +154,8 @@ export class Cluster {
       shards,
       everyMs: options.everyMs,
       version: () => this.shardsVersion,
-      isReady: async (node) => (await statusOfNode(nodes, node))?.readiness === 'ok',
+      canLead: async (node) => canLead(await statusOfNode(nodes, node)),
+      isOutOfSpace: this.#isOutOfSpace,
     });
   }
 
@@ -167,8 +173,9 @@ export class Cluster {
    * Whether this node is ready to serve requests, and if not, why. A node is ready when:
    *
    * - it has the catalog and knows which shards exist;
-   * - it can reach the leader of at least one shard; and
-   * - each of its voting replicas that can reach a leader has caught up at least once since startup.
+   * - it can reach the leader of at least one shard;
+   * - each of its voting replicas that can reach a leader has caught up at least once since startup; and
+   * - it has disk space for its replicas to follow their leaders, or is itself a leader.
    *
    * A shard without a leader affects all nodes equally, so it does not make any of them unready.
    */
@@ -187,6 +194,9 @@ export class Cluster {
       (each) => each.hasCaughtUp || (!each.isVoter && each !== this.leadership),
     );
     if (!this.leadership.isMember || !knowsShards || !hasCaughtUp) return 'catching-up';
+    const onlyFollows = (): boolean =>
+      shards.some(({ isVoter }) => isVoter) && !shards.some(({ isLeading }) => isLeading);
+    if (this.#isOutOfSpace() && onlyFollows()) return 'catching-up';
     this.#wasReady = true;
     return 'ok';
   }

@@ -98,6 +98,27 @@ test('a split waits while a disk that has filled up meanwhile stays full', () =>
     await until(({ state }) => state === 'balanced');
   }));
 
+test('a node with a full disk leads no shard, unless a majority has full disks', () =>
+  withData(async ({ cluster, client }) => {
+    const leaders = async (): Promise<number[]> => {
+      await cluster.sleep(20_000);
+      const { shards } = await client.request<{ shards: { leader: number }[] }>(
+        'GET',
+        '/api/admin/cluster',
+      );
+      return shards.map(({ leader }) => leader);
+    };
+    for (const server of cluster.servers) {
+      server.freeBytes = 0;
+      expect(await leaders()).not.toContain(server.id);
+      server.freeBytes = undefined;
+    }
+    const before = await leaders();
+    for (const server of cluster.servers.slice(0, 2)) server.freeBytes = 0;
+    expect(await leaders()).toEqual(before);
+    for (const server of cluster.servers) server.freeBytes = undefined;
+  }));
+
 test('a shard that owns only one shard key value is not split', () =>
   withData(async ({ client, post, until }) => {
     await client.createCollection({ name: 'tenants', shardKey: 'name' });

@@ -57,8 +57,10 @@ export interface LeaderSpreadOptions {
   readonly shards: ReadonlyMap<number, Leadership>;
   /** The average interval between two rounds of transfers by this node. */
   readonly everyMs: number;
-  /** Whether a node reports itself ready. A node that is shutting down does not. */
-  readonly isReady: (node: number) => Promise<boolean>;
+  /** Whether another node is ready and has disk space. A node that is shutting down is not ready. */
+  readonly canLead: (node: number) => Promise<boolean>;
+  /** Whether the disk of this node is too full for writes. */
+  readonly isOutOfSpace: () => boolean;
   /** Returns a value that changes with the leader or members of any shard. */
   readonly version: () => string;
 }
@@ -71,7 +73,8 @@ const electionMsMax = 500;
 
 /**
  * Balances leadership by transferring shards, one at a time, to nodes that lead fewer. Shards hold their
- * elections independently, so after a rolling restart the last node would otherwise lead none.
+ * elections independently, so after a rolling restart the last node would otherwise lead none. A node whose disk is full
+ * gives all its shards away.
  */
 export class LeaderSpread {
   readonly #options: LeaderSpreadOptions;
@@ -100,6 +103,7 @@ export class LeaderSpread {
 
   async #round(): Promise<void> {
     try {
+      if (this.#options.isOutOfSpace()) await this.#evacuate();
       for (let n = 0; n < transfersPerRoundMax && !this.#isStopped; n++)
         if (!(await this.#transfer())) break;
     } catch (error) {
@@ -107,6 +111,27 @@ export class LeaderSpread {
       if (!isThemisError(error)) throw error;
     }
     this.#schedule();
+  }
+
+  /**
+   * Transfers each shard of which a majority can still write. Without such a majority, no successor could be elected,
+   * and the shard would lose its reads as well.
+   */
+  async #evacuate(): Promise<void> {
+    const { env, shards, nodeId, canLead } = this.#options;
+    const known = new Map([[nodeId, false]]);
+    for (const [shard, leadership] of shards) {
+      if (this.#isStopped || !leadership.isLeading) continue;
+      const { replica } = leadership;
+      const voters = replica.status().members.filter(({ isVoter }) => isVoter);
+      for (const { nodeId: node } of voters)
+        if (!known.has(node)) known.set(node, await canLead(node));
+      const able = voters.filter((each) => known.get(each.nodeId) && each.state === 'replicate');
+      if (2 * able.length <= voters.length) continue;
+      const to = able[shard % able.length]!.nodeId;
+      await replica.transferLeadership(to);
+      env.log.write('warn', 'the disk is full; transferred leadership', { shard, to });
+    }
   }
 
   async #transfer(): Promise<boolean> {
@@ -137,8 +162,8 @@ export class LeaderSpread {
   }
 
   async #isTaken({ shard, to }: ProposedTransfer): Promise<boolean> {
-    const { env, shards, isReady } = this.#options;
-    if (!(await isReady(to))) return false;
+    const { env, shards, canLead } = this.#options;
+    if (!(await canLead(to))) return false;
     if (this.#isStopped) return true;
     const leadership = shards.get(shard)!;
     if (!(await leadership.replica.offerLeadership(to))) return false;

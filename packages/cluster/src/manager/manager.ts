@@ -1,3 +1,4 @@
+import { canLead } from '../nodes/topology.ts';
 import { isThemisError } from '@themisdb/base';
 import { sizeOf } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
@@ -199,7 +200,7 @@ export class Manager {
     const { replica } = shards.get(1)!;
     const successor = replica.status().members.find(({ nodeId, isVoter }) => {
       const status = statuses.get(nodeId);
-      return isVoter && status?.readiness === 'ok' && hasRole(status, 'manager');
+      return isVoter && canLead(status) && hasRole(status, 'manager');
     });
     if (successor !== undefined) await replica.transferLeadership(successor.nodeId);
     return successor !== undefined;

@@ -102,6 +102,18 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly audit?: { readonly n: number; readonly hash: string; readonly opened_ms: number };
 }
 
+/** Below this much free space, neither the log nor the storage engine can be sure to complete a write. */
+const writableBytesMin = 96 * 2 ** 20;
+
+export function isOutOfSpace(disk: DiskSpace | undefined): boolean {
+  return disk !== undefined && disk.free_bytes < writableBytesMin;
+}
+
+/** Whether leadership may be transferred to a node. `status` is undefined if the node is unreachable. */
+export function canLead(status: NodeStatus | undefined): boolean {
+  return status?.readiness === 'ok' && !isOutOfSpace(status.disk);
+}
+
 export interface MemberBody {
   readonly id: number;
   readonly is_voter: boolean;

@@ -256,7 +256,7 @@ export class ShardClient implements Shard {
   #noLeader(cause?: Error): Error {
     const why = cause === undefined ? '' : ` (${cause.message})`;
     return themisError('NO_LEADER', {
-      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${why}; a majority of its replicas must be running and connected, see themisdb topology`,
+      message: `no leader of shard ${this.id} could be reached within ${this.#options.leaderWaitMs} ms${why}; a majority of its replicas must be running and connected and have disk space, see themisdb topology`,
       details: { shard: this.id },
       ...(cause && { cause }),
     });

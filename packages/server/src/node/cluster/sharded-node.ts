@@ -91,15 +91,18 @@ export class ShardedNode {
     const guard = deps.signedRequests && guardOf(deps, deps.signedRequests, this.#admissions!);
     if (guard !== undefined) this.#keepReviewing();
     if (guard !== undefined) deps.shards.setGuard(guard);
-    cluster.manageShards({
-      guard,
-      settings,
-      metadata,
-      jobAuthorizer: deps.signedRequests,
-      copy,
-      ranges: data.coordinator,
-      everyMs: settings.manageMs,
-    });
+    cluster.manageShards(
+      {
+        guard,
+        settings,
+        metadata,
+        jobAuthorizer: deps.signedRequests,
+        copy,
+        ranges: data.coordinator,
+        everyMs: settings.manageMs,
+      },
+      () => deps.diskGauge?.read(),
+    );
   }
 
   /** Returns the status fields that only the nodes of a sharded cluster have. */

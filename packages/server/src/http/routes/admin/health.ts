@@ -51,7 +51,7 @@ export const healthRoutes: readonly Route[] = [
         200: { description: 'Ready.', schema: health },
         503: {
           description:
-            'The server is shutting down, the store has failed and needs a restart, the cluster has no leader, or this node has not caught up since startup.',
+            'The server is shutting down, the store has failed and needs a restart, the cluster has no leader, or this node has not caught up since startup or cannot follow its leaders because its disk is full.',
           schema: health,
         },
       },

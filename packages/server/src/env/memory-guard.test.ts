@@ -31,3 +31,18 @@ test.each([
   stop();
   expect(collections).toEqual(expected);
 });
+
+test('a process far above the limit is not collected at every small growth', () => {
+  let [resident, collections] = [2000 * MiB, 0];
+  const stop = guardMemory(
+    640 * MiB,
+    { write: () => undefined },
+    {
+      measure: () => ({ resident, retained: resident, buffers: resident }),
+      collectGarbage: () => collections++,
+    },
+  );
+  for (; resident < 3000 * MiB; resident += 10 * MiB) vi.advanceTimersByTime(100);
+  stop();
+  expect(collections).toBe(0);
+});

@@ -1,7 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
 import type { Log } from '@themisdb/base';
 import { memoryBytesMin } from '../config/memory.ts';
-import { exposeGarbageCollector, youngGeneration } from './tune-gc.ts';
+import { collectGarbage, limitYoungGeneration, youngGeneration } from './tune-gc.ts';
 
 /** Checks are frequent only near the limit, so that an idle process rarely wakes up. */
 const checkMs = { min: 50, max: 1000 };
@@ -40,11 +40,12 @@ interface Runtime {
 export function guardMemory(
   memoryBytes: number,
   log: Log,
-  { measure, collectGarbage }: Runtime = {
+  runtime: Runtime = {
     measure: measureProcess,
-    collectGarbage: exposeGarbageCollector(),
+    collectGarbage,
   },
 ): () => void {
+  const { measure } = runtime;
   const buffersGrowthBytes =
     memoryBytes * growthShareMin + (memoryBytes - memoryBytesMin) * buffersShare;
   let lowest = measure();
@@ -59,15 +60,17 @@ export function guardMemory(
     if (spareBytes > 0) return;
     for (const name of measures) lowest[name] = Math.min(lowest[name], now[name]);
     const roomBytes = memoryBytes * targetShare - lowest.resident;
-    const growthBytes = Math.max(roomBytes / 2, memoryBytes * growthShareMin);
+    // Collections cannot help a process whose live data exceeds the limit, such as a large program with an embedded database.
+    const excessBytes = Math.max(0, lowest.resident - memoryBytes);
+    const growthBytes = Math.max(roomBytes / 2, memoryBytes * growthShareMin) + excessBytes;
     const hasGrown =
       Math.max(now.resident - lowest.resident, now.retained - lowest.retained) >= growthBytes ||
-      now.buffers - lowest.buffers >= buffersGrowthBytes;
+      now.buffers - lowest.buffers >= buffersGrowthBytes + excessBytes;
     // A large scan leaves short-lived buffers, which a much cheaper minor collection frees by the next check.
     hasScavenged = hasGrown && !hasScavenged;
-    if (hasScavenged) collectGarbage({ type: 'minor' });
+    if (hasScavenged) runtime.collectGarbage({ type: 'minor' });
     if (hasScavenged || !hasGrown) return;
-    collectGarbage();
+    runtime.collectGarbage();
     lowest = measure();
     if (lowest.resident <= memoryBytes || performance.now() - warnedMs < warnEveryMs) return;
     warnedMs = performance.now();
@@ -75,6 +78,16 @@ export function guardMemory(
     log.write('warn', 'the process uses more memory than memoryBytes allows', fields);
   }
   return () => clearTimeout(timer);
+}
+
+/**
+ * Applies `memoryBytes` to a program that embeds the database.
+ * @returns A function that ends the limit.
+ */
+export function limitEmbeddingProcess(memoryBytes: number, log: Log): () => void {
+  if ('bun' in process.versions || 'deno' in process.versions) return () => undefined;
+  const stops = [limitYoungGeneration(memoryBytes), guardMemory(memoryBytes, log)];
+  return () => stops.forEach((stop) => stop());
 }
 
 function measureProcess(): Usage {

@@ -20,10 +20,12 @@ export function tuneGarbageCollector(): void {
  * Keeps the young generation in proportion to `memoryBytes`. Node 24 lets it grow to 128 MiB, four times as much as earlier
  * versions. Its limit cannot be changed after startup, but its growth factor can. V8 also shrinks it when the process is
  * idle, so the factor is chosen again after every collection.
+ *
+ * @returns A function that ends the limit.
  */
-export function limitYoungGeneration(memoryBytes: number): void {
+export function limitYoungGeneration(memoryBytes: number): () => void {
   const bytesMax = memoryBytes * semiSpaceShare;
-  if (!isNode24() || 2 * bytesMax >= semiSpaceBytesMax) return;
+  if (!isNode24() || 2 * bytesMax >= semiSpaceBytesMax) return () => undefined;
   let factor = 2;
   let mustShrink = youngGeneration().semiSpaceBytes > 2 * bytesMax;
   const adjust = (): void => {
@@ -32,13 +34,18 @@ export function limitYoungGeneration(memoryBytes: number): void {
       mustShrink = false;
       // Otherwise V8 would discard the precompiled SQL parser, and then take 500 MiB to optimize it.
       setFlagsFromString('--no-flush-liftoff-code');
-      exposeGarbageCollector()({ type: 'major', flavor: 'last-resort' });
+      collectGarbage({ type: 'major', flavor: 'last-resort' });
     }
     const wanted = youngGeneration().semiSpaceBytes > bytesMax ? 1 : 2;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${(factor = wanted)}`);
   };
   adjust();
-  new PerformanceObserver(adjust).observe({ type: 'gc' });
+  const observer = new PerformanceObserver(adjust);
+  observer.observe({ type: 'gc' });
+  return () => {
+    observer.disconnect();
+    if (factor !== 2) setFlagsFromString('--semi-space-growth-factor=2');
+  };
 }
 
 export function youngGeneration(): { readonly usedBytes: number; readonly semiSpaceBytes: number } {
@@ -49,7 +56,12 @@ export function youngGeneration(): { readonly usedBytes: number; readonly semiSp
 
 type CollectGarbage = (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void;
 
-export function exposeGarbageCollector(): CollectGarbage {
+let exposed: CollectGarbage | undefined;
+
+export const collectGarbage: CollectGarbage = (...options) =>
+  (exposed ??= exposeGarbageCollector())(...options);
+
+function exposeGarbageCollector(): CollectGarbage {
   setFlagsFromString('--expose-gc');
   // The flag adds `gc` only to contexts that are created afterwards. No code runs in this one.
   return createContext(constants.DONT_CONTEXTIFY)['gc'] as CollectGarbage;

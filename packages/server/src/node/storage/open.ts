@@ -38,6 +38,7 @@ import {
 import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
 import { makeNodeEnv } from '../../env/index.ts';
+import { limitEmbeddingProcess } from '../../env/memory-guard.ts';
 import { loadPrecompiledParser } from '../../env/sql-parser-code.ts';
 import { FolderVersion } from './folder-version.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
@@ -53,8 +54,8 @@ export interface OpenOptions {
   /** The storage engine. `memory` writes no files and loses all data on close. Default `rocksdb`. */
   readonly engine?: 'rocksdb' | 'memory' | undefined;
   /**
-   * The memory that is divided among caches, queries, transactions and indexes; at least 640 MiB. Default (0): three
-   * quarters of the container's or the machine's memory.
+   * The memory of the process, which is divided among caches, queries, transactions and indexes; at least 640 MiB. Near this
+   * limit the database requests garbage collections. Default (0): three quarters of the container's or the machine's memory.
    */
   readonly memoryBytes?: number | undefined;
   readonly log?: Log | undefined;
@@ -112,6 +113,11 @@ export interface OpenDataOptions extends OpenOptions {
  */
 export async function open(path: string, options: OpenOptions = {}): Promise<Database> {
   const data = await openData(path, options);
+  const isReal = options.env === undefined && options.engine !== 'memory';
+  const memoryBytes = processMemoryBytes(options.memoryBytes ?? 0);
+  const endLimit = isReal ? limitEmbeddingProcess(memoryBytes, data.env.log) : undefined;
+  const close = data.close.bind(data);
+  data.close = () => close().finally(endLimit);
   return makeDatabase(embedded(data), options.namespace ?? defaultNamespace);
 }
 

@@ -1,6 +1,7 @@
 // Measures the CPU time from the start of a killed server to its first text search and vector search. Linux only.
-// `node bench/restart.mjs [restarts]` arranges the worst case, which does not depend on the size of the data: the log
-// is just short of a checkpoint, and the unsealed writes of both indexes are just short of a sealing.
+// `node bench/restart.mjs [restarts]` arranges two bad cases, which do not depend on the size of the data. In the first, the log
+// is just short of a checkpoint, and the unsealed writes of both indexes are just short of a sealing. In the second, the server
+// is killed while imports into six more text indexes run as fast as they can.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -65,6 +66,31 @@ function report(name, startMs) {
   );
 }
 
+const busy = [
+  ['text_en', 2],
+  ['text_en', 50],
+  ['text_de', 2],
+]
+  .flatMap((kind) => [kind, kind])
+  .map(([analyzer, length], i) => ({ name: `busy${i}`, analyzer, length }));
+
+async function killDuringImports() {
+  const imports = busy.map(async ({ name, length }) => {
+    const text = () => Array.from({ length }, () => prng.pick(sentences)).join('. ');
+    const lines = () =>
+      Array.from({ length: 2000 / length }, () => JSON.stringify({ text: text() }));
+    const url = `${server.url}/collections/${name}/import`;
+    const headers = { 'content-type': 'application/x-ndjson' };
+    while (!server.wasKilled) {
+      const response = await fetch(url, { method: 'POST', headers, body: lines().join('\n') });
+      if (!response.ok) throw new Error(await response.text());
+      await response.arrayBuffer();
+    }
+  });
+  await Promise.race([...imports, sleep(6000 + prng.below(4000))]);
+  await Promise.allSettled([server.kill(), ...imports]);
+}
+
 try {
   await start();
   for (const name of Object.keys(counts)) await client.createCollection({ name });
@@ -107,6 +133,23 @@ try {
     await server.kill();
     rmSync(server.dataFolder, { recursive: true });
     cpSync(join(folder, 'killed'), server.dataFolder, { recursive: true });
+  }
+
+  await start();
+  for (const { name, analyzer } of busy) {
+    const collection = await client.createCollection({ name });
+    await collection.createIndex({ type: 'text', fields: ['text'], params: { analyzer } });
+  }
+  for (let n = 0; n < restarts; n++) {
+    await killDuringImports();
+    startMs = performance.now();
+    await start();
+    const search = ({ name }) =>
+      client.query(`FOR t IN ${name} FILTER FULLTEXT(t.text, "animal") LIMIT 1 RETURN 1`).all();
+    await search(busy.at(-1 - ((2 * n) % busy.length)));
+    report('first search after kill -9 during imports', startMs);
+    await Promise.all(busy.map(search));
+    report('  searches in all six indexes', startMs);
   }
 } finally {
   await Promise.all([client.close(), server.kill()]);

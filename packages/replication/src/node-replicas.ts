@@ -13,6 +13,8 @@ export interface NodeReplicasOptions extends SharedOptions {
   readonly nodeId?: number | undefined;
   /** Required unless the node runs standalone. */
   readonly transport?: RaftTransport | undefined;
+  /** Whether the node starts without peers. Nodes that are added later begin with a snapshot. */
+  readonly isStandalone?: boolean | undefined;
   readonly timing?: Partial<Timing> | undefined;
   /**
    * Called when a peer addresses a shard that has no open replica, because its group has added this node.
@@ -24,6 +26,8 @@ export interface NodeReplicasOptions extends SharedOptions {
 const mebibyte: number = 1024 * 1024;
 /** A larger log is not loaded whole at startup. */
 const loadedLogBytesMax: number = 192 * mebibyte;
+/** Only followers need the applied entries, so a standalone node loads them only if they are few. */
+const standaloneLogBytesMax: number = mebibyte;
 
 /**
  * All replicas of a node. They share the node's engine, WAL, transport and tick timer, so the heartbeats
@@ -56,7 +60,9 @@ export class NodeReplicas {
     this.#nodeId = options.nodeId ?? 1;
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#transport = options.transport ?? noTransport;
-    this.#logReader = new LogReader(options.wal, options.wal.stats().liveBytes > loadedLogBytesMax);
+    const loadedBytesMax =
+      options.isStandalone === true ? standaloneLogBytesMax : loadedLogBytesMax;
+    this.#logReader = new LogReader(options.wal, options.wal.stats().liveBytes > loadedBytesMax);
     const { pageCacheBytes: pages = 512 * mebibyte } = options;
     this.#budgets = {
       logCache: new MemoryBudget(options.logCacheBytes ?? 64 * mebibyte),

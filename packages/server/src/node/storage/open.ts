@@ -274,6 +274,7 @@ async function openReplicasOn(
         () => engine.stats().files?.indexBytes ?? 0,
       ),
       recentWritesBytes: new MemoryBudget(memory.recentWritesBytes),
+      isStandalone: member === undefined,
       ...member,
       ...options.replication,
       onUnopened: (shard) => held.join(shard),

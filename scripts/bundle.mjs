@@ -1,6 +1,6 @@
 // Bundles the compiled `themisdb` command with the workspace packages that it imports. A server consists of about 1,400
 // modules, and loading them one by one would take half the time of a restart. Third-party libraries are not bundled.
-import { rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 import { root } from './lib/prepare.mjs';
@@ -43,11 +43,20 @@ const externalLibraries = {
   },
 };
 
-rmSync(dir, { recursive: true, force: true });
-await build({
+const { output } = await build({
+  write: false,
   input,
   platform: 'node',
   plugins: [originalUrls, externalLibraries],
   checks: { pluginTimings: false },
   output: { dir, chunkFileNames: '[name].js', comments: false, keepNames: true },
 });
+
+// Unchanged files are left alone, because a server may be loading them.
+mkdirSync(dir, { recursive: true });
+for (const { fileName, code } of output) {
+  const path = join(dir, fileName);
+  if (!existsSync(path) || readFileSync(path, 'utf8') !== code) writeFileSync(path, code);
+}
+for (const name of readdirSync(dir))
+  if (!output.some(({ fileName }) => fileName === name)) rmSync(join(dir, name));

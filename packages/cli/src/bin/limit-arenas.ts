@@ -10,6 +10,10 @@ export function limitArenas(): void {
   const { env, execPath, execArgv, argv } = process;
   // The channel to a parent process would be closed.
   if (process.platform !== 'linux' || process.connected || 'MALLOC_ARENA_MAX' in env) return;
+  // So would the descriptors that the process has inherited, which Node.js marks close-on-exec.
+  const variables = Object.entries(env).filter(([name]) => name.startsWith('THEMIS_'));
+  const settings = [...argv, ...variables.map(([, value]) => value ?? '')];
+  if (settings.some((each) => /\/(dev|proc\/[^/]+)\/fd\//.test(each))) return;
   const newer = process as { execve?(file: string, args: string[], variables: object): never };
   newer.execve?.(execPath, [execPath, ...execArgv, ...argv.slice(1)], {
     ...env,

@@ -2,10 +2,14 @@
 import { limitArenas } from './limit-arenas.ts';
 import { processTerminal } from '../terminal.ts';
 
-if (process.argv[2] === 'start') limitArenas();
+const isServer = process.argv[2] === 'start';
+if (isServer) limitArenas();
 
-// A closed pipe, as in `themisdb export films | head`, is not an error.
+// Messages that cannot be written, because the reader of a pipe has gone or a disk is full, are discarded.
+process.stderr.on('error', () => undefined);
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (isServer) return;
+  // A closed pipe, as in `themisdb export films | head`, is not an error.
   if (error.code !== 'EPIPE') throw error;
   process.exit(0);
 });

@@ -1,13 +1,22 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
-import { afterEach, expect, test } from 'vitest';
-import { commandPath, isCommandBuilt } from '../testing/processes.ts';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
+import { freePorts } from '@themisdb/testing/server-process';
+import { commandPath, isCommandBuilt, sleep } from '../testing/processes.ts';
 
 const started: ChildProcess[] = [];
 afterEach(() => started.forEach((child) => child.kill('SIGKILL')));
+
+function makeFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-start-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+  return folder;
+}
 
 /** Resolves with the stream's output once it contains `text`. */
 async function until(stream: NodeJS.ReadableStream, text: string): Promise<string> {
@@ -87,3 +96,49 @@ test.skipIf(!isCommandBuilt() || process.platform !== 'linux' || !('execve' in p
   const variables = readFileSync(`/proc/${child.pid}/environ`, 'utf8').split('\0');
   expect(variables).toContain(`MALLOC_ARENA_MAX=${expected}`);
 });
+
+test.skipIf(!isCommandBuilt() || process.platform !== 'linux').each([
+  ['an argument', ['--config', '/dev/fd/3'], {}],
+  ['a variable', [], { THEMIS_CONFIG: '/proc/self/fd/3' }],
+])('%s can name an inherited file descriptor', async (_, flags, variables) => {
+  const file = join(makeFolder(), 'config.json');
+  writeFileSync(file, '{ "engine": "memory", "port": 0 }');
+  const descriptor = openSync(file, 'r');
+  const child = spawn(process.execPath, [commandPath, 'start', ...flags], {
+    stdio: ['ignore', 'pipe', 'ignore', descriptor],
+    env: { ...process.env, MALLOC_ARENA_MAX: undefined, ...variables },
+  });
+  started.push(child);
+  closeSync(descriptor);
+  await expect(until(child.stdout!, 'Stop with Ctrl-C')).resolves.toContain('http:');
+});
+
+test.skipIf(!isCommandBuilt() || process.platform === 'win32').each(['1', '2'])(
+  'a server with %s processes keeps running when the readers of its output have gone',
+  async (processes) => {
+    const [port] = await freePorts(1);
+    const flags = ['--data', makeFolder(), '--port', String(port), '--processes', processes];
+    const child = spawn(process.execPath, [commandPath, 'start', ...flags, '--query-slow-ms', '0']);
+    started.push(child);
+    const ended = once(child, 'exit');
+    child.stdout.destroy();
+    child.stderr.destroy();
+    const url = `http://127.0.0.1:${port}`;
+    const isReady = (): Promise<boolean> =>
+      fetch(`${url}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      );
+    while (child.exitCode === null && !(await isReady())) await sleep(10);
+    for (let n = 0; n < 10; n++) {
+      const response = await fetch(`${url}/query/aql`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '{"query":"RETURN 1"}',
+      });
+      expect(await response.json()).toMatchObject({ results: [1] });
+    }
+    child.kill('SIGTERM');
+    expect(await ended).toEqual([0, null]);
+  },
+);

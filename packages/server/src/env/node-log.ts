@@ -15,7 +15,7 @@ export interface JsonLogOptions {
  */
 export function makeJsonLog(options: JsonLogOptions = {}): Log {
   const { level: lowest = 'info' } = options;
-  const write = options.write ?? ((line: string): void => void process.stderr.write(line));
+  const write = options.write ?? writeToStandardError;
   return {
     write(level, message, fields) {
       if (ranks[level] < ranks[typeof lowest === 'function' ? lowest() : lowest]) return;
@@ -24,6 +24,17 @@ export function makeJsonLog(options: JsonLogOptions = {}): Log {
     },
   };
 }
+
+/** A line that cannot be written is discarded, because a lost log must not stop the database. */
+function writeToStandardError(line: string): void {
+  const { stderr } = process;
+  stderr.write(line, (error) => {
+    // The stream emits the error after this callback, and throws it if there is no listener.
+    if (error) stderr.off('error', discard).on('error', discard);
+  });
+}
+
+function discard(): void {}
 
 function plain(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString();

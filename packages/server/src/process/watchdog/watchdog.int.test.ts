@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { sourceFlags } from '@themisdb/testing/spawn-source';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { testClient } from '../../testing/test-server.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-watchdog-'));
@@ -36,4 +36,18 @@ test('a query that never yields is logged, and the process exits', async () => {
     query: name,
   });
   expect(logged.at(-1)).toMatchObject({ level: 'error', query: name });
+});
+
+test('the watchdog ends a blocked process although its log cannot be written', async () => {
+  const program = fileURLToPath(new URL('../../testing/serve.ts', import.meta.url));
+  const flags = JSON.stringify({ 'limits-stall-ms': '2500ms', engine: 'memory' });
+  const server = spawn(process.execPath, [...sourceFlags, program, folder, flags]);
+  onTestFinished(() => void server.kill('SIGKILL'));
+  server.stderr.destroy();
+  const ended = once(server, 'exit');
+  const [url] = (await once(server.stdout, 'data')) as [Buffer];
+  const client = testClient(String(url).trim());
+  await client.send('POST', '/collections', { json: { name: 'c' } });
+  await expect(client.aql('INSERT { endless: true } INTO c')).rejects.toThrow(/hang up|ECONNRESET/);
+  expect(await ended).toEqual([75, null]);
 });

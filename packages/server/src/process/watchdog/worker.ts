@@ -23,8 +23,7 @@ const exitMsMax = 5000;
 
 const { memory, stallMs, logLevel } = workerData as WatchdogData;
 const pulse = new Pulse(memory);
-// A worker's `process.stderr` writes through the main thread, which may be blocked.
-const log = makeJsonLog({ level: logLevel, write: (line) => void writeSync(2, line) });
+const log = makeJsonLog({ level: logLevel, write });
 const detector = new StallDetector(stallMs, sample());
 let query: QueryIdentity | undefined;
 
@@ -38,6 +37,15 @@ const timer = setInterval(() => {
     if (finding.state === 'lost') endProcess();
   }
 }, wakeMs);
+
+/** A worker's `process.stderr` writes through the main thread, which may be blocked. */
+function write(line: string): void {
+  try {
+    writeSync(2, line);
+  } catch {
+    // The pipe is closed or full. The watchdog must keep running without its log.
+  }
+}
 
 function sample(): Sample {
   const { user, system } = process.cpuUsage();

@@ -238,6 +238,7 @@ export class ShardStore implements Store {
     await this.context.pipeline.close();
     await this.context.splits.suspend();
     // A running index build fails at its next commit. The next leader resumes it.
+    this.context.searchIndexes.stopWaitingForSpace();
     await this.schema.idle();
     await this.#checkpointer.close();
     this.participant.close();

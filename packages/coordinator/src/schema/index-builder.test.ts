@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import { themisError } from '@themisdb/protocol';
 import { runTransaction, verify, type IndexInfo, type Store } from '@themisdb/storage';
 import { allOf, doc, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
@@ -79,6 +80,23 @@ test('a disk that fills during a build fails it with DISK_FULL, and loses nothin
     env.disk.setCapacity(Infinity);
     expect((await store.createIndex(collectionOf(store), spec)).state).toBe('ready');
     expect((await verify(...stores.values())).faults).toEqual([]);
+    await opened.close();
+  }, longTime);
+});
+
+test('a build that loses its leader does not claim that it had no effect', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const opened = await open(env, makeMemoryEngine(), 1);
+    const { store } = opened;
+    await fill(store);
+    const loseLeader = (): never => {
+      throw themisError('NOT_LEADER', { message: 'replica 2 leads' });
+    };
+    await expect(store.createIndex(collectionOf(store), byN, loseLeader)).rejects.toMatchObject({
+      code: 'UNKNOWN_OUTCOME',
+    });
+    while (indexOf(store)!.state === 'building') await env.timers.sleep(100);
     await opened.close();
   }, longTime);
 });

@@ -332,6 +332,7 @@ export class SchemaTransaction implements TransactionSchema {
       indexKinds: this.#deps.context.home.indexKinds,
       ids: { take: (of, count) => this.#takeIds(of, count) },
       catalog: () => this.catalog(),
+      isInTransaction: true,
       // After an error, the statement is undone as a whole.
       isLeading: () => false,
       isInUse: () => true,

@@ -45,6 +45,8 @@ export type IndexProgress = (done: number, total: number) => void;
 export interface SchemaChangesDeps {
   readonly indexKinds: IndexKinds;
   readonly ids: IdSource;
+  /** Whether the steps take effect only when an enclosing transaction commits. */
+  readonly isInTransaction?: boolean;
   /** Returns the current catalog. */
   catalog(): CatalogView;
   /** Whether this node may change the catalog. */
@@ -212,7 +214,21 @@ export class SchemaChanges {
     onProgress?: IndexProgress,
   ): Promise<IndexInfo> {
     const index = await this.#addIndex(collection, spec);
-    return index.state === 'ready' ? index : this.#buildOnce(index, onProgress);
+    if (index.state === 'ready') return index;
+    try {
+      return await this.#buildOnce(index, onProgress);
+    } catch (error) {
+      // Retryable errors such as NOT_LEADER promise that the request had no effect, but the index remains declared.
+      const remains =
+        this.#deps.isInTransaction !== true &&
+        isBuilding(this.#catalog.byId(index.collectionId), index);
+      if (!remains || !isThemisError(error) || !error.retryable || error.code === 'DISK_FULL')
+        throw error;
+      throw themisError('UNKNOWN_OUTCOME', {
+        message: `index "${index.name}" was declared, but its build was interrupted (${error.message}); the build resumes in the background, and repeating the request waits for it`,
+        cause: error,
+      });
+    }
   }
 
   /** Resumes, in the background, the index builds that are in the catalog but not running. Call it on the leader. */

@@ -100,6 +100,7 @@ export interface Store {
   /**
    * Builds an index online, or returns the existing index with an equal definition.
    * @throws INVALID_INDEX, INDEX_EXISTS, UNIQUE_VIOLATION
+   * @throws UNKNOWN_OUTCOME if the build was interrupted, for example by a change of leader. It resumes later.
    */
   createIndex(
     collection: CollectionInfo,

@@ -11,6 +11,7 @@ import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../../catalog/catalog.ts';
 import type { IndexKinds } from '../../catalog/index-kinds.ts';
 import type { CollectionInfo, IndexInfo, InMemoryStatistics } from '../../contract/catalog.ts';
+import { closingError } from '../../contract/errors.ts';
 import { setU53 } from '../../format/codec/integers.ts';
 import type { Counters } from '../../format/counters.ts';
 import type { KeySpace } from '../../format/keys.ts';
@@ -70,6 +71,7 @@ export class SearchIndexes implements MemoryHolder {
   #stopped: Promise<unknown> = Promise.resolve();
   #allowedBytes: number;
   #isClosed = false;
+  #waitsForSpace = true;
 
   constructor(deps: SearchIndexesDeps) {
     this.#deps = deps;
@@ -184,14 +186,43 @@ export class SearchIndexes implements MemoryHolder {
     return found;
   }
 
-  /** Resolves when the index can be searched on this replica. @throws DISK_FULL */
+  /**
+   * Resolves when the index can be searched on this replica. After the first failure on a full disk, this waits until
+   * the engine accepts writes again, as the removal of the index would have to, and makes one more attempt.
+   * @throws DISK_FULL if that attempt fails too.
+   */
   async loaded(index: IndexInfo): Promise<void> {
-    for (;;) {
+    for (let hasRetried = false; ;) {
       const segmented = this.#byId.get(index.id)?.segmented;
       if (segmented === undefined || segmented.isLoaded) return;
-      segmented.mustProgress();
-      await segmented.changed();
+      if (segmented.lacksSpace && !hasRetried) {
+        hasRetried = true;
+        await this.#untilWritable(index);
+        segmented.retryNow();
+      } else {
+        segmented.mustProgress();
+        await segmented.changed();
+      }
     }
+  }
+
+  /** Makes the calls of `loaded` fail instead of waiting for disk space, because the store is closing. */
+  stopWaitingForSpace(): void {
+    this.#waitsForSpace = false;
+  }
+
+  async #untilWritable(index: IndexInfo): Promise<void> {
+    // This key is only a prefix of other keys, so deleting it has no effect.
+    const probe = [{ type: 'delete', key: this.#local.index(index.id) }] as const;
+    while (this.#waitsForSpace) {
+      try {
+        return await this.#deps.engine.write(probe);
+      } catch (error) {
+        if (!hasCode(error, 'DISK_FULL')) throw error;
+        await this.#deps.env.timers.sleep(clearRetryMs);
+      }
+    }
+    throw closingError();
   }
 
   estimate(index: IndexInfo, query: Value): number | undefined {

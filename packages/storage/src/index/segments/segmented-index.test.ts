@@ -236,9 +236,9 @@ test('writers wait when the sealings of many indexes do not keep up', () =>
   withIndex(async ({ store, env, engine }) => {
     const all = await createMany(store, 12);
     const write = engine.write.bind(engine);
-    engine.write = async (batch, given) => {
+    engine.write = async (batch) => {
       if (batch.some((each) => each.type === 'put' && isBlock(each))) await env.timers.sleep(500);
-      return write(batch, given);
+      return write(batch);
     };
     let most = 0;
     for (let round = 0; round < 5; round++)
@@ -443,6 +443,36 @@ test('an index can be searched while its drop waits for disk space', () =>
     await settle(env);
     expect(await allOf(engine.scan(allLocal))).toEqual([]);
   }));
+
+test.each(['space is freed', 'the store closes'])(
+  'a build waits while the engine refuses all writes, until %s',
+  (event) =>
+    withIndex(async (scene) => {
+      const { env, engine, store, c } = scene;
+      await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
+      await insert(store, c, 200);
+      const writeBatch = engine.write.bind(engine);
+      let isFull = false;
+      engine.write = async (batch) => {
+        isFull ||= batch.some((each) => each.type === 'put' && isBlock(each));
+        if (isFull) throw themisError('DISK_FULL', { message: 'the disk is full' });
+        await writeBatch(batch);
+      };
+      const outcome = store.createIndex(c, spec).catch((error: unknown) => error);
+      await settle(env);
+      if (event === 'the store closes') await close(scene);
+      engine.write = writeBatch;
+      expect(await outcome).toMatchObject(
+        event === 'the store closes' ? { code: 'UNKNOWN_OUTCOME' } : { state: 'ready' },
+      );
+      const after =
+        event === 'the store closes' ? await openTestStore(env, engine, options) : scene;
+      await after.store.createIndex(c, spec);
+      await check(after.store);
+      await mustHaveNoOrphans(engine, after.store);
+      return after;
+    }),
+);
 
 test('truncating and dropping a collection free its segments', async () => {
   await withIndex(async ({ env, engine, store, c }) => {

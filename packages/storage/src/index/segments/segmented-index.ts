@@ -117,6 +117,8 @@ export class SegmentedIndex {
   #isJustRecovered = false;
   readonly #commits = new Serial();
   readonly #stopping = new AbortController();
+  /** Ends the current delays between attempts. */
+  #delays = new AbortController();
   #sealing: Promise<void> | undefined;
   #merging: Promise<void> | undefined;
   /** Unlike `merging`, this does not include the wait for the merges of other indexes. */
@@ -230,6 +232,18 @@ export class SegmentedIndex {
     if (!this.isLoaded && this.#failure !== undefined) throw this.#failure;
   }
 
+  /** Whether the index is not loaded because the disk was full at the last attempt. */
+  get lacksSpace(): boolean {
+    return !this.isLoaded && hasCode(this.#failure, 'DISK_FULL');
+  }
+
+  /** Forgets the last failure, and repeats the failed work without further delay. */
+  retryNow(): void {
+    this.#failure = undefined;
+    this.#delays.abort();
+    this.#delays = new AbortController();
+  }
+
   /**
    * Pins the layout that serves the snapshot at log index `at`. The index must be loaded.
    * @throws WRITE_CONFLICT if no layout is old enough.
@@ -278,6 +292,7 @@ export class SegmentedIndex {
   stop(reason?: Error): void {
     this.store.stop(reason);
     this.#stopping.abort();
+    this.#delays.abort();
     this.#timer?.cancel();
     this.#deps.node.unsealed.note(this, 0);
     this.#deps.node.replays.expedite(this);
@@ -368,7 +383,7 @@ export class SegmentedIndex {
         if (!hasCode(error, 'STORE_FAILED'))
           env.log.write(mayPass ? 'warn' : 'error', message, fields);
         if (!mayPass) return this.stop(error as Error);
-        await env.timers.sleep(delayMs, this.#stopping.signal).catch(() => undefined);
+        await env.timers.sleep(delayMs, this.#delays.signal).catch(() => undefined);
         if (this.store.isStopped) return;
       }
     }

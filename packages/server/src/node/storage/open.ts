@@ -23,7 +23,12 @@ import {
   type QueryEngineOptions,
   type QueryLimits,
 } from '@themisdb/query';
-import { NodeReplicas, type NodeReplicasOptions, type Replica } from '@themisdb/replication';
+import {
+  NodeReplicas,
+  type NodeReplicasOptions,
+  type Replica,
+  type ReplicaOptions,
+} from '@themisdb/replication';
 import { EphemeralCipher, type RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
@@ -96,6 +101,9 @@ export interface OpenDataOptions extends OpenOptions {
   /** These replace the storage engine and the log, for example by simulated ones. */
   readonly openEngine?: (() => Promise<KvEngine>) | undefined;
   readonly openLog?: (() => Promise<Wal>) | undefined;
+  /** Tests reduce these sizes, so that little data fills the caches and the segments of search indexes. */
+  readonly memoryPlan?: Partial<MemoryPlan> | undefined;
+  readonly segmentLimits?: ReplicaOptions['segmentLimits'];
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
   readonly onFinish?: QueryEngineOptions['onFinish'];
@@ -150,7 +158,7 @@ const embeddedLimits: DatabaseLimits = {
 export async function openData(path: string, given: OpenDataOptions): Promise<NodeData> {
   const cipher = new DocumentCipher(given.rootKeys);
   const isMemory = given.engine === 'memory';
-  const memory = planMemory(processMemoryBytes(given.memoryBytes ?? 0));
+  const memory = { ...planMemory(processMemoryBytes(given.memoryBytes ?? 0)), ...given.memoryPlan };
   const machine = envOf(path, given);
   if (!isMemory && given.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
@@ -258,7 +266,15 @@ async function openReplicasOn(
   options: WithRules & { readonly rebuild: boolean; readonly memory: MemoryPlan },
 ): Promise<OnEngine> {
   const isMemory = options.engine === 'memory';
-  const { rules, rebuild, historyBytesMax, member, memory, shards: wanted } = options;
+  const {
+    rules,
+    rebuild,
+    segmentLimits,
+    historyBytesMax,
+    member,
+    memory,
+    shards: wanted,
+  } = options;
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = await (options.openLog?.() ??
     (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log' })));
@@ -286,7 +302,8 @@ async function openReplicasOn(
         historyBytesMax: () => historyBytesMax / Math.max(1, held.replicas.size),
       }),
     };
-    await held.open(replicas, { rules, indexKinds, rebuild, retention, indexMemoryBytes }, env.log);
+    const shared = { rules, indexKinds, rebuild, retention, indexMemoryBytes, segmentLimits };
+    await held.open(replicas, shared, env.log);
     return { wal, held };
   } catch (error) {
     await wal.close();

@@ -34,6 +34,7 @@ import { profileOf, Profiler } from './exec/profile.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { Execution, asQueryError } from './exec/run.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
+import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { adviceFor, isWorthwhile } from './optimizer/advice.ts';
 import { outlineOf } from './optimizer/outline.ts';
@@ -71,7 +72,7 @@ export interface ActiveQueryDeps {
   /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
   begin(prepared: Prepared, begin: Store['begin'] | undefined): Transaction;
   /** Replans before a retry, because the schema may have changed. */
-  prepareAgain(): Prepared;
+  prepareAgain(joinsSubqueries: boolean): Prepared;
   explain(prepared: Prepared): Explanation;
   /** Set if the result cache was requested and the query is cacheable. */
   readonly cached: CachedRun | undefined;
@@ -100,6 +101,7 @@ export class ActiveQuery implements QueryRun {
   #busy = false;
   #rows = 0;
   #conflictRetries = 0;
+  #joinsSubqueries = false;
   #waiting: Cancellation | undefined;
   #endMs: number | undefined;
   /** The time for which the consumer has held earlier batches, and when it received the one that it holds now. */
@@ -283,6 +285,7 @@ export class ActiveQuery implements QueryRun {
       user: request.user,
       session: request.sql?.context,
       profiler: this.#profiler,
+      mayReplan: () => this.#rows === 0,
     });
     this.#execution = execution;
     if (this.#killed) execution.kill();
@@ -311,14 +314,23 @@ export class ActiveQuery implements QueryRun {
       return await retryOnConflict(this.#deps.store, options, (begin, attempt) => {
         if (attempt > 1) {
           this.#conflictRetries = attempt - 1;
-          this.#prepared = this.#deps.prepareAgain();
+          this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
         }
         return this.#modifyOnce(begin);
       });
+    } catch (error) {
+      if (!(error instanceof SubqueryTooLarge)) throw error;
+      this.#joinSubqueries();
+      return await this.#runModification();
     } finally {
       this.#busy = false;
       this.#waiting?.end();
     }
+  }
+
+  #joinSubqueries(): void {
+    if (this.#deps.request.transaction === undefined) this.#transaction!.rollback();
+    this.#prepared = this.#deps.prepareAgain((this.#joinsSubqueries = true));
   }
 
   /** Returns a signal that aborts waits for other transactions when the query is killed or times out. */
@@ -382,7 +394,7 @@ export class ActiveQuery implements QueryRun {
     const mayStream = request.consistency?.isStrict !== true;
     this.#busy = true;
     try {
-      for (let execution = first; ; execution = this.#restartRead()) {
+      for (let execution = first; ;) {
         const transaction = this.#transaction!;
         let pending: Value[] = [];
         // A batch stays charged to the query until the consumer asks for the next one.
@@ -408,11 +420,17 @@ export class ActiveQuery implements QueryRun {
           const validating = isOwn ? transaction.validate() : undefined;
           if (validating !== undefined) await validating;
         } catch (thrown) {
+          if (thrown instanceof SubqueryTooLarge) {
+            this.#joinSubqueries();
+            execution = this.#newExecution();
+            continue;
+          }
           const error = isOwn ? await validatedError(transaction, thrown) : thrown;
           const mayRestart =
             isOwn && this.#rows === 0 && this.#conflictRetries < settings.conflictRetriesMax;
-          if (mayRestart && hasCode(error, 'WRITE_CONFLICT')) continue;
-          throw error;
+          if (!mayRestart || !hasCode(error, 'WRITE_CONFLICT')) throw error;
+          execution = this.#restartRead();
+          continue;
         }
         for (let i = 0; i < pending.length; i += batchSize) {
           yield this.#handOver(
@@ -455,7 +473,7 @@ export class ActiveQuery implements QueryRun {
   #restartRead(): Execution {
     this.#transaction!.rollback();
     const attempt = ++this.#conflictRetries + 1;
-    this.#prepared = this.#deps.prepareAgain();
+    this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
     return this.#newExecution((options) => this.#deps.store.begin({ ...options, attempt }));
   }
 

@@ -150,7 +150,7 @@ class Engine implements QueryEngine {
       settings,
       store,
       begin: (planned, begin) => this.#begin(request, planned, begin),
-      prepareAgain: () => this.#prepareAtOnce(request),
+      prepareAgain: (joinsSubqueries) => this.#prepareAtOnce({ ...request, joinsSubqueries }),
       explain: (done) => explainPlan(done, this.#planner.statistics),
       cached: cachedRunOf?.(prepared),
       onEnd: (ended) => {
@@ -234,7 +234,7 @@ class Engine implements QueryEngine {
     };
   }
 
-  #prepareAtOnce(request: QueryRequest): Prepared {
+  #prepareAtOnce(request: StepRequest): Prepared {
     try {
       const known = this.#planner.findCached(request);
       if (known !== undefined) return known;

@@ -17,6 +17,7 @@ export {
   searchedAttributes,
   compileRowExpression,
   statementParams,
+  type BindOptions,
   type BoundStatement,
   type CompiledExpression,
   type ExpressionUse,

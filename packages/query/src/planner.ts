@@ -37,6 +37,8 @@ export interface Prepared {
 /** A request for a whole query, or for one step of a write with `commitEvery`. */
 export interface StepRequest extends QueryRequest {
   readonly step?: BatchStep;
+  /** Set after `SubqueryTooLarge`. */
+  readonly joinsSubqueries?: boolean;
 }
 
 type Params = Readonly<Record<string, Value>>;
@@ -143,6 +145,7 @@ export class Planner {
     const { text, namespace, options, step, transaction } = request;
     const isPlain =
       step === undefined &&
+      request.joinsSubqueries !== true &&
       transaction === undefined &&
       (options?.fullCount ?? options?.asOf ?? options?.optimizer) === undefined;
     if (!isPlain) return planKey(request);
@@ -168,7 +171,9 @@ export class Planner {
     params: Params,
   ): Generator<void, CachedPlan, void> {
     const { options } = request;
-    const bound = request.sql?.bind(catalog) ?? (yield* bindAql(ast, catalog, request, params));
+    const bound =
+      request.sql?.bind(catalog, request.joinsSubqueries === true) ??
+      (yield* bindAql(ast, catalog, request, params));
     const { literals: found } = bound;
     const unsampled = new Set<CollectionInfo>();
     const literals = found.size === 0 ? undefined : Object.fromEntries(found);
@@ -289,7 +294,8 @@ export function planKey(request: StepRequest): string {
   const flags =
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
-    (canRunOnShards(request) ? 4 : 0);
+    (canRunOnShards(request) ? 4 : 0) +
+    (request.joinsSubqueries === true ? 8 : 0);
   const language = request.sql === undefined ? '' : `sql ${request.sql.variant}`;
   return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${language}\u0000${text}`;
 }

@@ -180,6 +180,11 @@ export type SetRoutine = (args: readonly Value[], context: SqlContext) => Iterab
 
 /** The state of an aggregate for one group. */
 export interface Accumulator {
+  /**
+   * Ordered-set aggregates need the number of rows whose last argument is not null before they receive the first one.
+   * Their rows arrive in order, so they have no partial state.
+   */
+  expect?(count: number): void;
   /** Receives every row, also those with null arguments. It does not keep `args`. */
   add(args: readonly Value[]): void;
   /** May be called repeatedly, also between calls of `add`. */

@@ -12,6 +12,7 @@ import {
   type QueryRequest,
   type QueryRun,
   type ResultColumn,
+  type BindOptions,
 } from '@themisdb/query';
 import {
   enumOf,
@@ -291,8 +292,8 @@ class Query implements PreparedStatement {
     }
     const running = { scope, parser: parser!, transaction, signal };
     const context = contextOf(running);
-    const bind = (catalog: Catalog): BoundStatement =>
-      this.#bind(running, catalog, context, params);
+    const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
+      this.#bind(running, catalog, context, { values: params, joinsSubqueries });
     return {
       text: this.#statement.text,
       params: statementParams(params, context),
@@ -312,17 +313,21 @@ class Query implements PreparedStatement {
     running: RunningStatement,
     catalog: Catalog,
     context: StatementContext,
-    params: readonly Value[],
+    options: BindOptions,
   ): BoundStatement {
     const { unused } = this.#description;
     this.#description.unused = undefined;
-    if (unused?.catalog === catalog && unused.settings === settingsKey(context))
+    if (
+      unused?.catalog === catalog &&
+      unused.settings === settingsKey(context) &&
+      options.joinsSubqueries !== true
+    )
       return unused.bound;
     const bound = bindStatement(
       this.#statement.tree,
       bindingSchema(running, catalog, context),
       currentTypes(this.#description.parameterTypes, context.catalog),
-      params,
+      options,
     );
     const isSame =
       bound.columns?.length === this.columns?.length &&

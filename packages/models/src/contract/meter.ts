@@ -5,7 +5,7 @@
 export interface Meter {
   /** Records work in units of about 20 ns. Returns true when the time slice is used up. */
   work(units: number): boolean;
-  /** Charges temporary memory, in bytes, against the query's limit. */
+  /** Charges temporary memory, in bytes, against the query's limit. A negative amount returns an earlier charge. */
   charge(bytes: number): void;
 }
 

@@ -45,10 +45,14 @@ export function* analyseValue(
   const file = (key: string, word: PlacedWord): void => {
     if (words.get(key)?.push(word) === undefined) words.set(key, [word]);
   };
-  let length = 0;
+  let [length, charged] = [0, 0];
+  const charge = (bytes: number): void => {
+    charged += bytes;
+    meter.charge(bytes);
+  };
   const scalars: Value[] = [];
   const addScalar = (scalar: Value): void => {
-    if ((scalars.push(scalar) & 0xff) === 0) meter.charge(256 * 8);
+    if ((scalars.push(scalar) & 0xff) === 0) charge(256 * 8);
   };
   for (const each of eachWord(value, analyzer, addScalar)) {
     if (typeof each === 'number') {
@@ -63,14 +67,16 @@ export function* analyseValue(
     );
     if (known === undefined) {
       const word = { spelling, positions: [position] };
-      meter.charge(wordBytes + 2 * term.length);
+      charge(wordBytes + 2 * term.length);
       file(term, word);
       if (alias !== undefined && alias !== term) file(alias, word);
     } else known.positions.push(position);
     length++;
-    if ((length & 0xff) === 0) meter.charge(256 * 32);
+    if ((length & 0xff) === 0) charge(256 * 32);
     if (meter.work(20 + (term.length >> 2) + (others?.length ?? 0))) yield;
   }
+  // The result is needed only for the current row, so the texts of a batch must not add up.
+  meter.charge(-charged);
   const analysed: AnalysedValue = { length, words, scalars };
   if (typeof value === 'string' && value.length <= memoizedUnitsMax) {
     lastAnalysis = { value, analyzer, analysed };

@@ -219,7 +219,7 @@ export interface SqlSource {
   /** Identifies everything besides the text, the namespace, the catalog and the parameters that `bind` depends on. */
   readonly variant: string;
   /** Called unless a plan is cached. See `bindStatement`. */
-  bind(catalog: Catalog): BoundPlan;
+  bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;
 }
 

@@ -2,6 +2,8 @@ import { assert } from '@themisdb/base';
 import { decimalAggregates } from '../functions/decimal.ts';
 import { parseSqlAggregate, sqlAggregate } from '../functions/sql-aggregates.ts';
 import { aggregateTable, type AggregateFunction } from '../functions/index.ts';
+import { routineName } from '../plan/show.ts';
+import type { AggregateCode } from './group.ts';
 
 /** Looks up an aggregate function that the binder has already validated. */
 export function mustAggregate(name: string): AggregateFunction {
@@ -11,12 +13,13 @@ export function mustAggregate(name: string): AggregateFunction {
 }
 
 /** Describes how an accumulator's memory grows with its values. See `AggregateCode`. */
-export function growthOf(
-  name: string,
-): Record<'grows' | 'collects' | 'countsDistinct' | 'isPlain', boolean> {
+export function growthOf(name: string): Omit<AggregateCode, 'register' | 'value' | 'aggregate'> {
   const sql = parseSqlAggregate(name);
   const isPlain = sql?.isPlain === true;
-  const collects = /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name);
+  const collects =
+    sql === undefined
+      ? /^(PUSH|UNIQUE|SORTED_UNIQUE)$/.test(name)
+      : sql.order === undefined && routineName(sql.id).endsWith('_agg');
   const countsDistinct = /^COUNT_(DISTINCT|UNIQUE)$/.test(name);
   return {
     grows:
@@ -24,5 +27,6 @@ export function growthOf(
     isPlain,
     collects,
     countsDistinct,
+    sortsBy: sql?.order?.descending,
   };
 }

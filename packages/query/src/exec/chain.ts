@@ -16,7 +16,13 @@ export function openChain(chain: Chain, row: Row, run: Run): Batches {
 
 /** Runs a chain of operators on a batch of input rows, and takes ownership of them. */
 export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin): Batches {
-  let stream: Batches = new SingleBatch(() => Promise.resolve({ done: false, value: rows }));
+  const input = new SingleBatch(() => Promise.resolve({ done: false, value: rows }));
+  return openChainOver(chain, input, run, origin);
+}
+
+/** Runs a chain of operators on a stream. */
+export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Origin): Batches {
+  let stream = input;
   for (const operator of chain.operators) {
     stream = operator.open(stream, run, origin);
     if (run.profiler !== undefined) stream = run.profiler.measure(operator.nodeId, stream);

@@ -10,6 +10,7 @@ import {
   addRow,
   finishGroups,
   groupBytes,
+  keepsInputs,
   readInputs,
   startGroup,
   type CollectDeps,
@@ -26,17 +27,17 @@ export function makeHashCollect(deps: CollectDeps): Operator {
   };
 }
 
-/** A shard sends the values of COUNT_DISTINCT when they take this much memory, so that they fit into one message. */
+/** A shard sends the inputs that its aggregates keep when they take this much memory, so that they fit into one message. */
 const partialBytesMax = 16 * 1024 * 1024;
 
 async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
   const { pausable } = run;
   const { blockBytes } = run.memory;
   const held = new HeldMemory(run.memory);
-  const countsDistinct = deps.aggregates.some((aggregate) => aggregate.countsDistinct);
-  // The partial state of COUNT_DISTINCT is a single value, so it is emitted in parts instead of being spilled.
-  const emitsEarly = countsDistinct && deps.stage === 'partial';
-  const maySpill = !emitsEarly && (countsDistinct || deps.groups.length > 0);
+  const keepsAny = deps.aggregates.some(keepsInputs);
+  // The partial state of such an aggregate is a single value, so it is emitted in parts instead of being spilled.
+  const emitsEarly = keepsAny && deps.stage === 'partial';
+  const maySpill = !emitsEarly && (keepsAny || deps.groups.length > 0);
   let groups = new Groups(deps);
   for (const values of deps.fixedGroups ?? [])
     groups.add(valuesKey(values, run.context), startGroup(values, deps));
@@ -140,11 +141,11 @@ export function makeSortedCollect(deps: CollectDeps): Operator {
 async function* sortedGroups(input: Batches, deps: CollectDeps, run: Run, origin: Origin): Batches {
   const { pausable } = run;
   const held = new HeldMemory(run.memory);
-  const countsDistinct = deps.aggregates.some((aggregate) => aggregate.countsDistinct);
+  const keepsAny = deps.aggregates.some(keepsInputs);
   const inputs: Value[] = [];
   let current: Group | undefined;
   let done: Group[] = [];
-  // Takes the distinct values of the group that was current at the start of the batch.
+  // Takes the kept inputs of the group that was current at the start of the batch.
   let overflow: GroupOverflow | undefined;
   async function* finishDone(): Batches {
     if (overflow !== undefined)
@@ -173,7 +174,7 @@ async function* sortedGroups(input: Batches, deps: CollectDeps, run: Run, origin
       }
       if (overflow !== undefined) await overflow.flush();
       if (done.length > 0) yield* finishDone();
-      if (countsDistinct && !held.fits()) overflow ??= new GroupOverflow(deps, run);
+      if (keepsAny && !held.fits()) overflow ??= new GroupOverflow(deps, run);
     }
     if (current !== undefined) done.push(current);
     yield* finishDone();

@@ -24,7 +24,18 @@ export function derivedSource(chains: readonly Chain[]): Source<Value> {
   };
 }
 
+/** The values in the spool whose number `list` gives. */
+export function spoolSource(list: Evaluate): Source<Value> {
+  return {
+    isEager: true,
+    async *open(outer, run) {
+      yield* run.spools.read(list(outer, run.context) as number);
+    },
+  };
+}
+
 export interface Recursion {
+  readonly nodeId: number;
   readonly initial: Chain;
   readonly step: Chain;
   readonly working: number;
@@ -39,19 +50,18 @@ export function recursiveSource(recursion: Recursion): Source<Value> {
 }
 
 async function* rounds(
-  { initial, step, working, register, key }: Recursion,
+  { nodeId, initial, step, working, register, key }: Recursion,
   outer: Row,
   run: Run,
 ): AsyncGenerator<Value[], void> {
   const held = new HeldMemory(run.memory);
   const seen = new KeySet();
   const scratch = outer.slice();
-  let previous: Value[] = [];
-  let previousBytes = 0;
+  const { spools } = run;
+  let [previous, found] = [0, 0];
   try {
-    for (let chain = initial; chain === initial || previous.length > 0; chain = step) {
-      const found: Value[] = [];
-      let bytes = 0;
+    for (let chain = initial; ; chain = step) {
+      found = spools.create(nodeId);
       for await (let values of openResults(chain, outer.with(working, previous), run)) {
         if (key !== undefined) {
           const keys = await mapRows(values, run, (value, context) => {
@@ -65,18 +75,18 @@ async function* rounds(
             return true;
           });
         }
-        const added = valueBytes(values);
-        held.charge(added);
-        bytes += added;
-        for (const value of values) found.push(value);
+        await spools.add(found, values);
         yield values;
       }
-      held.release(previousBytes);
-      [previous, previousBytes] = [found, bytes];
+      spools.remove(previous);
+      previous = found;
+      if ((await spools.finish(found)) === 0) return;
       if (run.checkpoint()) await run.pause();
     }
   } finally {
     held.release();
+    spools.remove(previous);
+    spools.remove(found);
   }
 }
 

@@ -1,4 +1,10 @@
 import { compareValues, type Value } from '@themisdb/base';
+import {
+  compareOrder,
+  countValues,
+  type SortedInput,
+  type SortingAccumulator,
+} from '../functions/sql-aggregates.ts';
 import { valueKey } from '../runtime/value-key.ts';
 import { mustAggregate } from './aggregate-code.ts';
 import {
@@ -14,7 +20,8 @@ import type { Batches, Origin, Row, Run } from './operator.ts';
 import { byFirstKey, ExternalSorter, ledBy, type Entry } from './spill/external-sorter.ts';
 
 // An entry has the keys `[...group values, kind, distinct value]` and the row `[position, ...inputs]`. A kind of 0 or
-// more marks a value of the COUNT_DISTINCT with that index among the aggregates.
+// more marks a value of the COUNT_DISTINCT with that index among the aggregates, or an input of a `SortingAccumulator`.
+// Such an input has its sort keys in place of the distinct value, and the entry of its row has only a count.
 
 /** The kind of the entry that refers to a group in memory. Its position is negative and counts from the last group. */
 const resident = -2;
@@ -34,6 +41,8 @@ export class GroupOverflow {
   readonly #collects: boolean;
   /** The indexes of the COUNT_DISTINCT aggregates. */
   readonly #distinct: readonly number[];
+  /** The indexes of the aggregates that sort their inputs. */
+  readonly #sorting: readonly number[];
   readonly #emptyRow: Row;
   #pending: Entry[] = [];
   #position = 0;
@@ -44,9 +53,12 @@ export class GroupOverflow {
     this.#run = run;
     this.#collects = into !== undefined || aggregates.some(({ collects }) => collects);
     this.#distinct = aggregates.flatMap(({ countsDistinct }, i) => (countsDistinct ? [i] : []));
+    this.#sorting = aggregates.flatMap(({ sortsBy }, i) => (sortsBy === undefined ? [] : [i]));
     // Without groups, the values of a single COUNT_DISTINCT follow all other entries, whose value is null.
-    const leading = deps.groups.length === 0 && this.#distinct.length === 1 ? 1 : 0;
-    this.#sorter = new ExternalSorter(ledBy(byAllKeys, leading), run, nodeId);
+    const isOnlyDistinct = this.#distinct.length === 1 && this.#sorting.length === 0;
+    const leading = deps.groups.length === 0 && isOnlyDistinct ? 1 : 0;
+    const order = this.#sorting.length === 0 ? byAllKeys : bySortKeys(deps);
+    this.#sorter = new ExternalSorter(ledBy(order, leading), run, nodeId);
     this.#emptyRow = Array.from({ length: aggregates.length + 2 }, () => null);
   }
 
@@ -60,12 +72,35 @@ export class GroupOverflow {
         this.#pending.push({ row: this.#emptyRow, keys: [...values, index, key] });
       }
     }
-    if (group !== undefined && !this.#collects) return addRow(inputs, group, this.#deps, true);
+    for (const index of this.#sorting) {
+      const input = inputs[index]!;
+      const all = this.#deps.stage === 'whole' ? input : input === null ? [] : [input];
+      for (const each of all as readonly SortedInput[]) this.#addSorted(values, index, each, 1);
+      inputs = inputs.with(index, countValues(all as readonly SortedInput[]));
+    }
+    if (group !== undefined && !this.#collects) return this.#addRow(inputs, group);
     const row = this.#rowAt(this.#position++);
     for (let i = 0; i < inputs.length; i++)
       if (!this.#distinct.includes(i)) row[i + 1] = inputs[i]!;
     this.#pending.push({ row, keys: [...values, inputRow, null] });
     return 0;
+  }
+
+  /** @param age Breaks ties: 0 for an input from before the overflow, and otherwise 1. */
+  #addSorted(
+    values: readonly Value[],
+    index: number,
+    [args, keys, order]: SortedInput,
+    age: 0 | 1,
+  ): number {
+    const row = this.#emptyRow.with(index + 1, [args, keys, []]);
+    return this.#pending.push({ row, keys: [...values, index, [...order, age]] });
+  }
+
+  #addRow(inputs: readonly Value[], group: Group): number {
+    for (const index of this.#sorting)
+      (group.accumulators[index] as SortingAccumulator).expect(inputs[index] as number);
+    return addRow(inputs, group, this.#deps, true);
   }
 
   /** Must be called after each batch. */
@@ -84,10 +119,16 @@ export class GroupOverflow {
    */
   async *finish(groups: Group[], held: HeldMemory, origin: Origin): Batches {
     const { ordered, nodeId } = this.#deps;
-    for (const [i, { values }] of groups.entries()) {
+    for (const [i, { values, accumulators }] of groups.entries()) {
       const row = this.#rowAt(i - groups.length);
-      if (this.#pending.push({ row, keys: [...values, resident, null] }) === 1000)
+      if (this.#pending.push({ row, keys: [...values, resident, null] }) >= 1000)
         await this.flush();
+      for (const index of this.#sorting) {
+        const accumulator = accumulators[index] as SortingAccumulator;
+        held.release(Math.min(held.bytes, accumulator.bytes));
+        for (const input of accumulator.drain())
+          if (this.#addSorted(values, index, input, 0) >= 1000) await this.flush();
+      }
     }
     await this.flush();
     const byPosition = new ExternalSorter(byFirstKey, this.#run, nodeId);
@@ -140,8 +181,14 @@ export class GroupOverflow {
             this.#countFromNowOn(group);
             done.push({ group, position });
           }
-          if (kind === inputRow) bytes += addRow(row.slice(1), group, deps, true);
-          else if (kind >= 0 && byAllKeys(entry, last!) !== 0) group.accumulators[kind]!.add(null);
+          if (kind === inputRow) bytes += this.#addRow(row.slice(1), group);
+          else if (this.#sorting.includes(kind)) {
+            const accumulator = group.accumulators[kind] as SortingAccumulator;
+            bytes -= accumulator.bytes;
+            accumulator.addInOrder(row[kind + 1] as SortedInput);
+            bytes += accumulator.bytes;
+          } else if (kind >= 0 && byAllKeys(entry, last!) !== 0)
+            group.accumulators[kind]!.add(null);
           last = entry;
         }
         held.charge(bytes);
@@ -176,6 +223,17 @@ interface Placed {
 
 function byAllKeys(a: Entry, b: Entry): number {
   return compareKeys(a.keys, b.keys, a.keys.length);
+}
+
+function bySortKeys({ groups: { length }, aggregates }: CollectDeps): typeof byAllKeys {
+  return (a, b) => {
+    const descending = aggregates[a.keys[length] as number]?.sortsBy;
+    if (descending === undefined) return byAllKeys(a, b);
+    return (
+      compareKeys(a.keys, b.keys, length + 1) ||
+      compareOrder(a.keys[length + 1] as Value[], b.keys[length + 1] as Value[], descending)
+    );
+  };
 }
 
 function compareKeys(a: readonly Value[], b: readonly Value[], count: number): number {

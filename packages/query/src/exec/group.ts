@@ -27,6 +27,8 @@ export interface AggregateCode {
   /** Whether the result is an array of the values. */
   readonly collects: boolean;
   readonly countsDistinct: boolean;
+  /** For a `SortingAccumulator`: whether each of its sort keys is descending. */
+  readonly sortsBy: readonly boolean[] | undefined;
   /** Whether the accumulator never compares or keeps its inputs. */
   readonly isPlain: boolean;
 }
@@ -64,19 +66,24 @@ export function readInputs(
   else if (stage === 'whole' && count !== undefined) inputs[aggregates.length] = row[count]!;
 }
 
-/** Adds a row and returns the bytes the group grew by. `skipsDistinct` leaves COUNT_DISTINCT to the caller. */
+/** Whether an aggregate keeps its inputs although its result need not contain them, so that they can be sorted on disk. */
+export function keepsInputs({ countsDistinct, sortsBy }: AggregateCode): boolean {
+  return countsDistinct || sortsBy !== undefined;
+}
+
+/** Adds a row and returns the bytes the group grew by. `skipsKept` leaves those that `keepsInputs` to the caller. */
 export function addRow(
   inputs: readonly Value[],
   group: Group,
   { aggregates, into, stage, count }: CollectDeps,
-  skipsDistinct = false,
+  skipsKept = false,
 ): number {
   let bytes = 0;
   const isWhole = stage === 'whole';
   group.rows += isWhole && count !== undefined ? Number(inputs[aggregates.length]) : 1;
   for (let i = 0; i < aggregates.length; i++) {
-    const { grows, countsDistinct } = aggregates[i]!;
-    if (skipsDistinct && countsDistinct) continue;
+    const { grows } = aggregates[i]!;
+    if (skipsKept && keepsInputs(aggregates[i]!)) continue;
     const accumulator = group.accumulators[i]!;
     if (grows) bytes -= accumulator.bytes;
     if (isWhole) accumulator.merge(inputs[i]!);

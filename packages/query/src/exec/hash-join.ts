@@ -35,7 +35,11 @@ export interface HashJoinDeps<Item> {
  * memory is sorted on disk instead, and the operator becomes a merge join with the same output.
  */
 export function makeHashJoin<Item>(deps: HashJoinDeps<Item>): Operator {
-  return { nodeId: deps.nodeId, open: (input, run) => joinRows(input, deps, run) };
+  return {
+    nodeId: deps.nodeId,
+    open: (input, run) => joinRows(input, deps, run),
+    isOnDisk: (run) => sharedOf(deps.nodeId, run).isOnDisk,
+  };
 }
 
 /** Maps a join key to the inner register values of all matching rows, concatenated. */
@@ -51,7 +55,12 @@ interface SortedTable {
 /** The state of a join that lasts for the whole execution. */
 interface Shared {
   isOpened: boolean;
+  isOnDisk: boolean;
   table: Promise<Table | SortedTable> | undefined;
+}
+
+function sharedOf(nodeId: number, run: Run): Shared {
+  return run.shared<Shared>(nodeId, () => ({ isOpened: false, isOnDisk: false, table: undefined }));
 }
 
 /** Above this number of outer rows, the table is built in full. */
@@ -93,7 +102,7 @@ async function* readAhead(
 
 async function* joinRows<Item>(outers: Batches, deps: HashJoinDeps<Item>, run: Run): Batches {
   const { registers, outerKeys, test } = deps;
-  const shared = run.shared<Shared>(deps.nodeId, () => ({ isOpened: false, table: undefined }));
+  const shared = sharedOf(deps.nodeId, run);
   let wanted: KeySet | undefined;
   // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
   const input =
@@ -109,7 +118,10 @@ async function* joinRows<Item>(outers: Batches, deps: HashJoinDeps<Item>, run: R
     table ??= await (wanted === undefined
       ? (shared.table ??= buildTable(batch[0]!.slice(), deps, run))
       : buildTable(batch[0]!.slice(), deps, run, wanted));
-    if (!(table instanceof KeyTable)) return yield* mergeRows(batch, input, table, deps, run);
+    if (!(table instanceof KeyTable)) {
+      shared.isOnDisk = true;
+      return yield* mergeRows(batch, input, table, deps, run);
+    }
     const keys = await mapRows(batch, run, (row, context) => keyOfRow(outerKeys, row, context));
     for (let i = 0; i < batch.length; i++) {
       const values = table.get(keys[i]!);

@@ -1,6 +1,7 @@
 import type { JoinNode } from '../plan/node.ts';
-import { openChainOn, type Chain } from './chain.ts';
+import { openChainOn, openChainOver, type Chain } from './chain.ts';
 import type { Batch, Batches, Operator, Origin, Run } from './operator.ts';
+import { Spool } from './spill/spool.ts';
 
 export interface JoinDeps {
   readonly nodeId: number;
@@ -17,7 +18,15 @@ export interface JoinDeps {
  * optimizer chose for the inner join.
  */
 export function makeJoin(deps: JoinDeps): Operator {
-  return { nodeId: deps.nodeId, open: (input, run, origin) => joinRows(input, deps, run, origin) };
+  return {
+    nodeId: deps.nodeId,
+    open: (input, run, origin) => joinRows(input, deps, run, origin),
+    isOnDisk: (run) => readsDisk(deps.chain, run),
+  };
+}
+
+function readsDisk({ operators }: Chain, run: Run): boolean {
+  return operators.some((each) => each.isOnDisk?.(run));
 }
 
 async function* joinRows(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
@@ -40,5 +49,43 @@ async function* joinRows(input: Batches, deps: JoinDeps, run: Run, origin: Origi
       if (kind !== 'left' && next === outers.length) break;
     }
     if (kind !== 'semi' && next < outers.length) yield outers.slice(next);
+    if (readsDisk(chain, run)) return yield* joinAtOnce(input, deps, run, origin);
+  }
+}
+
+/** Runs the inner join once on all remaining rows. For each batch, it would read its table from disk again. */
+async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
+  const { kind, chain, register, position } = deps;
+  const outers = new Spool(run, deps.nodeId);
+  async function* copies(): Batches {
+    let count = 0;
+    for await (const batch of outers.batches())
+      yield batch.map((row) => row.with(position, count++));
+  }
+  let out: Batch = [];
+  let next = 0;
+  async function* passUnmatched(end: number): Batches {
+    for (; next < end; next++)
+      if (out.push((outers.at(next) ?? (await outers.load(next))).slice()) >= run.batchRows)
+        yield out.splice(0);
+  }
+  try {
+    for await (const batch of input) await outers.add(batch);
+    await outers.finish();
+    for await (const matches of openChainOver(chain, copies(), run, origin)) {
+      for (const match of matches) {
+        const at = match[position] as number;
+        if (kind !== 'semi' && next < at) yield* passUnmatched(at);
+        if (kind === 'left') match[register] = match[chain.result!]!;
+        if (kind === 'left' || (kind === 'semi' && at >= next)) out.push(match);
+        next = at + 1;
+      }
+      if (out.length > 0) yield out;
+      out = [];
+    }
+    if (kind !== 'semi') yield* passUnmatched(outers.length);
+    if (out.length > 0) yield out;
+  } finally {
+    outers.close();
   }
 }

@@ -28,7 +28,13 @@ import type { CollectDeps } from './group.ts';
 import { Layout } from './layout.ts';
 import { makeLet, makeAwaitingLet } from './let.ts';
 import { makeAnalytic } from './analytic.ts';
-import { derivedSource, functionSource, recursiveSource, valueReader } from './derived.ts';
+import {
+  derivedSource,
+  functionSource,
+  recursiveSource,
+  spoolSource,
+  valueReader,
+} from './derived.ts';
 import { makeHashJoin } from './hash-join.ts';
 import { makeJoin } from './join.ts';
 import { makeScan } from './scan.ts';
@@ -170,7 +176,10 @@ class Lowering implements LoweringTools {
           return makeRangeEnumerate(node.id, layout.declare(node.variable), from, to);
         }
         const value = this.compile(list);
-        return makeEnumerate(node.id, layout.declare(node.variable), value);
+        const register = layout.declare(node.variable);
+        if (node.isSpooled !== true) return makeEnumerate(node.id, register, value);
+        const [source, reader] = [spoolSource(value), valueReader(register)];
+        return makeScan(node.id, { source, reader, test: undefined, limit: undefined });
       }
       case 'analysis': {
         const options = this.compile(node.options);
@@ -223,9 +232,18 @@ class Lowering implements LoweringTools {
       case 'subquery': {
         const chain = this.chain(node.body);
         const register = layout.declare(node.variable);
-        const { id: nodeId, once, modifies } = node;
+        const { id: nodeId, once, modifies, isSpooled, isJoinable } = node;
         const when = node.when && this.#testOf(node.when);
-        return makeSubquery({ nodeId, register, chain, when, once, modifies });
+        return makeSubquery({
+          nodeId,
+          register,
+          chain,
+          when,
+          once,
+          modifies,
+          isSpooled,
+          isJoinable,
+        });
       }
       case 'lookup':
         return makeLookup({
@@ -309,10 +327,11 @@ class Lowering implements LoweringTools {
     const working = recursion && this.layout.declare(recursion.working);
     const chains = bodies.map((body) => this.chain(body));
     const [initial, step] = chains as [Chain, Chain];
+    const key = this.maybe(recursion?.key);
     const source =
       working === undefined
         ? derivedSource(chains)
-        : recursiveSource({ initial, step, working, register, key: this.maybe(recursion!.key) });
+        : recursiveSource({ nodeId, initial, step, working, register, key });
     const reading = { source, reader: valueReader(register), test: undefined };
     if (keys === undefined) return makeScan(nodeId, { ...reading, limit: undefined });
     return makeHashJoin({

@@ -37,6 +37,8 @@ export interface Operator {
    * streams, which dominates a lookup by key.
    */
   readonly mapRow?: ((row: Row, run: Run) => Awaitable<Row | undefined>) | undefined;
+  /** Present for joins. Whether the inner side has spilled, so that few large streams are cheaper than many small ones. */
+  readonly isOnDisk?: (run: Run) => boolean;
 }
 
 /**
@@ -111,10 +113,25 @@ export interface Run {
   allowance(): Pick<Fragment, 'text' | 'runtimeMs' | 'memoryBytes'>;
   /** Results computed once per execution (hash tables, uncorrelated subqueries), by plan node. */
   shared<T>(nodeId: number, make: () => T): T;
+  /** Lists of values that may be too large for an array. A register refers to one by its number. */
+  readonly spools: ValueSpools;
+  /** Whether the query can still start again with another plan, because it has neither returned nor written a row. */
+  mayReplan(): boolean;
   /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
   temporaryFile(): TemporaryFile;
   /** Counts the bytes that a plan node has written to temporary files. */
   noteSpill(nodeId: number, bytes: number): void;
+}
+
+export interface ValueSpools {
+  /** Returns the number of a new, empty list. */
+  create(nodeId: number): number;
+  add(spool: number, values: readonly Value[]): Promise<void>;
+  /** Must be called after the last `add`. Returns the number of values. */
+  finish(spool: number): Promise<number>;
+  /** May be called repeatedly, also while earlier streams are open. */
+  read(spool: number): AsyncIterable<Value[]>;
+  remove(spool: number): void;
 }
 
 /** Tracks a query's memory. Sizes are estimates, intended to stop runaway queries rather than to be exact. */

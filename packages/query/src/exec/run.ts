@@ -9,11 +9,12 @@ import type { InvariantList } from '../runtime/contract.ts';
 import { ReplayLog, resume, EvaluationSuspended, type Steps } from '../runtime/steps.ts';
 import type { QueryIdentity, QueryWarning } from '../contract/query-engine.ts';
 import { Meter } from './memory.ts';
-import type { Counters, Run } from './operator.ts';
+import type { Counters, Run, ValueSpools } from './operator.ts';
 import type { Profiler } from './profile.ts';
 import { RunContext } from './run-context.ts';
 import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
+import { RunSpools } from './spill/spool.ts';
 
 export interface ExecutionOptions {
   readonly transaction: Transaction;
@@ -38,6 +39,8 @@ export interface ExecutionOptions {
   readonly profiler: Profiler | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
+  /** Whether the caller can handle `SubqueryTooLarge` now. */
+  readonly mayReplan?: () => boolean;
 }
 
 /** How long a query may run before it yields to the event loop. */
@@ -72,6 +75,7 @@ export class Execution implements Run {
   #sliceEndMs: number;
   #killed = false;
   #files: QueryFiles | undefined;
+  #spools: RunSpools | undefined;
   #suspended: EvaluationSuspended | undefined;
   #hasRepeated = false;
 
@@ -110,6 +114,14 @@ export class Execution implements Run {
   close(): void {
     this.memory.close();
     this.#files?.close();
+  }
+
+  get spools(): ValueSpools {
+    return (this.#spools ??= new RunSpools(this));
+  }
+
+  mayReplan(): boolean {
+    return this.counters.writesExecuted === 0 && this.#options.mayReplan?.() === true;
   }
 
   temporaryFile(): TemporaryFile {

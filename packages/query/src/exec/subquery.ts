@@ -1,7 +1,7 @@
 import { valueBytes } from '../runtime/value-bytes.ts';
 import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
-import { openChain, type Chain } from './chain.ts';
+import { openChain, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
 import type { Batches, Operator, Row, Run } from './operator.ts';
 import { readFirst } from './spill/spool.ts';
@@ -16,7 +16,21 @@ export interface SubqueryDeps {
   readonly once: boolean;
   /** Whether the subquery writes. If so, all input is read first, so that the query's reads do not see its effects. */
   readonly modifies: boolean;
+  /** See `SubqueryNode`. */
+  readonly isSpooled: boolean | undefined;
+  readonly isJoinable: boolean | undefined;
 }
+
+/**
+ * Thrown when the array for `IN`, `ANY` or `ALL` of SQL outgrows its memory. An array is usually faster, because an index
+ * or a shard can use it, so it is tried first. The statement then starts again with a plan that joins the subquery.
+ */
+export class SubqueryTooLarge extends Error {
+  override readonly name = 'SubqueryTooLarge';
+}
+
+/** The memory for each element in the hash table that `IN` builds over an array. */
+const lookupBytes = 100;
 
 /** Puts the array of a subquery's results into a register of each row. */
 export function makeSubquery(deps: SubqueryDeps): Operator {
@@ -24,7 +38,7 @@ export function makeSubquery(deps: SubqueryDeps): Operator {
 }
 
 async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
-  const { register, chain, nodeId, when } = deps;
+  const { register, nodeId, when } = deps;
   for await (const batch of deps.modifies ? readFirst(input, run, nodeId) : input) {
     const held = new HeldMemory(run.memory);
     try {
@@ -34,13 +48,15 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
           continue;
         }
         if (deps.once) {
-          const values = run.shared(nodeId, () =>
-            collectValues(chain, row.slice(), run, new HeldMemory(run.memory)),
+          const values = run.shared<Promise<Value>>(nodeId, () =>
+            deps.isSpooled === true
+              ? spoolValues(deps, row.slice(), run)
+              : collectValues(deps, row.slice(), run, new HeldMemory(run.memory)),
           );
           row[register] = await values;
           continue;
         }
-        row[register] = await collectValues(chain, row.slice(), run, held);
+        row[register] = await collectValues(deps, row.slice(), run, held);
         if (run.checkpoint()) await run.pause();
       }
       yield batch;
@@ -50,8 +66,15 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
   }
 }
 
+async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run): Promise<number> {
+  const spool = run.spools.create(nodeId);
+  for await (const values of openResults(chain, row, run)) await run.spools.add(spool, values);
+  await run.spools.finish(spool);
+  return spool;
+}
+
 async function collectValues(
-  chain: Chain,
+  { chain, isJoinable }: SubqueryDeps,
   row: Row,
   run: Run,
   held: HeldMemory,
@@ -65,6 +88,8 @@ async function collectValues(
       values.push(value);
       added += 8 + valueBytes(value);
     }
+    if (isJoinable === true && !held.fits(added + values.length * lookupBytes) && run.mayReplan())
+      throw new SubqueryTooLarge();
     held.charge(added);
   }
   return values;

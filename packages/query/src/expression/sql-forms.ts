@@ -119,24 +119,13 @@ function searchableClauses(clauses: readonly (readonly List[])[]): Value {
   );
 }
 
-/** The result of a hypothetical-set aggregate for the sort keys of a group's rows, and those of the further row. */
-function hypothetical([name, list, own, descending]: List, context: EvaluationContext): Value {
-  const rows = (list ?? []) as readonly List[];
-  const order = (a: List, b: List): number => {
-    for (const [i, isDescending] of (descending as List).entries()) {
-      const result = compare(a[i]!, b[i]!, context);
-      if (result !== 0) return isDescending === true ? -result : result;
-    }
-    return 0;
-  };
-  context.work(rows.length);
-  const before = rows.filter((row) => order(row, own as List) < (name === 'cume_dist' ? 1 : 0));
-  if (name === 'rank') return before.length + 1;
-  if (name === 'cume_dist') return (before.length + 1) / (rows.length + 1);
-  if (name === 'percent_rank') return before.length / Math.max(1, rows.length);
-  return (
-    1 + before.sort(order).filter((row, i) => i === 0 || order(before[i - 1]!, row) !== 0).length
-  );
+/** Compares two lists of sort keys, and returns a number with the sign of their order. */
+function compareKeys([a, b, descending]: List, context: EvaluationContext): number {
+  for (const [i, isDescending] of (descending as List).entries()) {
+    const result = compare((a as List)[i]!, (b as List)[i]!, context);
+    if (result !== 0) return isDescending === true ? -result : result;
+  }
+  return 0;
 }
 
 export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
@@ -252,7 +241,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
     }),
   ],
   ['clauses', eager(([query]) => searchableClauses((query ?? []) as readonly (readonly List[])[]))],
-  ['hypothetical', eager(hypothetical)],
+  ['compare keys', eager(compareKeys)],
   [
     // A number from 0 to 1 that depends only on a seed and a key.
     'repeatable draw',

@@ -4,7 +4,7 @@ import { routineById, type AggregateRoutine, type SqlContext } from '@themisdb/s
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
-import { valueKey } from '../runtime/value-key.ts';
+import { valueKey, type ValueKey } from '../runtime/value-key.ts';
 import type { Accumulator, AggregateFunction } from './aggregates.ts';
 
 /** An aggregate call of SQL. Its input is the array of the arguments, or null for a row that FILTER rejects. */
@@ -36,7 +36,7 @@ export function sqlAggregate(name: string): AggregateFunction | undefined {
   if (spec === undefined) return undefined;
   const routine = routineById<'aggregate'>(spec.id);
   const create = (): Accumulator =>
-    spec.order === undefined ? new Streaming(routine, spec) : new Buffering(routine, spec);
+    spec.order === undefined ? new Streaming(routine, spec) : new SortingAccumulator(routine, spec);
   return { name, needsValue: true, summary: '', create };
 }
 
@@ -75,42 +75,85 @@ class Streaming implements Accumulator {
   }
 }
 
-type Input = readonly [values: readonly Value[], keys: readonly Value[], order: readonly Value[]];
+export type SortedInput = readonly [
+  values: readonly Value[],
+  keys: readonly Value[],
+  order: readonly Value[],
+];
 
-/** Keeps its inputs, and passes them to the routine in order once the result is needed. */
-class Buffering implements Accumulator {
-  bytes = 0;
+/** Compares the keys of ORDER BY. */
+export function compareOrder(
+  a: readonly Value[],
+  b: readonly Value[],
+  descending: readonly boolean[],
+): number {
+  for (let i = 0; i < a.length; i++) {
+    const order = compareValues(a[i]!, b[i]!);
+    if (order !== 0) return descending[i] === true ? -order : order;
+  }
+  return 0;
+}
+
+/** The number of inputs that an ordered-set aggregate has to expect. */
+export function countValues(inputs: readonly SortedInput[]): number {
+  return inputs.reduce((count, [values]) => count + Number(values.at(-1) !== null), 0);
+}
+
+/**
+ * An aggregate with DISTINCT or ORDER BY. It keeps its inputs, and passes them to the routine in order once the result is
+ * needed. If they do not fit in memory, the caller sorts them instead: it takes those that are kept with `drain`, announces
+ * all others with `expect`, and then passes all to `addInOrder`.
+ */
+export class SortingAccumulator implements Accumulator {
   readonly #routine: AggregateRoutine;
   readonly #spec: SqlAggregate;
-  readonly #inputs: Input[] = [];
-  readonly #seen = new KeySet();
+  #inputs: SortedInput[] = [];
+  #inputBytes = 0;
+  #seen: KeySet | undefined;
+  #expected = 0;
+  #inner: ReturnType<AggregateRoutine['create']> | undefined;
+  #lastKey: ValueKey | undefined;
 
   constructor(routine: AggregateRoutine, spec: SqlAggregate) {
     this.#routine = routine;
     this.#spec = spec;
   }
+  get bytes(): number {
+    return this.#inputBytes + (this.#inner?.bytes ?? 0);
+  }
   add(value: Value): void {
     if (value === null) return;
-    const input = value as Input;
+    const input = value as SortedInput;
     if (this.#spec.order!.isDistinct) {
       const key = valueKey(input[1]);
-      if (this.#seen.has(key)) return;
+      if ((this.#seen ??= new KeySet()).has(key)) return;
       this.#seen.add(key);
     }
     this.#inputs.push(input);
-    this.bytes += 64 + valueBytes(value);
+    this.#inputBytes += 64 + valueBytes(value);
+  }
+  drain(): SortedInput[] {
+    const inputs = this.#inputs;
+    this.expect(countValues(inputs));
+    [this.#inputs, this.#inputBytes, this.#seen] = [[], 0, undefined];
+    return inputs;
+  }
+  expect(count: number): void {
+    this.#expected += count;
+  }
+  addInOrder([values, keys]: SortedInput): void {
+    if (this.#spec.order!.isDistinct) {
+      const key = valueKey(keys);
+      if (key === this.#lastKey) return;
+      this.#lastKey = key;
+    }
+    (this.#inner ??= this.#start(this.#expected)).add(values);
   }
   result(context: EvaluationContext): Value {
     const { descending } = this.#spec.order!;
     context.work(20 * this.#inputs.length);
-    this.#inputs.sort(([, , a], [, , b]) => {
-      for (let i = 0; i < descending.length; i++) {
-        const order = compareValues(a[i]!, b[i]!);
-        if (order !== 0) return descending[i]! ? -order : order;
-      }
-      return 0;
-    });
-    const inner = this.#routine.create();
+    this.#inputs.sort((a, b) => compareOrder(a[2], b[2], descending));
+    const inner = this.#inner ?? this.#start(countValues(this.#inputs));
     for (const [values] of this.#inputs) inner.add(values);
     return inner.result(contextOf(context, this.#spec));
   }
@@ -119,5 +162,10 @@ class Buffering implements Accumulator {
   }
   merge(partial: Value): void {
     for (const input of partial as readonly Value[]) this.add(input);
+  }
+  #start(count: number): ReturnType<AggregateRoutine['create']> {
+    const inner = this.#routine.create();
+    inner.expect?.(count);
+    return inner;
   }
 }

@@ -239,6 +239,8 @@ export interface EnumerateNode extends NodeBase {
   readonly type: 'enumerate';
   readonly variable: string;
   readonly list: Expression;
+  /** Set if `list` gives the number of a spool instead of an array. See `Run.spools`. */
+  readonly isSpooled?: boolean | undefined;
 }
 
 export interface FilterNode extends NodeBase {
@@ -266,6 +268,10 @@ export interface SubqueryNode extends NodeBase {
   /** Whether the subquery is uncorrelated, and therefore computed once per execution on first use. */
   readonly once: boolean;
   readonly modifies: boolean;
+  /** Set if the variable receives the number of a spool that holds the results. Such a subquery must run once. */
+  readonly isSpooled?: boolean | undefined;
+  /** Set if the statement has another plan that does not need the array. See `SubqueryTooLarge`. */
+  readonly isJoinable?: boolean | undefined;
 }
 
 /** DOCUMENT(): entities fetched by id. */

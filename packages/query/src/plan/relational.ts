@@ -17,7 +17,7 @@ export interface DerivedNode<Pipeline> {
   readonly keys?: readonly { readonly inner: Expression; readonly outer: Expression }[] | undefined;
   /**
    * For a recursive query: the second body runs until it returns nothing, and finds the rows of the previous round in
-   * the array `working`. If `key` is set, a row is dropped if an earlier one had the same key.
+   * the spool whose number is in `working`. If `key` is set, a row is dropped if an earlier one had the same key.
    */
   readonly recursion?:
     { readonly working: string; readonly key: Expression | undefined } | undefined;

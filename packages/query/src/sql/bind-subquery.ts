@@ -5,7 +5,7 @@ import { variablesOfPipeline } from '../plan/variables.ts';
 import { mustBe, resolved } from './coerce.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from './context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
-import { namesOf, nodeAs } from './tree.ts';
+import { namesOf, nodeAs, nodesAs } from './tree.ts';
 import {
   aqlCall,
   arrayOf,
@@ -13,6 +13,8 @@ import {
   element,
   form,
   heldBy,
+  isNull,
+  joined,
   literal,
   not,
   truthOf,
@@ -22,6 +24,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { materialized, rowOf } from './value-lists.ts';
 
 export function bindSubselect({ subselect }: pg.SubLink, { context, scope }: Site): BoundSelect {
   const select = context.binders.select(nodeAs(subselect, 'SelectStmt')!, scope, context);
@@ -36,18 +39,25 @@ function isCorrelated(nodes: readonly PlanNode[]): boolean {
   return [...variablesOfPipeline(nodes)].some((name) => !name.startsWith('@'));
 }
 
+interface SubqueryOptions {
+  readonly rowsMax?: number;
+  readonly distinct?: boolean;
+  /** See `SubqueryNode`. */
+  readonly isJoinable?: boolean;
+}
+
 /** Runs a subquery before the expression, and returns the array of its results. */
 export function emitSubquery(
   nodes: readonly PlanNode[],
   result: Expression,
   site: Site,
-  rowsMax?: number,
+  { rowsMax, distinct = false, isJoinable }: SubqueryOptions = {},
 ): Typed {
   const { context, guard } = site;
   const body = [
     ...nodes,
     ...(rowsMax === undefined ? [] : [context.limit(literal(rowsMax))]),
-    context.return(result),
+    context.return(result, distinct),
   ];
   const once = !isCorrelated(body);
   const name = context.variable();
@@ -59,6 +69,7 @@ export function emitSubquery(
     when: guard,
     once,
     modifies: false,
+    isJoinable,
   };
   // Before the loops, its result can serve as the bound of an index.
   if (once && guard === undefined && site.clause === 'WHERE') site.nodes!.unshift(node);
@@ -67,7 +78,7 @@ export function emitSubquery(
 }
 
 function exists({ nodes }: BoundSelect, site: Site): Typed {
-  const rows = emitSubquery(nodes, literal(true), site, 1);
+  const rows = emitSubquery(nodes, literal(true), site, { rowsMax: 1 });
   return twoValued(
     (wanted) => binary(wanted ? '>' : '==', aqlCall('LENGTH', rows.expression), literal(0)),
     [rows],
@@ -86,19 +97,24 @@ export function bindSubLink(link: pg.SubLink, site: Site): Typed {
   const { type, typmod, expression } = select.outputs[0]!.value;
   if (subLinkType === 'ARRAY_SUBLINK')
     return { ...emitSubquery(select.nodes, expression, site), type: arrayTypeOf(type), typmod };
-  return typedForm('single', type, [emitSubquery(select.nodes, expression, site, 2)], { typmod });
+  return typedForm('single', type, [emitSubquery(select.nodes, expression, site, { rowsMax: 2 })], {
+    typmod,
+  });
 }
 
 /** Returns the columns of a subquery that may return at most one row. They are null if it returns none. */
 export function bindRowSubquery(link: pg.SubLink, site: Site): Typed[] {
   mustNodes(site, 'subquery', link.location);
   const { nodes, outputs } = bindSubselect(link, site);
-  const rows = emitSubquery(nodes, arrayOf(outputs.map(({ value }) => value.expression)), site, 2);
+  const rows = emitSubquery(nodes, arrayOf(outputs.map(({ value }) => value.expression)), site, {
+    rowsMax: 2,
+  });
   const row = form('single', [rows.expression]);
   return outputs.map(({ value }, i) => ({ ...heldBy(element(row, i), value), isNullable: true }));
 }
 
-function bindQuantified(link: pg.SubLink, { nodes, outputs }: BoundSelect, site: Site): Typed {
+function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Typed {
+  const { nodes, outputs } = select;
   const { testexpr, operName, subLinkType, location } = link;
   const { context } = site;
   const name = namesOf(operName).at(-1) ?? '=';
@@ -112,21 +128,98 @@ function bindQuantified(link: pg.SubLink, { nodes, outputs }: BoundSelect, site:
       `subquery has too ${left.length < outputs.length ? 'many' : 'few'} columns`,
       { location },
     );
-  if (left.length === 1 && name === (isAll ? '<>' : '=')) {
-    const [key, item] = membershipKeys(left[0]!, outputs[0]!.value, context, location);
-    const found = isIn(key, emitSubquery(nodes, item.expression, site));
-    return isAll ? not(found) : found;
-  }
-  const rows = emitSubquery(nodes, arrayOf(outputs.map(({ value }) => value.expression)), site);
-  const tests = mapElements(rows, (row) => {
-    const right = outputs.map(({ value }, i) => heldBy(element(row, i), value));
+  const compare = (operator: string, right: readonly Typed[]): Typed => {
     const test =
       left.length === 1
-        ? applyOperator(name, left[0], right[0]!, context, location)
-        : compareRows(name, left, right, { ...site, nodes: undefined }, location);
+        ? applyOperator(operator, left[0], right[0]!, context, location)
+        : compareRows(operator, left, right, { ...site, nodes: undefined }, location);
     return mustBe(types.bool, test, 'a row comparison', context);
-  });
-  return typedForm(isAll ? 'all' : 'any', types.bool, [tests]);
+  };
+  const quantify = (tests: Typed): Typed => typedForm(isAll ? 'all' : 'any', types.bool, [tests]);
+  const isMembership = name === (isAll ? '<>' : '=');
+  if (context.joinsSubqueries) {
+    const use = materialized(select, context);
+    if (use !== undefined && isMembership) {
+      const found = joinMembership(left, use, (right) => compare('=', right), site);
+      return isAll ? not(found) : found;
+    }
+    const rows = use?.() ?? select;
+    const test = compare(name, valuesOf(rows));
+    return quantify(emitSubquery(rows.nodes, test.expression, site, { distinct: true }));
+  }
+  // A write in WITH may precede the subquery, and must not be repeated.
+  const isJoinable = nodesAs(context.topWithClause?.ctes, 'CommonTableExpr').every(
+    ({ ctequery }) => 'SelectStmt' in ctequery!,
+  );
+  if (left.length === 1 && isMembership) {
+    const [key, item] = membershipKeys(left[0]!, outputs[0]!.value, context, location);
+    const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable }));
+    return isAll ? not(found) : found;
+  }
+  const rows = emitSubquery(nodes, rowOf(valuesOf(select)), site, { isJoinable });
+  const rightOf = (row: Expression): Typed[] =>
+    outputs.map(({ value }, i) => heldBy(element(row, i), value));
+  return quantify(mapElements(rows, (row) => compare(name, rightOf(row))));
+}
+
+function valuesOf({ outputs }: BoundSelect): Typed[] {
+  return outputs.map(({ value }) => value);
+}
+
+/**
+ * Binds `left IN (subquery)` to an outer hash join with the distinct rows of the subquery. Without a match, the result is
+ * null if a comparison with some row is null, which requires a null on one of the sides.
+ *
+ * @param use Returns a new reference to the subquery.
+ * @param equals Compares `left` with a row.
+ */
+function joinMembership(
+  left: readonly Typed[],
+  use: () => BoundSelect,
+  equals: (right: readonly Typed[]) => Typed,
+  site: Site,
+): Typed {
+  const { context, guard } = site;
+  const all = (...parts: readonly Expression[]): Expression =>
+    joined('&&', guard === undefined ? parts : [guard, ...parts]);
+  const hasNull = (values: readonly Typed[]): Expression =>
+    joined(
+      '||',
+      values.map(({ expression }) => isNull(expression)),
+    );
+  const isFalse = (test: Expression): Expression => binary('==', test, literal(false));
+  const rows = use();
+  const pairs = valuesOf(rows).map((value, i) => membershipKeys(left[i]!, value, context));
+  const [item, match] = [context.variable(), context.variable()];
+  const items = [...rows.nodes, context.return(rowOf(pairs.map(([, each]) => each)), true)];
+  const keys = pairs.map(([key], i) => ({
+    inner: element(variable(item), i),
+    outer: key.expression,
+  }));
+  const body: PlanNode[] = [
+    context.filter(all(isFalse(hasNull(left)))),
+    { type: 'derived', id: context.id(), variable: item, bodies: [items], keys },
+    context.return(literal(true)),
+  ];
+  site.nodes!.push({ type: 'join', id: context.id(), kind: 'left', variable: match, body });
+  const found = isNull(variable(match), false);
+
+  const isUnknown = (candidates: BoundSelect, when: Expression): Expression => {
+    // A single value is compared with a null in all candidates.
+    const tests =
+      left.length === 1 ? [] : [context.filter(isNull(equals(valuesOf(candidates)).expression))];
+    const select = { ...candidates, nodes: [...candidates.nodes, ...tests] };
+    return exists(select, { ...site, guard: when }).expression;
+  };
+  const source = use();
+  const nodes = [...source.nodes, context.filter(hasNull(valuesOf(source)))];
+  const withNulls = materialized({ ...source, nodes }, context)!();
+  const unknown = joined('||', [
+    isUnknown(use(), all(hasNull(left))),
+    isUnknown(withNulls, all(isFalse(found), isFalse(hasNull(left)))),
+  ]);
+  const value = form('case', [found, literal(true), unknown, literal(null), literal(false)]);
+  return typed(value, types.bool, left, { truth: (wanted) => (wanted ? found : isFalse(value)) });
 }
 
 /**

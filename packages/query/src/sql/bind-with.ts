@@ -1,6 +1,4 @@
 import { commonType, sqlError, unsupported, type pg } from '@themisdb/sql';
-import type { PlanNode } from '../plan/node.ts';
-import { isUncorrelated } from '../plan/variables.ts';
 import { coerce, resolved } from './coerce.ts';
 import type { BindContext, BoundSelect, Cte, Scope } from './context.ts';
 import { ownKey } from './operators.ts';
@@ -8,8 +6,7 @@ import { Scope as NameScope } from './scope.ts';
 import { addedNames, passingOn, withAddedColumns } from './search-and-cycle.ts';
 import { mustMatch } from './set-operations.ts';
 import { namesOf, nodeAs, nodesAs, walk } from './tree.ts';
-import { variable } from './typed.ts';
-import { fromArray, fromBody, outputsOf, rowOf } from './value-lists.ts';
+import { fromArray, fromBody, fromSpool, materialized, outputsOf, rowOf } from './value-lists.ts';
 import { addWriteQuery } from './write-queries.ts';
 
 /** Declares the queries of a WITH clause in `scope`. */
@@ -149,28 +146,6 @@ function renamed(
   };
 }
 
-/**
- * A query with volatile functions runs once. All references have the same node id, and so share its result. Returns
- * undefined if the query depends on an outer row.
- */
-function materialized(
-  { nodes, outputs }: BoundSelect,
-  context: BindContext,
-): (() => BoundSelect) | undefined {
-  const body = [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))];
-  const node: PlanNode = {
-    type: 'subquery',
-    id: context.id(),
-    variable: context.variable(),
-    body,
-    when: undefined,
-    once: true,
-    modifies: false,
-  };
-  if (!isUncorrelated(node)) return undefined;
-  return () => fromArray([node], variable(node.variable), outputs, context);
-}
-
 function bindRecursive(
   cte: pg.CommonTableExpr,
   query: pg.SelectStmt,
@@ -227,7 +202,7 @@ function bindRecursive(
   const initial = hasAdded ? withAdded(first) : first;
   const [row, working] = [context.variable(name), context.variable()];
   const inner: Scope = new NameScope(scope);
-  inner.ctes.set(name!, { use: () => fromArray([], variable(working), initial.outputs, context) });
+  inner.ctes.set(name!, { use: () => fromSpool([], working, initial.outputs, context) });
   const term = context.binders.select(
     hasAdded ? passingOn(cte, query.rarg!) : query.rarg!,
     inner,

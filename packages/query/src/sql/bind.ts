@@ -46,20 +46,27 @@ export interface BoundStatement extends BoundPlan {
   readonly locksRows: boolean;
 }
 
+export interface BindOptions {
+  /** The parameters. The plan is valid for all values that are null in the same places. */
+  readonly values?: readonly Value[];
+  /** Whether `IN`, `ANY` and `ALL` join their subqueries, which can spill, instead of collecting them in arrays. */
+  readonly joinsSubqueries?: boolean;
+}
+
 /**
  * The binder of SQL: translates SELECT, INSERT, UPDATE or DELETE to an unoptimized logical plan.
  *
  * @param declared The types of the parameters, where the client has given them.
- * @param values The parameters. The plan is valid for all values that are null in the same places.
  * @throws A ThemisError with PostgreSQL's SQLSTATE.
  */
 export function bindStatement(
   tree: pg.Node,
   schema: SqlSchema,
   declared: readonly (SqlType | undefined)[],
-  values?: readonly Value[],
+  { values, joinsSubqueries = false }: BindOptions = {},
 ): BoundStatement {
   const context = new BindContext(schema, binders, declared, values);
+  context.joinsSubqueries = joinsSubqueries;
   context.topWithClause = (Object.values(tree)[0] as pg.SelectStmt).withClause;
   const scope: Scope = new NameScope();
   scope.onColumn = schema.onColumn;

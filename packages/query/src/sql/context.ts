@@ -153,6 +153,8 @@ export class BindContext {
   readonly writeQueries: WriteQuery[] = [];
   /** The WITH clause of the statement itself, which is the only one that may write. */
   topWithClause: pg.WithClause | undefined;
+  /** See `BindOptions`. */
+  joinsSubqueries = false;
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
   /** Whether the statement has a clause such as FOR UPDATE. */
@@ -228,8 +230,8 @@ export class BindContext {
     return { type: 'filter', id: this.id(), condition };
   }
 
-  return(value: Expression): PlanNode {
-    return { type: 'return', id: this.id(), value, distinct: false };
+  return(value: Expression, distinct: boolean = false): PlanNode {
+    return { type: 'return', id: this.id(), value, distinct };
   }
 
   limit(count: Expression, offset?: Expression): PlanNode {

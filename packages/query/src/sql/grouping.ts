@@ -16,12 +16,15 @@ import { ownKey } from './operators.ts';
 import type { Column, Grouped, Table } from './scope.ts';
 import { namesOf, nodesAs, unqualified } from './tree.ts';
 import {
+  aqlCall,
   arrayOf,
   binary,
   form,
   heldBy,
   isNull,
+  joined,
   literal,
+  truthOf,
   typed,
   variable,
   type Typed,
@@ -224,6 +227,8 @@ export class Grouping implements Grouped {
   readonly #site: Site;
   /** The values that a group has, by their fingerprints. */
   readonly #values = new Map<string, Typed>();
+  /** The items of GROUP BY as an input row has them, by their fingerprints. */
+  readonly #inputs = new Map<string, Typed>();
   readonly #sets: readonly ReadonlySet<string>[];
   readonly #hasExpressions: boolean;
   /** With several grouping sets, each input row is repeated for each set. `input` and `output` hold its number. */
@@ -248,10 +253,9 @@ export class Grouping implements Grouped {
     }
     for (const [print, given] of keys) {
       const value = shared(resolved(given, context), site);
-      this.#values.set(
-        print,
-        this.collector.groupBy(this.#isInAllSets(print) ? value : this.#masked(print, value)),
-      );
+      const input = this.#isInAllSets(print) ? value : this.#masked(print, value);
+      this.#inputs.set(print, input);
+      this.#values.set(print, this.collector.groupBy(input));
     }
   }
 
@@ -349,14 +353,23 @@ export class Grouping implements Grouped {
     return value;
   }
 
-  /** Collects the sort keys of a group, and compares them with the direct arguments, which belong to the group. */
+  /** Counts the rows whose sort keys precede the direct arguments, which are the same for all rows of a group. */
   #hypothetical(call: pg.FuncCall): Typed {
     const { context, scope } = this.#site;
     const { agg_filter, location } = call;
     const name = unqualified(call.funcname, location);
     const site = { ...this.#site, clause: 'aggregate arguments' };
-    const direct = bindArguments(call, { ...site, nodes: undefined });
     const items = nodesAs(call.agg_order, 'SortBy');
+    scope.grouped = {
+      grouping: () => undefined,
+      aggregate: (inner) => this.aggregate(inner),
+      column: (column, table, at) => {
+        this.column(column, table, at);
+        return this.#inputs.get(columnFingerprint(column)) ?? column.get();
+      },
+      expression: (node) => this.expression(node) && this.#inputs.get(fingerprint(node, scope)),
+    };
+    const direct = bindArguments(call, { ...site, nodes: undefined });
     scope.grouped = undefined;
     const filter = agg_filter && mustBe(types.bool, bind(agg_filter, site), 'FILTER', context);
     const sorted = items.map(({ node }) => bind(node!, { ...site, guard: filter?.expression }));
@@ -373,20 +386,30 @@ export class Grouping implements Grouped {
     ) as [PlanSortKey[], PlanSortKey[]];
     const tuple = (list: readonly PlanSortKey[]): Expression =>
       arrayOf(list.map(({ expression }) => expression));
-    const { id } = resolveCall('array_agg', [typed(tuple(keys), types.jsonb)], context).routine;
-    const input = arrayOf([tuple(keys)]);
-    const rows = this.collector.aggregate(
-      sqlAggregateName({ id }),
-      filter === undefined ? input : form('case', [filter.expression, input, literal(null)]),
-    );
     const descending = literal(keys.map((key) => key.descending));
-    const type = /^(dense_)?rank$/.test(name) ? types.int8 : types.float8;
-    return typed(
-      form('hypothetical', [literal(name), rows, tuple(own), descending]),
-      type,
-      direct,
-      { isNullable: false },
-    );
+    const order = form('compare keys', [tuple(keys), tuple(own), descending]);
+    const counted = filter === undefined ? [] : [truthOf(filter)];
+    const precedes = joined('&&', [
+      ...counted,
+      binary(name === 'cume_dist' ? '<=' : '<', order, literal(0)),
+    ]);
+    const when = (test: Expression, value: Expression): Expression =>
+      form('case', [test, value, literal(null)]);
+    const count = (test: Expression): Expression =>
+      binary('+', this.collector.aggregate('SUM', when(test, literal(1))), literal(0));
+    const next = (value: Expression): Expression => binary('+', value, literal(1));
+    const before =
+      name === 'dense_rank'
+        ? this.#countDistinct(typed(when(precedes, tuple(keys)), types.jsonb))
+        : count(precedes);
+    if (name === 'rank' || name === 'dense_rank')
+      return typed(next(before), types.int8, direct, { isNullable: false });
+    const rows = count(joined('&&', counted));
+    const fraction =
+      name === 'cume_dist'
+        ? binary('/', next(before), next(rows))
+        : binary('/', before, aqlCall('MAX', arrayOf([rows, literal(1)])));
+    return typed(fraction, types.float8, direct, { isNullable: false });
   }
 
   /** AQL's COUNT_DISTINCT can spill to disk, but counts null as a value. */

@@ -11,6 +11,7 @@ import {
 } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
+import { isUncorrelated } from '../plan/variables.ts';
 import { coerce } from './coerce.ts';
 import {
   bind,
@@ -59,6 +60,47 @@ export function fromArray(
   const inner = context.variable();
   const loop: PlanNode = { type: 'enumerate', id: context.id(), variable: inner, list };
   return fromBody([...before, loop, context.return(variable(inner))], like, context);
+}
+
+/** The rows in the spool whose number a variable holds, as a derived table. */
+export function fromSpool(
+  before: readonly PlanNode[],
+  spool: string,
+  like: readonly Output[],
+  context: BindContext,
+): BoundSelect {
+  const [inner, list] = [context.variable(), variable(spool)];
+  const loop: PlanNode = {
+    type: 'enumerate',
+    id: context.id(),
+    variable: inner,
+    list,
+    isSpooled: true,
+  };
+  return fromBody([...before, loop, context.return(variable(inner))], like, context);
+}
+
+/**
+ * Lets a query run once, however often it is read. All references have the same node id, and so share its result.
+ * Returns undefined if the query depends on an outer row.
+ */
+export function materialized(
+  { nodes, outputs }: BoundSelect,
+  context: BindContext,
+): (() => BoundSelect) | undefined {
+  const node: PlanNode = {
+    type: 'subquery',
+    id: context.id(),
+    variable: context.variable(),
+    body: [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))],
+    when: undefined,
+    once: true,
+    modifies: false,
+    isSpooled: true,
+  };
+  return isUncorrelated(node)
+    ? () => fromSpool([node], node.variable, outputs, context)
+    : undefined;
 }
 
 export function mustHaveOneLength(rows: readonly (readonly unknown[])[]): void {

@@ -1,6 +1,5 @@
 /** The aggregate functions (manual, section 9.21), except those of JSON. */
 import type { Numeric, Value } from '@themisdb/base';
-import { sqlError } from '../errors.ts';
 import { total, type Library } from '../routines/definition.ts';
 import {
   add,
@@ -19,6 +18,7 @@ import { Collect, Count, DecimalSum, Reduce, type Reduction } from './accumulato
 import { comparatorOf } from './comparison.ts';
 import { squareRoot } from './decimal-math.ts';
 import { addInt8, checkedFloat } from './math.ts';
+import { defineOrderedSets } from './ordered-sets.ts';
 import { joined } from './strings.ts';
 
 function reduce<T extends Value>(
@@ -161,59 +161,6 @@ function defineFloatStatistics(library: Library): void {
   for (const [name, finish] of Object.entries(pairs))
     define(`${name}(float8, float8) → float8`, finish);
   define('regr_count(float8, float8) → int8', (m) => m.n, 0);
-}
-
-/** `f(fraction) WITHIN GROUP (ORDER BY x)` is the call `f(fraction, x)`, whose rows must arrive in that order. */
-function defineOrderedSets(library: Library): void {
-  const percentile = (
-    signature: string,
-    pick: (values: readonly Value[], fraction: number) => Value,
-  ): void =>
-    library.aggregate(
-      signature,
-      () =>
-        new Collect<readonly Value[]>(
-          (args) => (args[1] === null ? undefined : [...args]),
-          (rows) => {
-            const values = rows.map((row) => row[1]!);
-            const at = (given: Value): Value => {
-              if (given === null) return null;
-              const fraction = Number(given);
-              if (fraction >= 0 && fraction <= 1) return pick(values, fraction);
-              throw sqlError('22003', `percentile value ${fraction} is not between 0 and 1`);
-            };
-            const wanted = rows[0]![0]!;
-            return Array.isArray(wanted) ? wanted.map(at) : at(wanted);
-          },
-        ),
-    );
-  const discrete = (values: readonly Value[], fraction: number): Value =>
-    values[Math.max(0, Math.ceil(fraction * values.length) - 1)]!;
-  const continuous = (values: readonly Value[], fraction: number): Value => {
-    const position = fraction * (values.length - 1);
-    const [low, high] = [Number(values[Math.floor(position)]), Number(values[Math.ceil(position)])];
-    return toFloat(low === high ? low : low + (position % 1) * (high - low));
-  };
-  percentile('percentile_disc(float8, anyelement) → anyelement', discrete);
-  percentile('percentile_disc(float8[], anyelement) → anyarray', discrete);
-  percentile('percentile_cont(float8, float8) → float8', continuous);
-  percentile('percentile_cont(float8[], float8) → float8[]', continuous);
-  library.aggregate(
-    'mode(anyelement) → anyelement',
-    ({ result }) =>
-      new Collect(
-        (args) => args[0] ?? undefined,
-        (values) => {
-          const compare = comparatorOf(result);
-          let [best, bestLength, start] = [0, 0, 0];
-          values.forEach((value, i) => {
-            if (compare(value, values[start]!) !== 0) start = i;
-            if (i - start >= bestLength) [best, bestLength] = [start, i - start + 1];
-          });
-          return values[best]!;
-        },
-      ),
-  );
 }
 
 export function defineAggregates(library: Library): void {

@@ -1,6 +1,6 @@
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory } from '../memory.ts';
-import type { Batch, Batches, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
 import { RowFile, type Block } from './row-file.ts';
 
 /** Bounds on the number of decoded blocks that `load` keeps. A window reads at three positions. */
@@ -9,7 +9,7 @@ const cachedBlocksMax = 32;
 
 /**
  * A list of rows that moves to disk when memory is short. Add all rows and call `finish`, and then read them either
- * once with `batches`, or by position with `spool.at(i) ?? (await spool.load(i))`.
+ * in order with `batches`, or by position with `spool.at(i) ?? (await spool.load(i))`.
  */
 export class Spool {
   length = 0;
@@ -50,10 +50,15 @@ export class Spool {
   async *batches(): Batches {
     if (this.#disk === undefined) return yield* rebatch(this.#rows, this.#run);
     const { file, blocks } = this.#disk;
-    for (const block of blocks) {
-      this.#held.charge(block.bytes);
-      yield* rebatch(await file.read(block), this.#run);
-      this.#held.release();
+    const held = new HeldMemory(this.#run.memory);
+    try {
+      for (const block of blocks) {
+        held.charge(block.bytes);
+        yield* rebatch(await file.read(block), this.#run);
+        held.release();
+      }
+    } finally {
+      held.release();
     }
   }
 
@@ -126,6 +131,40 @@ interface OnDisk {
   /** The position of each block's first row. */
   readonly starts: number[];
   readonly cache: Map<Block, Row[]>;
+}
+
+export class RunSpools implements ValueSpools {
+  readonly #run: Run;
+  readonly #byNumber = new Map<number, Spool>();
+  #last = 0;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  create(nodeId: number): number {
+    this.#byNumber.set(++this.#last, new Spool(this.#run, nodeId));
+    return this.#last;
+  }
+
+  add(spool: number, values: readonly Value[]): Promise<void> {
+    return this.#byNumber.get(spool)!.add(values.map((value) => [value]));
+  }
+
+  async finish(spool: number): Promise<number> {
+    const found = this.#byNumber.get(spool)!;
+    await found.finish();
+    return found.length;
+  }
+
+  async *read(spool: number): AsyncIterable<Value[]> {
+    for await (const rows of this.#byNumber.get(spool)!.batches()) yield rows.map((row) => row[0]!);
+  }
+
+  remove(spool: number): void {
+    this.#byNumber.get(spool)?.close();
+    this.#byNumber.delete(spool);
+  }
 }
 
 /** Reads all input before it emits the first row, so that the effects of later operators cannot change it. */

@@ -1,0 +1,54 @@
+import { afterAll, describe, expect, test } from 'vitest';
+import {
+  randomStatements,
+  scriptNames,
+  scriptStatements,
+  seeds,
+  startReference,
+} from '../testing/postgres-reference.ts';
+
+const postgres = await startReference();
+afterAll(() => postgres?.end());
+
+/** Every operator spills every row, and `IN`, `ANY` and `ALL` join their subqueries. */
+const spilling = [1, 3].map((shards) => ({ shards, queryLimits: { spillThresholdBytes: 1 } }));
+
+describe.skipIf(postgres === undefined)(
+  'the same as PostgreSQL with little memory',
+  { timeout: 600_000 },
+  () => {
+    test.each(scriptNames)('%s', async (name) => {
+      expect((await postgres!.differences(scriptStatements(name), spilling)).join('\n')).toBe('');
+    });
+
+    test.each(seeds)('random queries, seed %i', async (seed) => {
+      expect((await postgres!.differences(randomStatements(seed), spilling)).join('\n')).toBe('');
+    });
+
+    test('tables that are larger than the memory of a query', async () => {
+      const count = (condition: string): string =>
+        `SELECT count(*), sum(id) FROM t a WHERE ${condition}`;
+      const statements = [
+        'CREATE TABLE t (id int PRIMARY KEY, g int, s text)',
+        `INSERT INTO t SELECT i, i % 13, repeat(md5(nullif(i % 11000, 7)::text), 8) FROM generate_series(1, 12000) i`,
+        count('s IN (SELECT s FROM t WHERE g > 0)'),
+        count('s NOT IN (SELECT s FROM t WHERE g > 0 AND s IS NOT NULL)'),
+        count('g = 1 OR (s, g) IN (SELECT s, g FROM t WHERE id > 99)'),
+        count('id < 3 AND s >= ANY (SELECT s FROM t)'),
+        count('id < 3 AND s IN (SELECT s FROM t b WHERE b.id > a.id)'),
+        count('NOT EXISTS (SELECT FROM t b WHERE b.s = a.s AND b.id <> a.id)'),
+        'SELECT count(b.id), sum(a.id - b.id) FROM t a LEFT JOIN t b ON a.s = b.s AND a.g < b.g',
+        'SELECT percentile_disc(ARRAY[0, 0.3, 1]) WITHIN GROUP (ORDER BY s), mode() WITHIN GROUP (ORDER BY s) FROM t',
+        `SELECT rank('8') WITHIN GROUP (ORDER BY s), dense_rank('f') WITHIN GROUP (ORDER BY s) FROM t`,
+        `SELECT g % 2, count(DISTINCT s) FILTER (WHERE id > 9), string_agg(left(s, 1), '' ORDER BY s DESC, id) FROM t GROUP BY 1`,
+        'SELECT g, cardinality(array_agg(s)) FROM t GROUP BY g',
+        'WITH w AS (SELECT s, random() r FROM t) SELECT count(*) FROM w a JOIN w b USING (s, r)',
+        'WITH RECURSIVE r AS (SELECT g, s FROM t UNION ALL SELECT g / 4, s FROM r WHERE g > 0) SELECT count(s) FROM r',
+        'DELETE FROM t WHERE id < 99 AND s IN (SELECT s FROM t WHERE id > 11050 OR id BETWEEN 99 AND 11000) RETURNING id',
+      ];
+      const queryLimits = { memoryBytesMax: 4 * 2 ** 20 };
+      const setups = [1, 3].map((shards) => ({ shards, queryLimits }));
+      expect((await postgres!.differences(statements, setups)).join('\n')).toBe('');
+    });
+  },
+);

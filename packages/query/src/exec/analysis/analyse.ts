@@ -1,4 +1,4 @@
-import { isObject, objectFrom, suggest, type Value, type ValueObject } from '@themisdb/base';
+import { isObject, objectFrom, suggest, type Awaitable, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Evaluate } from '../../runtime/contract.ts';
 import type { AnalysisNode } from '../../plan/graph/analysis.ts';
@@ -24,12 +24,16 @@ async function* analyseRows(input: Batches, deps: AnalysisDeps, run: Run): Batch
       const options = await run.evaluate((context) => deps.options(outer, context));
       const table = await run.shared(deps.nodeId, () => readGraph(deps, run));
       const resultOf = await analyse(deps, table, options, run);
-      for (let start = 0; start < table.vertices.length; start += run.batchRows) {
+      const idOf = table.idReader();
+      for (let start = 0; start < table.vertexCount; start += run.batchRows) {
         const rows: Row[] = [];
-        const end = Math.min(table.vertices.length, start + run.batchRows);
+        const end = Math.min(table.vertexCount, start + run.batchRows);
         for (let vertex = start; vertex < end; vertex++) {
           const row = outer.slice();
-          row[deps.register] = resultOf(vertex);
+          let [id, facts] = [idOf(vertex), resultOf(vertex)];
+          if (id instanceof Promise) id = await id;
+          if (facts instanceof Promise) facts = await facts;
+          row[deps.register] = objectFrom({ vertex: id, ...facts });
           rows.push(row);
         }
         if (run.checkpoint()) await run.pause();
@@ -39,43 +43,44 @@ async function* analyseRows(input: Batches, deps: AnalysisDeps, run: Run): Batch
   }
 }
 
-/** Runs the algorithm and returns a function that builds the result for one vertex. */
+/** Runs the algorithm and returns a function that gives the attributes of the result for one vertex. */
 async function analyse(
   { algorithm }: AnalysisDeps,
   table: GraphTable,
   given: Value,
   run: Run,
-): Promise<(vertex: number) => ValueObject> {
-  const { vertices, edges } = table;
-  const result = (vertex: number, facts: Readonly<Record<string, Value>>): ValueObject =>
-    objectFrom({ vertex: vertices[vertex]!, ...facts });
+): Promise<(vertex: number) => Awaitable<Readonly<Record<string, Value>>>> {
+  const { vertexCount, edges } = table;
   switch (algorithm) {
     case 'PAGERANK': {
       const defaults = { damping: 0.85, tolerance: 1e-9, iterationsMax: 100 };
       const options = optionsOf(algorithm, given, defaults);
       const ranks = await pageRank(table, options, run);
-      return (vertex) => result(vertex, { rank: ranks[vertex]! });
+      return (vertex) => ({ rank: ranks[vertex]! });
     }
     case 'CONNECTED_COMPONENTS': {
       optionsOf(algorithm, given, {});
       const { of, sizes } = await connectedComponents(table, run);
+      const idOf = table.idReader();
       return (vertex) => {
-        const component = of[vertex]!;
-        return result(vertex, { component: vertices[component]!, size: sizes[component]! });
+        const [id, size] = [idOf(of[vertex]!), sizes[of[vertex]!]!];
+        return id instanceof Promise
+          ? id.then((component) => ({ component, size }))
+          : { component: id, size };
       };
     }
     case 'DEGREES': {
       optionsOf(algorithm, given, {});
-      run.memory.charge(vertices.length * 8);
-      const ingoing = new Uint32Array(vertices.length);
-      const outgoing = new Uint32Array(vertices.length);
+      run.memory.charge(vertexCount * 8);
+      const ingoing = new Uint32Array(vertexCount);
+      const outgoing = new Uint32Array(vertexCount);
       await edges.forEach((from, to) => {
         outgoing[from]!++;
         ingoing[to]!++;
       });
       return (vertex) => {
         const [ends, starts] = [ingoing[vertex]!, outgoing[vertex]!];
-        return result(vertex, { in: ends, out: starts, degree: ends + starts });
+        return { in: ends, out: starts, degree: ends + starts };
       };
     }
   }

@@ -11,11 +11,12 @@ export interface Components {
 
 /** Finds weakly connected components, using union-find with path halving. */
 export async function connectedComponents(
-  { vertices, edges }: GraphTable,
+  { vertexCount, edges }: GraphTable,
   run: Run,
 ): Promise<Components> {
-  run.memory.charge(vertices.length * 8);
-  const parents = Uint32Array.from(vertices.keys());
+  run.memory.charge(vertexCount * 8);
+  const parents = new Uint32Array(vertexCount);
+  await inSlices(vertexCount, run, (v) => void (parents[v] = v));
   const rootOf = (vertex: number): number => {
     let at = vertex;
     while (parents[at] !== at) {
@@ -28,8 +29,8 @@ export async function connectedComponents(
     const [a, b] = [rootOf(from), rootOf(to)];
     parents[Math.max(a, b)] = Math.min(a, b);
   });
-  const sizes = new Uint32Array(vertices.length);
-  await inSlices(vertices.length, run, (v) => {
+  const sizes = new Uint32Array(vertexCount);
+  await inSlices(vertexCount, run, (v) => {
     parents[v] = rootOf(v);
     sizes[parents[v]!]!++;
   });

@@ -1,17 +1,24 @@
 import { PathReader, type CollectionInfo } from '@themisdb/storage';
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
+import { rebatch } from '../chain.ts';
+import { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
+import { Spool } from '../spill/spool.ts';
 import { EdgeList } from './edge-list.ts';
+import { VertexOverflow } from './vertex-overflow.ts';
 
-/** A whole graph whose vertices are numbered from 0. */
+/** A whole graph whose vertices are numbered from 0, in the order of their first occurrence. */
 export interface GraphTable {
-  /** The `_id` of each vertex, indexed by vertex number. */
-  readonly vertices: readonly string[];
+  readonly vertexCount: number;
   readonly edges: EdgeList;
+  /** Returns a function that gives the `_id` of a vertex. It is fastest for ascending numbers. */
+  idReader(): (vertex: number) => Awaitable<Value>;
 }
 
-// The estimated memory per vertex: two copies of its id (in the array and as a map key), and the map entry.
-const vertexBytes = 180;
+// The estimated memory per vertex, without the characters of its id: the string and the map entry.
+const vertexBytes = 120;
+/** Blocks of ids are small, because connected components read them in random order. */
+const idBlockBytes = 16 * 1024;
 
 /** Loads the vertices and then the edges. Dangling edge endpoints also count as vertices. */
 export async function readGraph(
@@ -22,24 +29,50 @@ export async function readGraph(
   },
   run: Run,
 ): Promise<GraphTable> {
-  const numbers = new Map<string, number>();
-  const vertices: string[] = [];
-  const numberOf = (id: string): number => {
+  const { nodeId } = parts;
+  const held = new HeldMemory(run.memory);
+  const numbers = new Map<Value, number>();
+  const edges = new EdgeList(run, nodeId);
+  let overflow: VertexOverflow | undefined;
+  const numberOf = (id: Value): number => {
     const known = numbers.get(id);
     if (known !== undefined) return known;
-    numbers.set(id, vertices.length);
-    run.memory.charge(vertexBytes);
-    return vertices.push(id) - 1;
+    held.charge(vertexBytes + 2 * (id as string).length);
+    return numbers.set(id, numbers.size).size - 1;
   };
-  for await (const ids of read(parts.vertices, ['_id'], run, 'vertices'))
-    for (const id of ids) numberOf(id as string);
-  const edges = new EdgeList(run, parts.nodeId);
+  const hasRoom = (ids: readonly Value[]): boolean => held.fits(ids.length * 2 * vertexBytes);
+  for await (const ids of read(parts.vertices, ['_id'], run, 'vertices')) {
+    if (overflow === undefined && hasRoom(ids)) ids.forEach(numberOf);
+    else await (overflow ??= new VertexOverflow(numbers, run, nodeId)).addVertices(ids);
+  }
   for await (const ends of read(parts.edges, ['_from', '_to'], run, 'edges')) {
-    for (let i = 0; i < ends.length; i += 2)
-      edges.add(numberOf(ends[i] as string), numberOf(ends[i + 1] as string));
+    if (overflow === undefined && hasRoom(ends))
+      for (let i = 0; i < ends.length; i += 2)
+        edges.add(numberOf(ends[i]!), numberOf(ends[i + 1]!));
+    else await (overflow ??= new VertexOverflow(numbers, run, nodeId)).addEdges(ends);
     await edges.spillIfNeeded();
   }
-  return { vertices, edges };
+  const first = [...numbers.keys()];
+  numbers.clear();
+  if (overflow === undefined)
+    return { vertexCount: first.length, edges, idReader: () => (vertex) => first[vertex]! };
+  const ids = new Spool(run, nodeId);
+  const addIds = (list: readonly Value[]): Promise<unknown> =>
+    ids.write(
+      list.map((id) => [id]),
+      idBlockBytes,
+    );
+  for (const part of rebatch(first.splice(0), run)) await addIds(part);
+  held.release();
+  await overflow.finish(ids.length, addIds, edges);
+  return {
+    vertexCount: ids.length,
+    edges,
+    idReader() {
+      const reader = ids.reader();
+      return (vertex) => reader.at(vertex)?.[0] ?? reader.load(vertex).then((row) => row[0]!);
+    },
+  };
 }
 
 /** Yields the attributes of each batch of records, concatenated. */

@@ -15,11 +15,10 @@ export interface PageRankOptions {
  * that the ranks sum to 1.
  */
 export async function pageRank(
-  { vertices, edges }: GraphTable,
+  { vertexCount: count, edges }: GraphTable,
   { damping, tolerance, iterationsMax }: PageRankOptions,
   run: Run,
 ): Promise<Float64Array> {
-  const count = vertices.length;
   run.memory.charge(count * 20);
   const outgoing = new Uint32Array(count);
   await edges.forEach((from) => void outgoing[from]!++);

@@ -133,6 +133,38 @@ test('graph algorithms read their edges from disk', async () => {
   expect(results[1]).toEqual(results[0]);
 });
 
+test('graph algorithms keep the ids of their vertices on disk', async () => {
+  // Some endpoints are dangling.
+  const vertices = Array.from({ length: 9000 }, (_, i) => ({ _key: `k${i}` }));
+  const edges = Array.from({ length: 5000 }, (_, i) => ({
+    _from: `v/k${(i * 7919) % 9973}`,
+    _to: `v/k${(i * i) % 9533}`,
+  }));
+  await TestDatabase.with(async (database) => {
+    await database.load('v', vertices);
+    await database.load('e', edges, [], 'edge');
+    const edgeDefinitions = [{ collection: 'e', from: ['v'], to: ['v'] }];
+    await database.store.createGraph('default', { name: 'g', edgeDefinitions });
+    for (const call of ['PAGERANK("g", { iterationsMax: 3 })', 'CONNECTED_COMPONENTS("g")']) {
+      const text = `FOR r IN ${call} RETURN r`;
+      const spilled = await database.query(text, {}, { memoryLimit: 900_000 });
+      expect(JSON.stringify(spilled) === JSON.stringify(await database.query(text))).toBe(true);
+    }
+    await expectNoFiles(database);
+  });
+});
+
+test('the texts of a batch are scored one after another', () =>
+  TestDatabase.with(async (database) => {
+    const text = Array.from({ length: 50 }, (_, i) => `w${i}`).join(' ');
+    await database.load(
+      'c',
+      Array.from({ length: 200 }, (_, i) => ({ text: `${text} ${i}` })),
+    );
+    const query = 'FOR d IN c RETURN FULLTEXT(d.text, "w1")';
+    expect(await database.query(query, {}, { memoryLimit: 1_000_000 })).toHaveLength(200);
+  }));
+
 test('shards spill their fragments, and the profile shows the bytes', () =>
   withDocuments(
     async (database) => {

@@ -1,0 +1,124 @@
+import type { Value } from '@themisdb/base';
+import type { Run } from '../operator.ts';
+import { byFirstKey, ExternalSorter, type Entry } from '../spill/external-sorter.ts';
+import { Spool } from '../spill/spool.ts';
+import type { EdgeList } from './edge-list.ts';
+
+/**
+ * Numbers the vertices whose ids no longer fit in memory. Each occurrence of such an id gets a position. The occurrences
+ * are sorted by id to find the first one, then by that to assign the numbers, and finally by position to complete the edges.
+ */
+export class VertexOverflow {
+  readonly #known: ReadonlyMap<Value, number>;
+  readonly #run: Run;
+  readonly #nodeId: number;
+  readonly #byId: ExternalSorter;
+  /** The endpoints of edges: a vertex number, or null for the next occurrence. */
+  readonly #ends: Spool;
+  #position = 0;
+  /** The positions below this one belong to vertices, and the others to edges. */
+  #firstEnd = 0;
+
+  constructor(known: ReadonlyMap<Value, number>, run: Run, nodeId: number) {
+    this.#known = known;
+    this.#run = run;
+    this.#nodeId = nodeId;
+    this.#byId = new ExternalSorter(byFirstKey, run, nodeId);
+    this.#ends = new Spool(run, nodeId);
+  }
+
+  /** Must not be called after `addEdges`. */
+  async addVertices(ids: readonly Value[]): Promise<void> {
+    await this.#addUnknown(ids);
+    this.#firstEnd = this.#position;
+  }
+
+  /** @param ends The start and the end of each edge. */
+  async addEdges(ends: readonly Value[]): Promise<void> {
+    await this.#addUnknown(ends);
+    await this.#ends.add(ends.map((id) => [this.#known.get(id) ?? null]));
+  }
+
+  /** Passes the new ids to `addIds` in the order of their numbers, which begin at `count`, and adds the edges. */
+  async finish(
+    count: number,
+    addIds: (ids: readonly Value[]) => Promise<unknown>,
+    edges: EdgeList,
+  ): Promise<void> {
+    await this.#ends.finish();
+    const byPosition = await this.#assignNumbers(await this.#findFirst(), count, addIds);
+    let [next, from] = [0, -1];
+    const addEnd = (vertex: number): void => {
+      if (next++ % 2 === 0) from = vertex;
+      else edges.add(from, vertex);
+    };
+    const addKnownEnds = async (): Promise<void> => {
+      while (next < this.#ends.length) {
+        const [vertex] = this.#ends.at(next) ?? (await this.#loadEnds(next, edges));
+        if (vertex === null) return;
+        addEnd(vertex as number);
+      }
+    };
+    for await (const entries of await byPosition.finish())
+      for (const { row } of entries) {
+        await addKnownEnds();
+        addEnd(row[0] as number);
+      }
+    await addKnownEnds();
+    byPosition.close();
+    this.#ends.close();
+  }
+
+  async #loadEnds(position: number, edges: EdgeList): Promise<readonly Value[]> {
+    await edges.spillIfNeeded();
+    return this.#ends.load(position);
+  }
+
+  #addUnknown(ids: readonly Value[]): Promise<void> {
+    const unknown = ids.filter((id) => !this.#known.has(id));
+    return this.#byId.add(unknown.map((id) => ({ row: [this.#position++], keys: [id] })));
+  }
+
+  /** Returns rows `[position, id]`, sorted by the first position of the id. Only the first row of an id contains it. */
+  async #findFirst(): Promise<ExternalSorter> {
+    const byFirst = new ExternalSorter(byFirstKey, this.#run, this.#nodeId);
+    let first: Entry | undefined;
+    for await (const entries of await this.#byId.finish())
+      await byFirst.add(
+        entries.map((entry) => {
+          const id = entry.keys[0]!;
+          if (first?.keys[0] !== id) first = entry;
+          return { row: [entry.row[0]!, first === entry ? id : null], keys: first.row };
+        }),
+      );
+    this.#byId.close();
+    return byFirst;
+  }
+
+  /** Returns the vertex number of each endpoint, sorted by position. */
+  async #assignNumbers(
+    byFirst: ExternalSorter,
+    count: number,
+    addIds: (ids: readonly Value[]) => Promise<unknown>,
+  ): Promise<ExternalSorter> {
+    const byPosition = new ExternalSorter(byFirstKey, this.#run, this.#nodeId);
+    const ids: Value[] = [];
+    let vertex = count - 1;
+    for await (const entries of await byFirst.finish()) {
+      const ends: Entry[] = [];
+      for (const { row } of entries) {
+        const [position, id] = row as [number, Value];
+        if (id !== null) {
+          ids.push(id);
+          vertex++;
+        }
+        if (position >= this.#firstEnd) ends.push({ row: [vertex], keys: [position] });
+      }
+      if (ids.length >= 1000) await addIds(ids.splice(0));
+      await byPosition.add(ends);
+    }
+    await addIds(ids);
+    byFirst.close();
+    return byPosition;
+  }
+}

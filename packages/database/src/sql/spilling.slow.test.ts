@@ -34,6 +34,7 @@ describe.skipIf(postgres === undefined)(
         count('s IN (SELECT s FROM t WHERE g > 0)'),
         count('s NOT IN (SELECT s FROM t WHERE g > 0 AND s IS NOT NULL)'),
         count('g = 1 OR (s, g) IN (SELECT s, g FROM t WHERE id > 99)'),
+        count('id < 900 AND id > ALL (SELECT g FROM t WHERE id < 2000)'),
         count('id < 3 AND s >= ANY (SELECT s FROM t)'),
         count('id < 3 AND s IN (SELECT s FROM t b WHERE b.id > a.id)'),
         count('NOT EXISTS (SELECT FROM t b WHERE b.s = a.s AND b.id <> a.id)'),

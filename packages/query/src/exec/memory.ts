@@ -58,8 +58,10 @@ export class Meter implements MemoryMeter {
     return wanted <= Math.min(room - extra, this.#spillThreshold);
   }
 
-  chargeTransient(bytes: number): void {
+  chargeTransient(given: number): void {
     if (this.#isClosed) return;
+    // A returned charge may already have been reset.
+    const bytes = Math.max(given, -this.#transient);
     this.#transient += bytes;
     // Charge the shared pool too. The expression may be paused while it holds this memory, and other
     // queries run in the meantime.

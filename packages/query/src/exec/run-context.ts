@@ -81,10 +81,10 @@ export class RunContext implements EvaluationContext {
 
   charge(bytes: number): void {
     this.#uncharged += bytes;
-    if (this.#uncharged < chargedTogether) return;
+    if (Math.abs(this.#uncharged) < chargedTogether) return;
     const together = this.#uncharged;
     this.#uncharged = 0;
-    this.work(together >> 7);
+    if (together > 0) this.work(together >> 7);
     this.#services.charge(together);
   }
 }

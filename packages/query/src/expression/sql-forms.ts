@@ -68,8 +68,10 @@ function extreme(sign: 1 | -1): Form {
 
 /** Combines an array of truth values as ANY does if `decisive` is true, and otherwise as ALL does. */
 function quantifier(decisive: boolean): Form {
-  return eager(([list]) => {
+  return eager(([list], context) => {
     if (!isArray(list)) return null;
+    // The array was built for this row alone, so those of a batch must not add up.
+    context.charge(-8 * list.length);
     return list.includes(decisive) ? decisive : list.includes(null) ? null : !decisive;
   });
 }

@@ -25,7 +25,7 @@ export interface EvaluationContext {
   randomBytes(length: number): Uint8Array;
   /** Records a warning (and throws AQL_WARNING when the query asked for failOnWarning). */
   warn(code: ErrorCode, message: string): void;
-  /** Charges transient memory, in bytes; throws QUERY_MEMORY past the limit. */
+  /** Charges transient memory, in bytes; throws QUERY_MEMORY past the limit. A negative amount returns an earlier charge. */
   charge(bytes: number): void;
   /** Hash indexes of long arrays, from the keys of `keysOf` to element positions. */
   readonly listIndexes: QueryLocalCache<readonly Value[], KeyTable<number>>;

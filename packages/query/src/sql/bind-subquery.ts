@@ -137,7 +137,8 @@ function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Type
   };
   const quantify = (tests: Typed): Typed => typedForm(isAll ? 'all' : 'any', types.bool, [tests]);
   const isMembership = name === (isAll ? '<>' : '=');
-  if (context.joinsSubqueries) {
+  // An array of rows would be searched from its start for each outer row.
+  if (context.joinsSubqueries || (isMembership && left.length > 1)) {
     const use = materialized(select, context);
     if (use !== undefined && isMembership) {
       const found = joinMembership(left, use, (right) => compare('=', right), site);

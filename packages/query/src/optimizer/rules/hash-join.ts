@@ -3,7 +3,7 @@ import type { Expression } from '../../plan/expression.ts';
 import { accessChoices } from '../choose-access.ts';
 import { buildCost, costs, mayReduce, repeatedCost } from '../cost-factors.ts';
 import { estimateAccess, estimatePipeline, selectivityOf } from '../cost.ts';
-import type { HashAccess, Pipeline, ScanNode } from '../../plan/node.ts';
+import type { HashAccess, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { isMovable } from '../../expression/movable.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { variablesOf } from '../../plan/variables.ts';
@@ -33,9 +33,13 @@ export const hashJoin: Rule = {
       if (!isWorthIt(node, joined, { outerRows, tableRows: built.rows }, context)) continue;
       const access = built.isReduced ? { ...joined.access, isReduced: true } : joined.access;
       const kept = filtersAfter(out, i).filter((f) => joined.rest.includes(f.condition));
+      const uncovered = joined.rest
+        .filter((condition) => !filters.includes(condition))
+        .map((condition): PlanNode => ({ type: 'filter', id: context.id(), condition }));
       out = [
         ...out.slice(0, i),
         { ...joined.scan, access },
+        ...uncovered,
         ...kept,
         ...out.slice(i + 1 + filters.length),
       ];
@@ -68,8 +72,8 @@ function joinOf(
     else if (isLocal(filter, scan.variable) && isMovable(filter)) local.push(filter);
     else rest.push(filter);
   }
+  if (keys.length === 0) return undefined;
   // The build side is read only once, so its access path must not depend on the outer row.
-  if (keys.length === 0 || rest.some((filter) => scan.covered.includes(filter))) return undefined;
   const start: ScanNode = { ...scan, access: { type: 'full' }, covered: [] };
   const choices = accessChoices(start, local, context).filter(
     ({ access }) => access.type === 'index',
@@ -146,7 +150,7 @@ function isWorthIt(
     access.type === 'full'
       ? each
       : repeatedCost(each, access.type === 'index', statistics.approximateCount(collection));
-  if (buildRows(joined, context) > tableRowsMax) return false;
+  if (buildRows(joined, context) > spillingRowsMin && each < cheapLookupMax) return false;
   const reading = estimateAccess(joined.access.build, scan, statistics).cost;
   return reading + buildCost(tableRows) + outerRows * costs.hash < lookup * outerRows;
 }
@@ -155,5 +159,6 @@ function buildRows({ access, scan }: Joined, context: RuleContext): number {
   return estimateAccess(access.build, scan, context.statistics).rows;
 }
 
-// The maximum number of rows in a hash table. A larger table would approach the default memory limit.
-const tableRowsMax = 1_500_000;
+// A larger table probably spills. The join then reads both sides before its first row, so cheap lookups are preferred.
+const spillingRowsMin = 1_500_000;
+const cheapLookupMax = 100;

@@ -107,6 +107,20 @@ describe('every rule', () => {
     },
   );
 
+  test('chooses a hash join over an index range, and for a table of any size', async () => {
+    await TestDatabase.with(async (database) => {
+      const rows = Array.from({ length: 400 }, (_, n) => ({ n, k: n % 200 }));
+      await database.load('c', rows, [{ fields: ['n'] }]);
+      const text = 'FOR a IN c FOR b IN c FILTER b.k == a.k && b.n > a.n RETURN b.n - a.n';
+      for (const count of [400, 1e8]) {
+        database.store.approximateCount = () => count;
+        const run = await database.start(text);
+        expect(await run.all()).toEqual(rows.slice(200).map(() => 200));
+        expect(run.stats).toMatchObject({ scannedFull: 800, scannedIndex: 0, planCached: false });
+      }
+    });
+  });
+
   test('keeps the result of a hash join whose table is reduced to the outer keys', async () => {
     await TestDatabase.with(async (database) => {
       const keyed = (length: number, keys: number): unknown[] =>

@@ -37,8 +37,12 @@ describe.skipIf(postgres === undefined)('the same as PostgreSQL', () => {
     expect((await postgres!.differences(statements, [{ shards: 3 }])).join('\n')).toBe('');
   });
 
-  test.each(seeds)('random queries, seed %i', { timeout: 120_000 }, async (seed) => {
-    const setups = [{ shards: seed % 2 === 0 ? 1 : 3 }];
-    expect((await postgres!.differences(randomStatements(seed), setups)).join('\n')).toBe('');
-  });
+  test.each(seeds(process.env['SQL_SEEDS']))(
+    'random queries, seed %i',
+    { timeout: 120_000 },
+    async (seed) => {
+      const setups = [{ shards: seed % 2 === 0 ? 1 : 3 }];
+      expect((await postgres!.differences(randomStatements(seed), setups)).join('\n')).toBe('');
+    },
+  );
 });

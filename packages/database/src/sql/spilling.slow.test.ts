@@ -21,7 +21,7 @@ describe.skipIf(postgres === undefined)(
       expect((await postgres!.differences(scriptStatements(name), spilling)).join('\n')).toBe('');
     });
 
-    test.each(seeds)('random queries, seed %i', async (seed) => {
+    test.each(seeds(process.env['SQL_SEEDS']))('random queries, seed %i', async (seed) => {
       expect((await postgres!.differences(randomStatements(seed), spilling)).join('\n')).toBe('');
     });
 

@@ -24,7 +24,10 @@ export async function startReference(): Promise<PostgresReference | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-sql-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
   const postgres = await PostgresProcess.create(folder, ['fsync=off', 'jit=off', 'timezone=UTC']);
-  if (postgres === undefined) return void remove();
+  if (postgres === undefined) {
+    remove();
+    return undefined;
+  }
   let databases = 0;
   return {
     differences: async (statements, setups) =>
@@ -48,10 +51,8 @@ export function scriptStatements(name: string): string[] {
     .filter((each) => each !== '');
 }
 
-export const seeds: readonly number[] = Array.from(
-  { length: Number(process.env['SQL_SEEDS'] ?? 1) },
-  (_, i) => i + 1,
-);
+export const seeds = (count = '1'): number[] =>
+  Array.from({ length: Number(count) }, (_, i) => i + 1);
 
 export function randomStatements(seed: number): string[] {
   const prng = new Prng(seed);

@@ -207,7 +207,9 @@ test('closing finishes the commits in flight and rejects new ones', async () => 
     await expect(late.commit()).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
     expect(() => store.begin()).toThrow(expect.objectContaining({ code: 'SHUTTING_DOWN' }));
     await closing;
-    expect(['built', 'SHUTTING_DOWN']).toContain(await outcome);
+    // The index is declared, so the request had an effect although its build was interrupted.
+    expect(await outcome).toBe('UNKNOWN_OUTCOME');
+    expect(store.catalog().byId(c.id)!.indexes).toMatchObject([{ state: 'building' }]);
     expect(engine.stats().snapshotsOpen).toBe(0);
   });
 });

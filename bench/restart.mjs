@@ -127,8 +127,11 @@ try {
     const text = 'FOR t IN texts FILTER FULLTEXT(t.text, "themisdb") RETURN t._key';
     const near =
       'FOR d IN vectors SORT APPROX_NEAR_COSINE(d.v, @target) DESC LIMIT 1 RETURN d._key';
-    const found = [await client.query(text).all(), await client.query(near, { target }).all()];
-    report('first searches after kill -9', startMs);
+    const searches = [() => client.query(text).all(), () => client.query(near, { target }).all()];
+    const found = [await searches[n % 2]()];
+    report('first search after kill -9', startMs);
+    found.push(await searches[1 - (n % 2)]());
+    report('  searches in both indexes', startMs);
     if (found.join() !== 'last,last') throw new Error('an acknowledged write was not found');
     await server.kill();
     rmSync(server.dataFolder, { recursive: true });

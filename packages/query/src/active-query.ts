@@ -34,6 +34,7 @@ import { profileOf, Profiler } from './exec/profile.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import { Execution, asQueryError } from './exec/run.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
+import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
 import { adviceFor, isWorthwhile } from './optimizer/advice.ts';
@@ -388,10 +389,9 @@ export class ActiveQuery implements QueryRun {
   async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
     const { batchSize } = settings;
-    // If the caller supplied the transaction, validating its reads is up to the caller. A strict read
-    // validates its reads only once, at the end, so its results must be buffered instead of streamed.
+    // If the caller supplied the transaction, validating its reads is up to the caller.
     const isOwn = request.transaction === undefined;
-    const mayStream = request.consistency?.isStrict !== true;
+    const isStrict = request.consistency?.isStrict === true;
     this.#busy = true;
     try {
       for (let execution = first; ;) {
@@ -404,12 +404,13 @@ export class ActiveQuery implements QueryRun {
           const cached = this.#deps.cached?.batches(execution, computed, (flight) =>
             this.#waitFor(flight),
           );
-          for await (const batch of cached ?? computed) {
+          for await (const batch of this.#withheld(cached ?? computed, execution, isStrict)) {
             this.#checkRows(this.#rows + pending.length + batch.length);
             held.charge(batch.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0));
             pending = pending.length === 0 ? batch : pending.concat(batch);
-            while (mayStream && pending.length >= batchSize) {
-              if (isOwn) await this.#stabilize(transaction);
+            while (pending.length >= batchSize) {
+              if (isOwn && !isStrict) await this.#stabilize(transaction);
+              else if (isOwn && this.#rows === 0) await transaction.validate();
               const ready = pending.length === batchSize ? pending : pending.slice(0, batchSize);
               pending = ready === pending ? [] : pending.slice(batchSize);
               yield this.#handOver(ready);
@@ -417,7 +418,8 @@ export class ActiveQuery implements QueryRun {
               held.release((held.bytes * ready.length) / (ready.length + pending.length));
             }
           }
-          const validating = isOwn ? transaction.validate() : undefined;
+          const isValidated = !isOwn || (isStrict && this.#rows > 0);
+          const validating = isValidated ? undefined : transaction.validate();
           if (validating !== undefined) await validating;
         } catch (thrown) {
           if (thrown instanceof SubqueryTooLarge) {
@@ -432,10 +434,8 @@ export class ActiveQuery implements QueryRun {
           execution = this.#restartRead();
           continue;
         }
-        for (let i = 0; i < pending.length; i += batchSize) {
-          yield this.#handOver(
-            pending.length <= batchSize ? pending : pending.slice(i, i + batchSize),
-          );
+        if (pending.length > 0) {
+          yield this.#handOver(pending);
           this.#resume();
         }
         return this.#end('finished');
@@ -447,6 +447,25 @@ export class ActiveQuery implements QueryRun {
       this.#busy = false;
       this.#end('finished');
     }
+  }
+
+  /**
+   * Withholds the results while the query may have to start again. A strict read validates its reads only once, after the
+   * last one. Other queries wait for the subqueries that can throw `SubqueryTooLarge`.
+   */
+  #withheld(
+    results: AsyncIterable<Value[]>,
+    execution: Execution,
+    isStrict: boolean,
+  ): AsyncIterable<Value[]> {
+    const { plan, program } = this.#prepared;
+    const subqueries = program.joinableSubqueries;
+    if (!isStrict && (subqueries.length === 0 || this.#deps.settings.spill === undefined))
+      return results;
+    return withhold(results, execution, plan.root.at(-1)!.id, (count) => {
+      this.#checkRows(count);
+      return isStrict || !subqueries.every((id) => execution.hasShared(id));
+    });
   }
 
   /**

@@ -37,6 +37,10 @@ describe.skipIf(postgres === undefined)(
         count('id < 900 AND id > ALL (SELECT g FROM t WHERE id < 2000)'),
         count('id < 3 AND s >= ANY (SELECT s FROM t)'),
         count('id < 3 AND s IN (SELECT s FROM t b WHERE b.id > a.id)'),
+        // These subqueries first run after thousands of rows are ready.
+        'SELECT id FROM t UNION ALL SELECT -id FROM t WHERE s IN (SELECT s FROM t WHERE g > 0)',
+        'SELECT i, CASE WHEN i > 5000 THEN repeat(md5(i::text), 8) IN (SELECT s FROM t WHERE s IS NOT NULL) END FROM generate_series(1, 6000) i',
+        "SELECT i, (SELECT i > ANY (SELECT g + i FROM t WHERE i = 5000 AND s > '')) FROM generate_series(4999, 5001) i",
         count('NOT EXISTS (SELECT FROM t b WHERE b.s = a.s AND b.id <> a.id)'),
         'SELECT count(b.id), sum(a.id - b.id) FROM t a LEFT JOIN t b ON a.s = b.s AND a.g < b.g',
         'SELECT percentile_disc(ARRAY[0, 0.3, 1]) WITHIN GROUP (ORDER BY s), mode() WITHIN GROUP (ORDER BY s) FROM t',

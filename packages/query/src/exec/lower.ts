@@ -62,6 +62,8 @@ export interface Program {
   readonly layout: Layout;
   /** Registers of the bind parameters read at run time. */
   readonly parameters: readonly { readonly name: string; readonly register: number }[];
+  /** The ids of the subqueries that can throw `SubqueryTooLarge`. Each runs at most once. */
+  readonly joinableSubqueries: readonly number[];
 }
 
 /**
@@ -76,7 +78,8 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
     register: lowering.layout.declare(`@${name}`),
   }));
   const chain = lowering.chain(plan.root);
-  return { chain, layout: lowering.layout, parameters };
+  const { layout, joinableSubqueries } = lowering;
+  return { chain, layout, parameters, joinableSubqueries };
 }
 
 /** Lowers a fragment to operators, and returns its input and output registers. */
@@ -107,6 +110,7 @@ export function lowerFragment(
 
 class Lowering implements LoweringTools {
   readonly layout: Layout = new Layout();
+  readonly joinableSubqueries: number[] = [];
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
 
@@ -234,6 +238,7 @@ class Lowering implements LoweringTools {
         const register = layout.declare(node.variable);
         const { id: nodeId, once, modifies, isSpooled, isJoinable } = node;
         const when = node.when && this.#testOf(node.when);
+        if (isJoinable === true) this.joinableSubqueries.push(nodeId);
         return makeSubquery({
           nodeId,
           register,

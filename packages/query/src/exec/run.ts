@@ -212,6 +212,11 @@ export class Execution implements Run {
     return this.#shared.get(nodeId) as T;
   }
 
+  /** Whether `shared` has been called for a node. */
+  hasShared(nodeId: number): boolean {
+    return this.#shared.has(nodeId);
+  }
+
   warn(code: string, message: string): void {
     const number = isErrorCode(code) ? errorSpec(code).arango : warningNumbers[code];
     if (this.#options.failOnWarning) {

@@ -137,8 +137,12 @@ function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Type
   };
   const quantify = (tests: Typed): Typed => typedForm(isAll ? 'all' : 'any', types.bool, [tests]);
   const isMembership = name === (isAll ? '<>' : '=');
-  // An array of rows would be searched from its start for each outer row.
-  if (context.joinsSubqueries || (isMembership && left.length > 1)) {
+  const value = rowOf(valuesOf(select));
+  // A correlated subquery's array would be searched only once, and an array of rows from its start for each outer row.
+  const needsNoArray =
+    isCorrelated([...nodes, { type: 'return', id: 0, value, distinct: false }]) ||
+    (isMembership && left.length > 1);
+  if (context.joinsSubqueries || needsNoArray) {
     const use = materialized(select, context);
     if (use !== undefined && isMembership) {
       const found = joinMembership(left, use, (right) => compare('=', right), site);
@@ -157,7 +161,7 @@ function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Type
     const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable }));
     return isAll ? not(found) : found;
   }
-  const rows = emitSubquery(nodes, rowOf(valuesOf(select)), site, { isJoinable });
+  const rows = emitSubquery(nodes, value, site, { isJoinable });
   const rightOf = (row: Expression): Typed[] =>
     outputs.map(({ value }, i) => heldBy(element(row, i), value));
   return quantify(mapElements(rows, (row) => compare(name, rightOf(row))));

@@ -86,6 +86,30 @@ test('rows that were delivered no longer count, whatever the size of the batches
     expect(await database.query(text, {}, { memoryLimit: 100_000 })).toHaveLength(99_900);
   }));
 
+test.each([1, 3])('the result of a strict read waits on disk, on %i shards', (shards) =>
+  withDocuments(
+    async (database) => {
+      const text = 'FOR d IN docs FOR i IN 1..20 RETURN [d._key, d.text, i]';
+      const options = { memoryLimit: 1_000_000, batchSize: 70 };
+      const strict = { consistency: { maxLagMs: 0, isStrict: true } };
+      const run = await database.start(text, {}, options, strict);
+      expect(await run.all()).toEqual(await (await database.start(text)).all());
+      expect(run.stats.spilledBytes).toBeGreaterThan(0);
+
+      const abandoned = await database.start(text, {}, options, strict);
+      expect((await abandoned.batches().next()).value).toHaveLength(70);
+      await abandoned.close();
+      const endless = 'FOR i IN 1..1e9 RETURN i';
+      await expect(
+        (await database.start(endless, {}, { ...options, maxRows: 50_000 }, strict)).all(),
+      ).rejects.toMatchObject({ code: 'QUERY_ROWS' });
+      await expectNoFiles(database);
+    },
+    {},
+    shards,
+  ),
+);
+
 test('a value that all rows share is not written', () =>
   TestDatabase.with(
     async (database) => {

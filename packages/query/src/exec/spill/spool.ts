@@ -179,6 +179,34 @@ export async function* readFirst(input: Batches, run: Run, nodeId: number): Batc
   }
 }
 
+/**
+ * Withholds results until their end, or until `mustWait` first returns false. It is given the number of results so far.
+ */
+export async function* withhold(
+  results: AsyncIterable<Value[]>,
+  run: Run,
+  nodeId: number,
+  mustWait: (count: number) => boolean,
+): AsyncIterableIterator<Value[]> {
+  let spool: number | undefined = run.spools.create(nodeId);
+  async function* release(withheld: number): AsyncIterable<Value[]> {
+    await run.spools.finish(withheld);
+    yield* run.spools.read(withheld);
+    run.spools.remove(withheld);
+    spool = undefined;
+  }
+  let count = 0;
+  for await (const values of results) {
+    if (spool !== undefined && mustWait((count += values.length))) {
+      await run.spools.add(spool, values);
+      continue;
+    }
+    if (spool !== undefined) yield* release(spool);
+    yield values;
+  }
+  if (spool !== undefined) yield* release(spool);
+}
+
 /** Finds the length of the prefix that passes `test`, by binary search. No later item may pass it. */
 export function countWhile<T>(items: readonly T[], test: (item: T) => boolean): number {
   let low = 0;

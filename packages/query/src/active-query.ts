@@ -304,6 +304,9 @@ export class ActiveQuery implements QueryRun {
 
   async #runModification(): Promise<readonly Value[]> {
     const { request, settings } = this.#deps;
+    // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
+    const mayReplan = this.#prepared.program.joinableSubqueries.length > 0;
+    const savepoint = mayReplan ? request.transaction?.savepoint() : undefined;
     this.#busy = true;
     try {
       // Retrying a caller's transaction is the caller's responsibility.
@@ -321,9 +324,11 @@ export class ActiveQuery implements QueryRun {
       });
     } catch (error) {
       if (!(error instanceof SubqueryTooLarge)) throw error;
+      savepoint?.rollback();
       this.#joinSubqueries();
       return await this.#runModification();
     } finally {
+      savepoint?.release();
       this.#busy = false;
       this.#waiting?.end();
     }

@@ -221,7 +221,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
         await first.close();
         expect(await database.query(text)).toHaveLength(10);
       },
-      { memoryBytesTotalMax: 60_000_000 },
+      { memoryBytesTotalMax: 30_000_000 },
     );
   });
 

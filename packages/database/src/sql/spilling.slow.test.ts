@@ -6,6 +6,8 @@ import {
   seeds,
   startReference,
 } from '../testing/postgres-reference.ts';
+import { TestConnection } from '../testing/sql-connection.ts';
+import { withDatabase } from '../testing/test-database.ts';
 
 const postgres = await startReference();
 afterAll(() => postgres?.end());
@@ -28,6 +30,8 @@ describe.skipIf(postgres === undefined)(
     test('tables that are larger than the memory of a query', async () => {
       const count = (condition: string): string =>
         `SELECT count(*), sum(id) FROM t a WHERE ${condition}`;
+      const update = `WITH u AS (UPDATE t SET g = g + 1 WHERE id < 105 RETURNING id, s)
+        SELECT id FROM u UNION ALL SELECT -id FROM u WHERE s IN (SELECT s FROM t WHERE id > 101)`;
       const statements = [
         'CREATE TABLE t (id int PRIMARY KEY, g int, s text)',
         `INSERT INTO t SELECT i, i % 13, repeat(md5(nullif(i % 11000, 7)::text), 8) FROM generate_series(1, 12000) i`,
@@ -50,10 +54,34 @@ describe.skipIf(postgres === undefined)(
         'WITH w AS (SELECT s, random() r FROM t) SELECT count(*) FROM w a JOIN w b USING (s, r)',
         'WITH RECURSIVE r AS (SELECT g, s FROM t UNION ALL SELECT g / 4, s FROM r WHERE g > 0) SELECT count(s) FROM r',
         'DELETE FROM t WHERE id < 99 AND s IN (SELECT s FROM t WHERE id > 11050 OR id BETWEEN 99 AND 11000) RETURNING id',
+        // The update precedes the subquery, and must take effect once.
+        update,
+        'SELECT id, g FROM t WHERE id < 110',
       ];
       const queryLimits = { memoryBytesMax: 4 * 2 ** 20 };
       const setups = [1, 3].map((shards) => ({ shards, queryLimits }));
       expect((await postgres!.differences(statements, setups)).join('\n')).toBe('');
     });
   },
+);
+
+test.each([1, 3])(
+  'a statement that starts again in a transaction writes once, on %i shards',
+  (shards) =>
+    withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {
+      const connection = new TestConnection(open);
+      const update = `WITH u AS (UPDATE t SET n = n + 1 WHERE id < 3 RETURNING id, s)
+        SELECT id FROM u WHERE s IN (SELECT s FROM t WHERE id > 1)`;
+      const counters = (): Promise<string> => connection.must('SELECT n FROM t WHERE id < 4');
+      await connection.must('CREATE TABLE t (id int PRIMARY KEY, n int, s text)');
+      await connection.must(
+        'INSERT INTO t SELECT i, 0, md5(i::text) FROM generate_series(1, 99) i',
+      );
+      await connection.must('BEGIN; UPDATE t SET n = 10 WHERE id = 2');
+      expect(await connection.must(update)).toBe('2');
+      await connection.must(`SAVEPOINT a; ${update}`);
+      expect(await counters()).toBe('0, 12, 2');
+      await connection.must('ROLLBACK TO a; COMMIT');
+      expect(await counters()).toBe('0, 1, 11');
+    }),
 );

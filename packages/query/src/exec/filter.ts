@@ -12,7 +12,11 @@ async function* filterRows(input: Batches, test: Test, run: Run): Batches {
   const { pausable } = run;
   for await (const batch of input) {
     let kept = 0;
-    for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+    for (
+      let i = 0;
+      i < batch.length;
+      i = pausable.mustPause ? await run.advance(i, false) : i + 1
+    ) {
       const row = batch[i]!;
       try {
         if (test(row, pausable)) batch[kept++] = row;

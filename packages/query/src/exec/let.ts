@@ -21,12 +21,23 @@ async function* computeRows(input: Batches, register: number, value: Evaluate, r
   try {
     for await (const batch of input) {
       held.release();
-      for (let i = 0; i < batch.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+      for (let i = 0; i < batch.length; i++) {
         const row = batch[i]!;
         try {
           row[register] = value(row, pausable);
         } catch (error) {
           run.interrupted(error);
+        }
+        if (!pausable.mustPause) continue;
+        const isRepeated = (await run.advance(i)) === i;
+        if (isRepeated) i--;
+        else if (i + 1 < batch.length) {
+          // A batch of large values is passed on in parts, so that only one part is in memory.
+          held.charge(run.memory.takeTransient());
+          if (held.bytes < 4 * run.memory.blockBytes) continue;
+          yield batch.splice(0, i + 1);
+          held.release();
+          i = -1;
         }
       }
       // The memory of the computed values stays charged until the next operator has consumed the batch.

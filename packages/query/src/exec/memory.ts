@@ -49,12 +49,17 @@ export class Meter implements MemoryMeter {
   /**
    * An operator may hold as much as remains free, within the query's limit and its share of the pool. The first large
    * operator thus gets half of the memory, the next one a quarter, and some is always left for the rows in flight.
+   *
+   * Concurrent queries would halve that remainder again and again, although each of them has rows in flight. The memory
+   * of the others therefore counts one and a half times, which leaves a third of a caller's share for those rows.
    */
   fits(held: number, extra: number): boolean {
     const wanted = held + extra;
     if (wanted <= this.blockBytes || this.#spillThreshold === undefined || this.#isClosed)
       return true;
-    const room = Math.min(this.limit - this.#held - this.#transient, this.#pool.room);
+    const pool = this.#pool;
+    const reserve = (pool.quota.used - pool.used) / 2;
+    const room = Math.min(this.limit - this.#held - this.#transient, pool.room - reserve);
     return wanted <= Math.min(room - extra, this.#spillThreshold);
   }
 

@@ -99,8 +99,10 @@ export interface Run {
    *
    * If an expression outlasts the time slice, `advance` finishes its computation and returns the same index again. The
    * loop body must therefore have no side effects until the row's last expression has a value.
+   *
+   * @param keepsValues False if the computed values are garbage after each row, as in a filter, so that they do not add up.
    */
-  advance(index: number): Promise<number>;
+  advance(index: number, keepsValues?: boolean): Promise<number>;
   /** Records a suspended evaluation. Rethrows any other error. */
   interrupted(error: unknown): void;
   /** Evaluates expressions once, yielding to the event loop if necessary. */
@@ -115,7 +117,7 @@ export interface Run {
   shared<T>(nodeId: number, make: () => T): T;
   /** Lists of values that may be too large for an array. A register refers to one by its number. */
   readonly spools: ValueSpools;
-  /** Whether the query can still start again with another plan, because it has neither returned nor written a row. */
+  /** Whether the query can still start again with another plan, because it has not returned a row. */
   mayReplan(): boolean;
   /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
   temporaryFile(): TemporaryFile;

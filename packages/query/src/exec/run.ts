@@ -121,7 +121,7 @@ export class Execution implements Run {
   }
 
   mayReplan(): boolean {
-    return this.counters.writesExecuted === 0 && this.#options.mayReplan?.() === true;
+    return this.#options.mayReplan?.() === true;
   }
 
   temporaryFile(): TemporaryFile {
@@ -155,12 +155,13 @@ export class Execution implements Run {
     this.pausable.mustPause = true;
   }
 
-  async advance(index: number): Promise<number> {
+  async advance(index: number, keepsValues = true): Promise<number> {
     const unfinished = this.#suspended;
     const { pausable } = this;
     let { replayLog } = pausable;
     pausable.replayLog = undefined;
     if (unfinished === undefined) {
+      if (!keepsValues) this.memory.takeTransient();
       await this.pause();
       return index + 1;
     }

@@ -70,7 +70,11 @@ async function* scanRows<Item>(
       for await (const items of source.open(outer, run, enough)) {
         let found = 0;
         let row = outer.slice();
-        for (let i = 0; i < items.length; i = pausable.mustPause ? await run.advance(i) : i + 1) {
+        for (
+          let i = 0;
+          i < items.length;
+          i = pausable.mustPause ? await run.advance(i, false) : i + 1
+        ) {
           if (bytes > batchBytesMax) {
             if (found >= missing) break;
             if (out.length > 0) yield out;

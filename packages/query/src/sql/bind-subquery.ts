@@ -5,7 +5,7 @@ import { variablesOfPipeline } from '../plan/variables.ts';
 import { mustBe, resolved } from './coerce.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from './context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
-import { namesOf, nodeAs, nodesAs } from './tree.ts';
+import { namesOf, nodeAs } from './tree.ts';
 import {
   aqlCall,
   arrayOf,
@@ -152,16 +152,12 @@ function bindQuantified(link: pg.SubLink, select: BoundSelect, site: Site): Type
     const test = compare(name, valuesOf(rows));
     return quantify(emitSubquery(rows.nodes, test.expression, site, { distinct: true }));
   }
-  // A write in WITH may precede the subquery, and must not be repeated.
-  const isJoinable = nodesAs(context.topWithClause?.ctes, 'CommonTableExpr').every(
-    ({ ctequery }) => 'SelectStmt' in ctequery!,
-  );
   if (left.length === 1 && isMembership) {
     const [key, item] = membershipKeys(left[0]!, outputs[0]!.value, context, location);
-    const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable }));
+    const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable: true }));
     return isAll ? not(found) : found;
   }
-  const rows = emitSubquery(nodes, value, site, { isJoinable });
+  const rows = emitSubquery(nodes, value, site, { isJoinable: true });
   const rightOf = (row: Expression): Typed[] =>
     outputs.map(({ value }, i) => heldBy(element(row, i), value));
   return quantify(mapElements(rows, (row) => compare(name, rightOf(row))));

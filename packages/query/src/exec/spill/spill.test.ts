@@ -80,6 +80,43 @@ test('concurrent queries spill instead of exhausting the shared memory', () =>
     { memoryBytesTotalMax: 4_000_000 },
   ));
 
+test('open cursors of sorts leave room for the rows that each has in flight', () =>
+  TestDatabase.with(
+    async (database) => {
+      const text = 'FOR i IN 1..@count LET s = CONCAT(i, @padding) SORT s RETURN s';
+      const request = { holder: { user: 'anna', credential: 'key' } };
+      const cursors = [];
+      // Without a reserve, the first three sorts would stay in memory and leave too little for the others.
+      for (const count of [1000, 500, 340, 300, 300, 300, 300, 300, 300]) {
+        const params = { count, padding: 'x'.repeat(1000) };
+        const batches = (await database.start(text, params, { batchSize: 150 }, request)).batches();
+        cursors.push({ batches, left: count - ((await batches.next()).value as Value[]).length });
+      }
+      for (const cursor of cursors) {
+        for await (const batch of cursor.batches) cursor.left -= batch.length;
+        expect(cursor.left).toBe(0);
+      }
+    },
+    { memoryBytesTotalMax: 8_000_000 },
+  ));
+
+test.each([1, 3])('the large values of a batch do not add up, on %i shards', (shards) =>
+  withDocuments(
+    async (database) => {
+      const list = 'RANGE(LENGTH(d._key), 20000)';
+      const count = 'COLLECT WITH COUNT INTO n RETURN n';
+      for (const text of [
+        `FOR d IN docs FILTER LAST(${list}) > 0 ${count}`,
+        `FOR d IN docs LIMIT 600 FILTER LAST(${list}) > 0 ${count}`,
+        `FOR d IN docs LET l = ${list} COLLECT AGGREGATE n = SUM(l[-1] > l[0] ? 1 : 0) RETURN n`,
+      ])
+        expect(await database.query(text, {}, { memoryLimit: 20_000_000 }), text).toEqual([600]);
+    },
+    {},
+    shards,
+  ),
+);
+
 test('rows that were delivered no longer count, whatever the size of the batches', () =>
   TestDatabase.with(async (database) => {
     const text = 'FOR i IN 1..100000 FILTER i % 997 != 0 RETURN i';

@@ -15,6 +15,7 @@ export default defineConfig({
       'examples/src/**/*.test.ts',
       'conformance/**/*.test.ts',
       'bench/**/*.test.ts',
+      'tests/**/*.test.ts',
       'tools/**/*.test.ts',
     ],
     // `npm run test:slow`, `test:deploy` and `test:operations` run these.

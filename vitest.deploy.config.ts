@@ -1,14 +1,14 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 import usual from './vitest.config.ts';
 
-// Builds the image, and runs the Helm chart and the Compose files on it. See tools/deploy/README.md.
+// Builds the image, and runs the Helm chart and the Compose files on it. See tests/deploy/README.md.
 export default defineConfig({
   ...usual,
   test: {
     ...usual.test,
-    include: ['tools/deploy/*.deploy.test.ts'],
+    include: ['tests/deploy/*.deploy.test.ts'],
     exclude: configDefaults.exclude,
-    globalSetup: 'tools/deploy/build-image.ts',
+    globalSetup: 'tests/deploy/build-image.ts',
     maxWorkers: 1,
     testTimeout: 900_000,
   },

@@ -6,7 +6,7 @@ export default defineConfig({
   ...usual,
   test: {
     ...usual.test,
-    include: ['{packages,apps,examples,conformance,bench,tools}/**/*.slow.test.ts'],
+    include: ['{packages,apps,examples,conformance,bench,tests,tools}/**/*.slow.test.ts'],
     exclude: configDefaults.exclude,
     maxWorkers: 1,
   },

@@ -35,7 +35,7 @@ jobs:
       - run: npm ci
       - run: npm run build
       # Network partitions and power cuts need root, for network namespaces and disk images.
-      - run: sudo env "PATH=$PATH" npm run conformance:faults -- --shards ${{ matrix.shards }}
+      - run: sudo env "PATH=$PATH" npm run test:faults -- --shards ${{ matrix.shards }}
 
   operations:
     runs-on: ubuntu-latest

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { Connection, createDatabase, withServers } from '../sql-servers.mjs';
+import { Connection, createDatabase, withServers } from '../sql/servers.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -26,7 +26,7 @@ const locations = [
     /themisdb[-:]/,
   ],
   [['deploy/helm/themisdb/Chart.yaml'], /^(?:version|appVersion): /],
-  [['scripts/new-package.mjs'], /'/],
+  [['tools/generate/new-package.mjs'], /'/],
 ].map(([pathspecs, prefix]) => ({
   pathspecs,
   pattern: new RegExp(`(?<=${prefix.source})\\d+\\.\\d+\\.\\d+`, 'gm'),

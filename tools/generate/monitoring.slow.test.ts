@@ -9,7 +9,12 @@ import {
   TestCluster,
   type TestNode,
 } from '../../packages/server/src/testing/test-cluster.ts';
-import { deployFolder, firing, Prometheus, readDeployed } from '../operations/prometheus.ts';
+import {
+  deployFolder,
+  firing,
+  Prometheus,
+  readDeployed,
+} from '../../tests/operations/prometheus.ts';
 import { panels } from './dashboard.ts';
 
 const hasPrometheus = ['promtool', 'prometheus'].every(

@@ -33,7 +33,7 @@ export interface Language {
 
 const tour = '../../examples/dist/client-tour/main.js';
 
-const founding = '../../conformance/founding';
+const founding = '../../conformance/specification';
 
 const overHttp: readonly Language[] = [
   {

@@ -1,7 +1,7 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { parse, print } from './index.ts';
-import { RandomQuery } from './random-query.ts';
+import { RandomQuery } from './testing/random-query.ts';
 
 /** The tree without spans. */
 function shape(node: unknown): unknown {

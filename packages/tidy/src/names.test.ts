@@ -6,7 +6,7 @@ import { appNames, files, folderOf, packageNames, read, readJson, root } from '.
 const sourceFile = (name: string): boolean => /\.(ts|tsx|mjs)$/.test(name);
 
 test('source files are named in kebab-case', () => {
-  const all = ['packages', 'apps', 'bench', 'scripts', 'conformance'].flatMap((f) =>
+  const all = ['packages', 'apps', 'bench', 'scripts', 'conformance', 'tests'].flatMap((f) =>
     files(f, sourceFile),
   );
   const pattern =

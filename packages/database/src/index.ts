@@ -1,4 +1,5 @@
 export {
+  everyCollection,
   denial,
   isAllowed,
   mustBeAllowed,
@@ -41,7 +42,7 @@ export { Collections } from './collections/collections.ts';
 export { Expiry } from './collections/expiry.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';
-export { makeDatabase } from './embedded/embedded-database.ts';
+export { makeDatabase, type SqlRunner } from './embedded/embedded-database.ts';
 export type * from './embedded/types.ts';
 export { getEntities, removeEntities, writeEntities, type FailedItem } from './entities/batch.ts';
 export {
@@ -80,10 +81,6 @@ export {
 export type { Cursors, Page } from './session/cursors.ts';
 export { runQuery, type ResultFormat, type SessionQuery } from './queries/run-query.ts';
 export { tryConsistencyLevel } from './access/consistency-level.ts';
-export type { Portal, SqlColumns, SqlRow } from './sql/portal.ts';
-export { SqlSession, type ResultSink, type RowSink } from './sql/session.ts';
-export type { SchemaChangeRequest, SqlSessionOptions } from './sql/session-options.ts';
-export { isSchemaChange, runSql, withPosition } from './sql/run-sql.ts';
 export { TimeSeries } from './series/time-series.ts';
 export { Session, type ResultForRev, type Written } from './session/session.ts';
 export type { OpenTransaction } from './session/open-transactions.ts';
@@ -100,8 +97,5 @@ export { idempotencyRecordKey } from './idempotency/idempotency.ts';
 export { TimeSlice } from './session/time-slice.ts';
 
 export { verifyConstraints } from './collections/verify-constraints.ts';
-export {
-  dropTemporarySchema,
-  temporarySchemasOf,
-  type TemporarySchema,
-} from './sql/temporary-objects.ts';
+export { withoutAuthorization } from './access/authorized-transaction.ts';
+export { sequenceNamesOf } from './collections/dependents.ts';

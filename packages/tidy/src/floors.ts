@@ -38,6 +38,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   replication: { floor: 4 },
   cluster: { floor: 4, beside: ['replication'] },
   database: { floor: 4 },
+  'sql-session': { floor: 4, beside: ['database'] },
   auth: { floor: 4, beside: ['cluster', 'database'], node: ['node:crypto', 'node:fs/promises'] },
   server: { floor: 5, node: true },
   client: { floor: 5, only: ['base', 'protocol', 'sharding', 'aql', 'channel'], node: true },

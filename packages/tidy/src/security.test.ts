@@ -7,7 +7,9 @@ const sourcesOf = (...folders: string[]): [path: string, text: string][] =>
     .filter((path) => !isTest(path))
     .map((path) => [path, read(path)]);
 const server = sourcesOf(
-  ...['server', 'auth', 'pki', 'database', 'metadata'].map((name) => `packages/${name}`),
+  ...['server', 'auth', 'pki', 'database', 'sql-session', 'metadata'].map(
+    (name) => `packages/${name}`,
+  ),
 );
 const admin = sourcesOf('apps/admin');
 const using = (sources: typeof server, pattern: RegExp): string[] =>

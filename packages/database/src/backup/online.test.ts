@@ -4,7 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { formatTimestamp } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { restoreBackup, takeBackup } from '../testing/backups.ts';
-import { TestSql } from '../testing/sql.ts';
+import { TestSql } from '@themisdb/sql-session/testing';
 import { openTestDatabase, withDatabase, type TestDatabase } from '../testing/test-database.ts';
 import { BackupSnapshot, documentsAsOf } from './backup.ts';
 import { copyRestored, type CopyRequest } from './copy-restored.ts';

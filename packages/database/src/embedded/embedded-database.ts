@@ -1,3 +1,4 @@
+import { assert, type Value } from '@themisdb/base';
 import { mustName, type SqlResponse } from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest } from '@themisdb/query';
 import { runTransaction, type CollectionSpec } from '@themisdb/storage';
@@ -9,21 +10,26 @@ import { Graphs } from '../graphs/graphs.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { TimeSeries } from '../series/time-series.ts';
 import { Session } from '../session/session.ts';
-import { runSql, withPosition } from '../sql/run-sql.ts';
 import { makeCollection, makeEntityOperations } from './embedded-collection.ts';
 import { makeQueryResult } from './query-result.ts';
 import type { AqlText, Database, QueryResult } from './types.ts';
 import { toParams, toValue } from './values.ts';
 
-/** Creates the embedded API for one namespace of an open database. Its operations have every permission. */
-export function makeDatabase(open: OpenDatabase, namespace: string): Database {
+export type SqlRunner = (session: Session, text: string, params: Value[]) => Promise<SqlResponse>;
+
+/**
+ * Creates the embedded API for one namespace of an open database. Its operations have every permission.
+ *
+ * @param runSql Implements `sql`. Internal callers that use no SQL omit it.
+ */
+export function makeDatabase(open: OpenDatabase, namespace: string, runSql?: SqlRunner): Database {
   mustName(namespace, 'namespace');
   const session = new Session(open, embeddedCaller(namespace, unrestricted));
   return {
     namespace,
-    inNamespace: (name) => makeDatabase(open, name),
+    inNamespace: (name) => makeDatabase(open, name, runSql),
     query: (query, params, options) => startQuery(session, query, params, options),
-    sql: (text, params) => startSql(session, text, params),
+    sql: (text, params) => startSql(runSql, session, text, params),
     explain(query, params) {
       open.mustBeOpen();
       return open.queries.explain({ ...requestOf(query, params), namespace });
@@ -51,7 +57,7 @@ export function makeDatabase(open: OpenDatabase, namespace: string): Database {
         return work({
           collection: <T extends object>(name: string) => makeEntityOperations<T>(inside, name),
           query: (query, params, queryOptions) => startQuery(inside, query, params, queryOptions),
-          sql: (text, params) => startSql(inside, text, params),
+          sql: (text, params) => startSql(runSql, inside, text, params),
         });
       });
       return result;
@@ -89,18 +95,15 @@ function startQuery(
 }
 
 async function startSql(
+  runSql: SqlRunner | undefined,
   session: Session,
   text: string,
   given: readonly unknown[] = [],
 ): Promise<SqlResponse<never>> {
+  assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
-  try {
-    const statements = (await session.database.sqlParser()).parse(text);
-    return (await runSql(session, { text, statements, params })).value as SqlResponse<never>;
-  } catch (error) {
-    throw withPosition(error, text);
-  }
+  return (await runSql(session, text, params)) as SqlResponse<never>;
 }
 
 function requestOf(

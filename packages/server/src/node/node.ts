@@ -35,6 +35,7 @@ import {
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import type { ReplicaStatus } from '@themisdb/replication';
+import { runEmbeddedSql } from '@themisdb/sql-session';
 import { openClock } from './open-clock.ts';
 import { BackupService } from '../backup/jobs/backup-service.ts';
 import { openRepository } from '../backup/repository/open-repository.ts';
@@ -185,7 +186,7 @@ export class DatabaseNode {
     this.#postgres = new PostgresListener(this.#services, (transport) =>
       this.#listener.handle(transport),
     );
-    this.database = makeDatabase(this.#services.database, 'default');
+    this.database = makeDatabase(this.#services.database, 'default', runEmbeddedSql);
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));

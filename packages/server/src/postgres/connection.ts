@@ -1,14 +1,5 @@
 import { isThemisError } from '@themisdb/base';
-import {
-  denial,
-  nameOf,
-  type Authorizer,
-  type Portal,
-  type ResultSink,
-  type RowSink,
-  type SqlRow,
-  type SqlSession,
-} from '@themisdb/database';
+import { denial, nameOf, type Authorizer } from '@themisdb/database';
 import {
   decodeBind,
   decodeExecute,
@@ -21,6 +12,7 @@ import {
   type Frame,
 } from '@themisdb/pgwire';
 import { decodeText, sqlError, toSqlError, types, unsupported, type SqlType } from '@themisdb/sql';
+import type { Portal, ResultSink, RowSink, SqlRow, SqlSession } from '@themisdb/sql-session';
 import { brokenInvariant } from '../http/routing/broken-invariant.ts';
 import type { Services } from '../http/routing/services.ts';
 import type { RouteMetrics } from '../telemetry/metrics.ts';

@@ -1,15 +1,9 @@
 import type { Duplex } from 'node:stream';
 import { hasCode, isThemisError } from '@themisdb/base';
-import {
-  holderOf,
-  mustBeAllowed,
-  nameOf,
-  SqlSession,
-  type Authorizer,
-  type SqlSessionOptions,
-} from '@themisdb/database';
+import { holderOf, mustBeAllowed, nameOf, type Authorizer } from '@themisdb/database';
 import { settingsInOptions, type CancelKey, type StartupMessage } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
+import { SqlSession, type SqlSessionOptions } from '@themisdb/sql-session';
 import {
   cancelStatement,
   idsPerNode,

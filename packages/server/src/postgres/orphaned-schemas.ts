@@ -1,4 +1,4 @@
-import { dropTemporarySchema, temporarySchemasOf } from '@themisdb/database';
+import { dropTemporarySchema, temporarySchemasOf } from '@themisdb/sql-session';
 import { nodesOfConnection, temporarySchemasInUse } from '../contract/sql-connections.ts';
 import type { Services } from '../http/routing/services.ts';
 

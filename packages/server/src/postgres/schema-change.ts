@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
-import type { Owner, SchemaChangeRequest } from '@themisdb/database';
+import type { Owner } from '@themisdb/database';
 import { errorFromProblem, type Problem, type SqlResponse } from '@themisdb/protocol';
+import type { SchemaChangeRequest } from '@themisdb/sql-session';
 import { decodeHead, encodeHead, type ResponseHead } from '../http/forwarding/forward-codec.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
 import type { Services } from '../http/routing/services.ts';

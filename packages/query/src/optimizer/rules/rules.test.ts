@@ -65,7 +65,7 @@ const documents = Array.from({ length: 12 }, (_, n) => ({
 
 describe('every rule', () => {
   test('has an example', () => {
-    // Only SQL has derived tables. Its plans are tested in the package `database`.
+    // Only SQL has derived tables. Its plans are tested in the package `sql-session`.
     const names = [...Object.keys(examples), 'hash-derived-tables', 'push-filters-into-subqueries'];
     expect(names.sort()).toEqual(rules.map((rule) => rule.name).sort());
   });

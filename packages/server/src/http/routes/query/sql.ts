@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { isThemisError, type Value } from '@themisdb/base';
-import { isSchemaChange, runSql, withPosition, type Written } from '@themisdb/database';
+import type { Written } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
+import { isSchemaChange, runSql, withPosition } from '@themisdb/sql-session';
 import { audited } from '../../routing/audited.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';

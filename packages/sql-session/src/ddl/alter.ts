@@ -1,0 +1,204 @@
+import { objectFrom } from '@themisdb/base';
+import { collectionNameOf, sqlSchemaOf } from '@themisdb/models';
+import { searchedAttributes, sqlTree, tableColumns, type RelationName } from '@themisdb/query';
+import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
+import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
+import type { Index } from '../system-catalog/relations.ts';
+import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import { addIndex } from './draft-indexes.ts';
+import { hasNoEffect, TableChange } from './table-change.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+export async function alterTable(
+  { relation, cmds, missing_ok }: pg.AlterTableStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const commands = nodesAs(cmds, 'AlterTableCmd');
+  const hasEffect = !commands.every(hasNoEffect);
+  const table = ddl.target(
+    relation!,
+    hasEffect ? ['table'] : ['table', 'view', 'sequence'],
+    missing_ok,
+  );
+  if (table === undefined || !hasEffect) return;
+  const change = new TableChange(table, ddl);
+  // As in PostgreSQL, removals come first and constraints last.
+  const pass = ({ subtype }: pg.AlterTableCmd): number =>
+    subtype!.startsWith('AT_Drop') ? 0 : subtype === 'AT_AddConstraint' ? 2 : 1;
+  for (const command of commands.toSorted((a, b) => pass(a) - pass(b))) change.apply(command);
+  await change.commit();
+}
+
+/** Finds an index that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
+export function targetIndex(
+  { schemaname: schema, relname }: RelationName,
+  ddl: Ddl,
+  mayBeMissing: boolean = false,
+): Index | undefined {
+  const found = ddl.names.findRelation({ schema, name: relname! });
+  if (found === undefined && mayBeMissing) {
+    ddl.notice(`index "${relname}" does not exist, skipping`);
+    return undefined;
+  }
+  if (found === undefined) throw sqlError('42704', `index "${relname}" does not exist`);
+  if (!('table' in found)) throw sqlError('42809', `"${relname}" is not an index`);
+  ddl.mustManage(found.table.collection.name);
+  return found;
+}
+
+export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void> {
+  const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
+  const table = ddl.target(relation!, ['table'])!;
+  if (!['btree', 'hash', 'hnsw', 'gin'].includes(accessMethod!))
+    throw unsupported(
+      `the index method "${accessMethod}"`,
+      'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',
+    );
+  if (
+    idxname !== undefined &&
+    !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
+  )
+    return;
+  if (accessMethod === 'hnsw')
+    return void (await ddl.collections.createIndex(table.name, hnswIndex(create, table, ddl)));
+  if (accessMethod === 'gin')
+    return void (await ddl.collections.createIndex(table.name, ginIndex(create, table, ddl)));
+  // A collection that was declared over HTTP stays that way if it can.
+  const plain = table.sql === undefined ? plainIndex(create, table, ddl) : undefined;
+  if (plain !== undefined) return void (await ddl.collections.createIndex(table.name, plain));
+  const change = new TableChange(table, ddl);
+  addIndex(change.draft, create);
+  if (concurrent !== true) return change.commit();
+  // The online build lets writers continue, and the migration then finds the index ready.
+  const built = change.draft.finish().sql.indexes!.at(-1)!;
+  await ddl.collections.createIndex(table.name, indexOfSql(built));
+  const rest = new TableChange(ddl.collections.get(table.name), ddl);
+  rest.draft.indexes.push(built);
+  await rest.commit();
+}
+
+/** Translates pgvector's `USING hnsw (embedding vector_cosine_ops)`. Like other storage parameters, `m` has no effect. */
+function hnswIndex(
+  { idxname, indexParams, unique, whereClause }: pg.IndexStmt,
+  table: CollectionInfo,
+  ddl: Ddl,
+): IndexSpec {
+  const [key, ...others] = nodesAs(indexParams, 'IndexElem');
+  if (key!.name === undefined || others.length > 0 || unique === true || whereClause !== undefined)
+    throw unsupported(
+      'a unique, partial, multicolumn or expression index of the method hnsw',
+      'Index one column of type vector(n).',
+    );
+  const column = tableColumns(table).find(({ name }) => name === key!.name);
+  if (column === undefined) throw sqlError('42703', `column "${key!.name}" does not exist`);
+  if (column.type !== types.vector || column.typmod < 0)
+    throw sqlError('42804', `column "${column.name}" does not have the type vector(n)`);
+  const operatorClass = namesOf(key!.opclass).at(-1) ?? '';
+  if (!Object.hasOwn(metricOfOperatorClass, operatorClass))
+    throw sqlError(
+      '42704',
+      `operator class "${operatorClass}" does not exist for access method "hnsw"`,
+      {
+        hint: `Write one of ${Object.keys(metricOfOperatorClass).join(', ')} after the column.`,
+      },
+    );
+  return {
+    name: collectionNameOf(idxname ?? ddl.freeName(qualifiedNameOf(table), [column.name], 'idx')),
+    type: 'vector',
+    fields: [column.name],
+    params: objectFrom({ dimension: column.typmod, metric: metricOfOperatorClass[operatorClass]! }),
+  };
+}
+
+/** Translates `USING gin` to a text index, or to an index on the elements of a JSON array. */
+function ginIndex(create: pg.IndexStmt, table: CollectionInfo, ddl: Ddl): IndexSpec {
+  const [key, ...others] = nodesAs(create.indexParams, 'IndexElem');
+  if (key!.expr !== undefined && others.length === 0 && create.unique !== true) {
+    const text = searchedAttributes(key!.expr, table, ddl.schema);
+    const name = create.idxname ?? ddl.freeName(qualifiedNameOf(table), ['to_tsvector'], 'idx');
+    if (text !== undefined)
+      return {
+        name: collectionNameOf(name),
+        type: 'text',
+        fields: text.fields,
+        params: objectFrom({ analyzer: text.analyzer }),
+      };
+    const plain = plainIndex(create, table, ddl);
+    if (plain !== undefined) return { ...plain, fields: [`${plain.fields[0]}[*]`] };
+  }
+  throw unsupported(
+    'this index of the method gin',
+    "Index to_tsvector(…) of columns, or a JSON array such as (doc->'tags'). For other attributes, use a plain index on (doc->>'name').",
+  );
+}
+
+/** Returns the index on attributes that a statement asks for, if its keys are columns or paths such as `doc->>'city'`. */
+function plainIndex(
+  { idxname, indexParams, unique, whereClause, nulls_not_distinct, options }: pg.IndexStmt,
+  table: CollectionInfo,
+  ddl: Ddl,
+): IndexSpec | undefined {
+  const pathOf = (node: pg.Node | undefined): string[] | undefined => {
+    if (node !== undefined && 'ColumnRef' in node) {
+      const column = tableColumns(table).find(
+        ({ name }) => name === namesOf(node.ColumnRef.fields).at(-1),
+      );
+      return column && (column.rest === undefined ? [column.name] : []);
+    }
+    const { name, lexpr, rexpr } = nodeAs(node, 'A_Expr') ?? {};
+    const key = nodeAs(rexpr, 'A_Const')?.sval?.sval;
+    const before =
+      /^->>?$/.test(namesOf(name).join()) && key !== undefined && !/[.[\]()]/.test(key)
+        ? pathOf(lexpr)
+        : undefined;
+    return before && [...before, key!];
+  };
+  const paths = nodesAs(indexParams, 'IndexElem').map(({ name, expr }) =>
+    pathOf(expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } }),
+  );
+  if (paths.some((path) => !path?.length) || (whereClause !== undefined && unique === true))
+    return undefined;
+  return {
+    name: collectionNameOf(
+      idxname ??
+        ddl.freeName(
+          qualifiedNameOf(table),
+          paths.map((path) => path!.at(-1)!),
+          'idx',
+        ),
+    ),
+    type: 'persistent',
+    fields: paths.map((path) => path!.join('.')),
+    ...(unique === true
+      ? { unique, sparse: nulls_not_distinct !== true }
+      : isOn(optionsOf(options).get('global')) && { global: true }),
+  };
+}
+
+export async function dropIndexes(
+  { objects, missing_ok, behavior }: pg.DropStmt,
+  ddl: Ddl,
+): Promise<void> {
+  for (const object of objects!) {
+    const index = targetIndex(objectNameOf(object), ddl, missing_ok);
+    if (index === undefined) continue;
+    const { name, table, stored, constraint } = index;
+    if (constraint !== undefined)
+      throw sqlError(
+        '2BP01',
+        `cannot drop index ${name} because constraint ${name} on table ${table.name} requires it`,
+        {
+          hint: `You can drop constraint ${name} on table ${table.name} instead.`,
+        },
+      );
+    if (stored !== undefined) await ddl.collections.dropIndex(table.collection.name, stored.id);
+    else {
+      const change = new TableChange(table.collection, ddl);
+      change.cascades = behavior === 'DROP_CASCADE';
+      change.draft.indexes = change.draft.indexes.filter((each) => each.name !== name);
+      await change.commit();
+    }
+  }
+}

@@ -1,0 +1,191 @@
+import { isTemporary, sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
+import { formatType, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
+import { referencesIn } from '../system-catalog/stored-text.ts';
+import { optionsOf, type Ddl } from './ddl-context.ts';
+import { addLike } from './like-clause.ts';
+import { withTimesFixed } from './stored-literals.ts';
+import { createSequencesOf } from './table-change.ts';
+import { columnOfType, TableDraft } from './table-draft.ts';
+import { protectViews, withStarsExpanded } from './view-columns.ts';
+
+const { namesOf, nodeAs } = sqlTree;
+
+const commitActions: Readonly<Partial<Record<pg.OnCommitAction, SqlDefinition['onCommit']>>> = {
+  ONCOMMIT_DROP: 'drop',
+  ONCOMMIT_DELETE_ROWS: 'delete rows',
+};
+
+async function createFrom(
+  draft: TableDraft,
+  options: readonly pg.Node[] | undefined,
+  action: pg.OnCommitAction = 'ONCOMMIT_NOOP',
+): Promise<void> {
+  if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
+    throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
+  // The other storage parameters of PostgreSQL have no effect.
+  const shardKey = (draft.shardKey = optionsOf(options).get('shard_key'));
+  if (shardKey !== undefined) {
+    draft.change(shardKey, { notNull: true });
+    if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
+      throw unsupported(
+        `the type of the shard key "${shardKey}"`,
+        'Choose a column of type text, varchar, uuid or an integer type.',
+      );
+  }
+  await createSequencesOf(draft);
+  const { sql, ...rest } = draft.finish();
+  await draft.ddl.create(draft, {
+    model: 'relational',
+    shardKey,
+    ...rest,
+    sql: { ...sql, onCommit: commitActions[action] },
+  });
+}
+
+export async function createTable(create: pg.CreateStmt, ddl: Ddl): Promise<void> {
+  const {
+    relation,
+    tableElts = [],
+    inhRelations,
+    partspec,
+    ofTypename,
+    if_not_exists,
+    options,
+    oncommit,
+  } = create;
+  const name = ddl.place(relation!);
+  if (inhRelations ?? partspec ?? ofTypename)
+    throw unsupported(
+      'table inheritance or partitioning',
+      'Rows are distributed over the shards automatically. Use WITH (shard_key = …) to keep related rows together.',
+    );
+  if (!ddl.isNew(name, if_not_exists)) return;
+  const draft = new TableDraft(ddl, name);
+  const constraints = tableElts.flatMap((element): [pg.Constraint, string | undefined][] => {
+    if ('Constraint' in element) return [[element.Constraint, undefined]];
+    if ('ColumnDef' in element)
+      return draft.addColumn(element.ColumnDef).map((each) => [each, element.ColumnDef.colname]);
+    addLike(draft, nodeAs(element, 'TableLikeClause')!);
+    return [];
+  });
+  for (const [constraint, column] of constraints) draft.addConstraint(constraint, column);
+  await createFrom(draft, options, oncommit);
+}
+
+/** The columns that hold the results of a query. */
+function columnsOf(
+  { columns, parameterTypes }: BoundStatement,
+  names: readonly string[],
+  verb: string,
+): ColumnSpec[] {
+  if (parameterTypes.length > 0)
+    throw unsupported(`a parameter in ${verb}`, 'Write the value as a literal.');
+  if (names.length > columns!.length)
+    throw sqlError('42601', `${verb} specifies more column names than columns`);
+  const specs = columns!.map((column, i) => columnOfType(names[i] ?? column.name, column));
+  const twice = specs.find(({ name }, i) => specs.findIndex((each) => each.name === name) !== i);
+  if (twice !== undefined)
+    throw sqlError('42701', `column "${twice.name}" specified more than once`);
+  return specs;
+}
+
+/** CREATE TABLE AS and SELECT INTO. Returns the command tag. */
+export async function createTableAs(
+  { query, into, objtype, if_not_exists }: pg.CreateTableAsStmt,
+  ddl: Ddl,
+): Promise<string> {
+  const { rel, colNames, options, skipData, onCommit } = into!;
+  if (objtype === 'OBJECT_MATVIEW')
+    throw unsupported('a materialized view', 'Use CREATE TABLE … AS, or a plain view.');
+  if (!('SelectStmt' in query!))
+    throw unsupported('CREATE TABLE AS EXECUTE', 'Write the query in the statement.');
+  const name = ddl.place(rel!);
+  if (!ddl.isNew(name, if_not_exists)) return 'CREATE TABLE AS';
+  const draft = new TableDraft(ddl, name);
+  draft.columns = columnsOf(
+    bindStatement(query, ddl.schema, []),
+    namesOf(colNames),
+    'CREATE TABLE AS',
+  );
+  // The new table must not take the place of one that the query reads.
+  const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
+  for (const each of referencesIn(selectStmt)) {
+    const schema = ddl.names.schemaOf(each.kind, each);
+    if (schema !== undefined) each.qualify(schema);
+  }
+  await createFrom(draft, options, onCommit);
+  if (skipData === true) return 'CREATE TABLE AS';
+  const { count } = await ddl.run({
+    ...ddl.statement,
+    tree: {
+      InsertStmt: { relation: { schemaname: name.schema, relname: name.name }, selectStmt },
+    },
+  });
+  return `SELECT ${count}`;
+}
+
+export async function createView(
+  { view, aliases, query, replace, withCheckOption }: pg.ViewStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const bound = bindStatement(query!, ddl.schema, []);
+  const readsTemporary = bound.named.some((each) => isTemporary(each.name));
+  if (readsTemporary && view!.relpersistence !== 't')
+    ddl.notice(`view "${view!.relname}" will be a temporary view`);
+  const name = ddl.place(readsTemporary ? { ...view, relpersistence: 't' } : view!);
+  if (withCheckOption !== 'NO_CHECK_OPTION')
+    throw unsupported('WITH CHECK OPTION', 'Views are read-only; leave the clause out.');
+  const old =
+    replace === true && ddl.relations.named(name) !== undefined
+      ? ddl.target({ schemaname: name.schema, relname: name.name }, ['view'])
+      : undefined;
+  if (old === undefined) ddl.isNew(name);
+  // The parser rewrites CREATE RECURSIVE VIEW to a WITH query, which has no location.
+  const isRecursive = nodeAs(query, 'SelectStmt')!.withClause?.location === -1;
+  const [self, list] = [
+    quoteIdentifier(name.name),
+    namesOf(aliases).map(quoteIdentifier).join(', '),
+  ];
+  const text = ddl.source.viewQuery((given) =>
+    isRecursive
+      ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
+      : given,
+  );
+  const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
+  const written = {
+    text: withStarsExpanded(text, ddl),
+    outputs: bound.columns!.map((column) => column.name),
+    sources: bound.named.map((each) => each.name),
+  };
+  const definition = withTimesFixed({ columns, sql: { view: written } }, name.name, ddl).sql!.view;
+  if (old === undefined)
+    return void (await ddl.create(name, {
+      model: 'relational',
+      columns,
+      sql: { view: definition },
+    }));
+  mustExtend(old, columns);
+  const changed = { columns, sql: { ...old.sql, view: definition } };
+  await protectViews(old, changed, ddl);
+  await ddl.redefine(old, changed);
+}
+
+/** CREATE OR REPLACE VIEW may only add columns. @throws 42P16 */
+function mustExtend(view: CollectionInfo, columns: readonly ColumnSpec[]): void {
+  const shown = (column: ColumnSpec): string =>
+    formatType(sqlColumnType(column).type, sqlColumnType(column).typmod);
+  for (const [i, before] of view.columns!.entries()) {
+    const after = columns[i];
+    const problem =
+      after === undefined
+        ? `cannot drop columns from view "${sqlNameOf(view)}"`
+        : after.name !== before.name
+          ? `cannot change name of view column "${before.name}" to "${after.name}"`
+          : shown(after) !== shown(before)
+            ? `cannot change data type of view column "${before.name}" from ${shown(before)} to ${shown(after)}`
+            : undefined;
+    if (problem !== undefined) throw sqlError('42P16', problem);
+  }
+}

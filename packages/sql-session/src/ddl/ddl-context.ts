@@ -1,0 +1,269 @@
+import { mayUse, type Value } from '@themisdb/base';
+import { Collections, mustBeAllowed, type Session } from '@themisdb/database';
+import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
+import {
+  findRelation,
+  mustRelation,
+  sqlTree,
+  type RelationName,
+  type SqlSchema,
+} from '@themisdb/query';
+import { sqlError, unsupported, type ParsedStatement, type pg } from '@themisdb/sql';
+import type { CollectionInfo, CollectionSpec, SqlDefinition } from '@themisdb/storage';
+import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
+import type { Relations } from '../system-catalog/relations.ts';
+import type { RunningStatement, SessionCatalog } from '../system-catalog/session-catalog.ts';
+import {
+  respelled,
+  storedName,
+  type Definition,
+  type QualifiedName,
+} from '../system-catalog/stored-text.ts';
+import { SourceText } from './source-text.ts';
+
+export type RelationKind = 'table' | 'view' | 'sequence';
+
+export function qualifiedNameOf(collection: CollectionInfo): QualifiedName {
+  return { schema: sqlSchemaOf(collection), name: sqlNameOf(collection) };
+}
+
+/** Returns the name of the collection for an object, and the part of its definition that has the name in SQL. */
+export function storageNames({ schema, name }: QualifiedName): {
+  readonly name: string;
+  readonly sql: Pick<SqlDefinition, 'name' | 'schema'>;
+} {
+  const stored = collectionNameOf(name, schema);
+  return {
+    name: stored,
+    sql: {
+      name: stored === name ? undefined : name,
+      schema: schema === 'public' ? undefined : schema,
+    },
+  };
+}
+
+/** Runs a statement of the same session as part of the schema change. */
+export type RunStatement = (
+  statement: ParsedStatement,
+) => Promise<{ readonly rows: readonly (readonly Value[])[]; readonly count: number }>;
+
+const nameLengthMax = 63;
+
+/** The services of one schema change. */
+export class Ddl {
+  readonly statement: ParsedStatement;
+  readonly session: Session;
+  readonly collections: Collections;
+  readonly run: RunStatement;
+  /** Resolves names as the session does. */
+  readonly names: SessionCatalog;
+  readonly #running: RunningStatement;
+  #source: SourceText | undefined;
+
+  constructor(statement: ParsedStatement, running: RunningStatement, run: RunStatement) {
+    this.statement = statement;
+    this.session = running.scope.session;
+    this.collections = new Collections(this.session, { handlesDependents: false });
+    this.run = run;
+    this.#running = running;
+    this.names = contextOf(running).catalog;
+  }
+
+  /** Has the current catalog, which the earlier steps of the statement have changed. */
+  get schema(): SqlSchema {
+    return bindingSchema(this.#running, this.session.catalog);
+  }
+
+  get relations(): Relations {
+    return this.names.relations;
+  }
+
+  get source(): SourceText {
+    return (this.#source ??= new SourceText(this.statement, this.names.parse, (text) =>
+      this.stored(text),
+    ));
+  }
+
+  /** All collections of the namespace, also those that the caller may not see. They can depend on a visible one. */
+  get everyCollection(): readonly CollectionInfo[] {
+    return this.session.schema.catalog().collections(this.session.namespace);
+  }
+
+  parse(text: string): ParsedStatement {
+    return this.#running.parser.parse(text)[0]!;
+  }
+
+  /** Parses a statement that is made of stored texts. */
+  parseStored(text: string): ParsedStatement {
+    return this.parse(
+      respelled(text, this.names.parse, ({ schema = 'public', name }) => ({ schema, name })),
+    );
+  }
+
+  /** Turns a statement of the session into a stored text. */
+  stored(text: string): string {
+    return respelled(text, this.names.parse, (written) => {
+      const schema = this.names.schemaOf(written.kind, written);
+      return schema === undefined ? undefined : storedName({ schema, name: written.name });
+    });
+  }
+
+  notice(message: string, sqlstate: string = '00000'): void {
+    this.#running.scope.notice('NOTICE', sqlstate, message);
+  }
+
+  /** @throws 42501, and 55000 while a rolling upgrade is not finalized. */
+  mustManage(collection: string): void {
+    const { database, caller } = this.session;
+    mustBeAllowed(caller, 'collection:manage', database.isAllowed, collection);
+    if (!mayUse(database.env, 'sqlDefinitions'))
+      throw sqlError(
+        '55000',
+        'SQL cannot change the schema before the upgrade of the cluster is finalized',
+        { hint: 'Run themisdb upgrade finalize.' },
+      );
+  }
+
+  /** Finds a relation that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
+  target(
+    name: RelationName,
+    kinds: readonly RelationKind[],
+    mayBeMissing: boolean = false,
+  ): CollectionInfo | undefined {
+    const { schema } = this;
+    if (schema.systemTable(name.schemaname ?? 'pg_catalog', name.relname!) !== undefined)
+      throw sqlError('42501', `permission denied: "${name.relname}" is a system catalog`);
+    const collection = mayBeMissing ? findRelation(name, schema) : mustRelation(name, schema);
+    if (collection === undefined) {
+      this.notice(`${kinds[0]} "${name.relname}" does not exist, skipping`);
+      return undefined;
+    }
+    if (!kinds.some((kind) => kind === sqlKindOf(collection)))
+      throw sqlError('42809', `"${name.relname}" is not a ${kinds[0]}`);
+    this.mustManage(collection.name);
+    return collection;
+  }
+
+  /** Returns the schema that a name stands for, if objects can be created in it. @throws 3F000, 42501 */
+  mustSchema(name: string, location?: number): string {
+    const { temporarySchema, existing } = this.names.path;
+    if (name === 'pg_temp' || name === temporarySchema) {
+      if (temporarySchema !== undefined) return temporarySchema;
+      throw unsupported(
+        'a temporary object outside a PostgreSQL connection',
+        'Create an ordinary table and drop it afterwards, or use WITH.',
+        location,
+      );
+    }
+    if (name === 'pg_catalog' || name === 'information_schema')
+      throw sqlError('42501', `permission denied for schema ${name}`);
+    if (!existing.has(name) || isTemporary(name))
+      throw sqlError('3F000', `schema "${name}" does not exist`, { location });
+    return name;
+  }
+
+  /** Determines the schema of a new object. */
+  place({ schemaname, relname, relpersistence, location }: pg.RangeVar): QualifiedName {
+    const written = schemaname ?? (relpersistence === 't' ? 'pg_temp' : this.names.path.listed[0]);
+    if (written === undefined)
+      throw sqlError('3F000', 'no schema has been selected to create in', { location });
+    const schema = this.mustSchema(written, location);
+    if (relpersistence === 't' && !isTemporary(schema))
+      throw sqlError('42P16', 'cannot create temporary relation in non-temporary schema', {
+        location,
+      });
+    this.mustManage(collectionNameOf(relname!, schema));
+    return { schema, name: relname! };
+  }
+
+  /** Checks the name of a new relation. Returns false, with a notice, if it may exist and does. */
+  isNew(relation: QualifiedName, mayExist: boolean = false): boolean {
+    const { name } = relation;
+    if (this.relations.typeNamed(relation) !== undefined)
+      throw sqlError('42710', `type "${name}" already exists`);
+    if (this.relations.named(relation) === undefined) return true;
+    if (!mayExist) throw sqlError('42P07', `relation "${name}" already exists`);
+    this.notice(`relation "${name}" already exists, skipping`, '42P07');
+    return false;
+  }
+
+  /** Makes a name for a part of a table as PostgreSQL does, such as `orders_customer_id_fkey`. */
+  freeName(
+    { schema, name: table }: QualifiedName,
+    parts: readonly string[],
+    label: string,
+    isTaken: (name: string) => boolean = () => false,
+  ): string {
+    for (let n = 0; ; n++) {
+      const suffix = `_${label}${n === 0 ? '' : n}`;
+      const name = [table, ...parts].join('_').slice(0, nameLengthMax - suffix.length) + suffix;
+      if (!isTaken(name) && this.relations.named({ schema, name }) === undefined) return name;
+    }
+  }
+
+  async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
+    const { name, sql } = storageNames(object);
+    return (await this.collections.create({ ...spec, name, sql: { ...spec.sql, ...sql } }))
+      .collection;
+  }
+
+  /** Changes parts of a definition that affect neither the rows nor the compiled expressions. `to` is a new name. */
+  redefine(
+    old: CollectionInfo,
+    { columns, sql }: Definition,
+    to?: QualifiedName,
+  ): Promise<CollectionInfo> {
+    const names = to && storageNames(to);
+    return this.collections.alter(old.name, {
+      name: names?.name,
+      columns,
+      sql: { definition: { ...old.sql, ...sql, ...names?.sql } },
+    });
+  }
+
+  /** The name of a collection in a message, unless the caller may not see it. */
+  shown(collection: CollectionInfo): string {
+    return this.session.catalog.byId(collection.id) === undefined
+      ? `a ${sqlKindOf(collection)}`
+      : `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
+  }
+}
+
+/** The options of WITH (…) and the like, as text. An option without a value is `true`. */
+export function optionsOf(nodes: readonly pg.Node[] | undefined): Map<string, string> {
+  const textOf = (arg: pg.Node | undefined): string => {
+    if (arg === undefined) return 'true';
+    if ('TypeName' in arg) return sqlTree.namesOf(arg.TypeName.names).at(-1)!;
+    if ('Integer' in arg) return String(arg.Integer.ival ?? 0);
+    if ('Boolean' in arg) return String(arg.Boolean.boolval ?? false);
+    return 'Float' in arg ? arg.Float.fval! : (sqlTree.nodeAs(arg, 'String')?.sval ?? '');
+  };
+  return new Map(
+    sqlTree.nodesAs(nodes, 'DefElem').map(({ defname, arg }) => [defname!, textOf(arg)]),
+  );
+}
+
+export function isOn(option: string | undefined): boolean {
+  return /^(t|true|on|yes|1)$/i.test(option ?? '');
+}
+
+/** Turns the parts of a qualified name into the name of a relation. */
+export function relationNameOf(parts: readonly string[]): RelationName {
+  const [relname, schemaname, catalogname] = parts.toReversed();
+  return {
+    relname: relname!,
+    ...(schemaname && { schemaname }),
+    ...(catalogname && { catalogname }),
+  };
+}
+
+/** The name of the object in DROP, COMMENT and similar statements. */
+export function objectNameOf(object: pg.Node): RelationName {
+  const parts =
+    'TypeName' in object
+      ? object.TypeName.names
+      : 'String' in object
+        ? [object]
+        : sqlTree.itemsOf(object);
+  return relationNameOf(sqlTree.namesOf(parts));
+}

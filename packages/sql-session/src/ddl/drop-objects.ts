@@ -1,0 +1,116 @@
+// DROP of tables, views, sequences, types and schemas.
+
+import { sqlKindOf, sqlNameOf } from '@themisdb/models';
+import { findRelation } from '@themisdb/query';
+import { sqlError, type pg } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import { expressionPrefix, mentions } from '../system-catalog/stored-text.ts';
+import { objectNameOf, qualifiedNameOf, type Ddl, type RelationKind } from './ddl-context.ts';
+import {
+  dependedOn,
+  ownedSequences,
+  ownersOf,
+  referenceKindOf,
+  usersOf,
+  withSequenceRenamed,
+} from './dependencies.ts';
+import { dropAll } from './drop.ts';
+import { TableChange } from './table-change.ts';
+
+export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>>> = {
+  OBJECT_TABLE: 'table',
+  OBJECT_VIEW: 'view',
+  OBJECT_SEQUENCE: 'sequence',
+};
+
+/** Drops objects of any kind, and with `cascades` the views, columns, defaults and constraints that depend on them. */
+export async function dropObjects(
+  given: readonly CollectionInfo[],
+  cascades: boolean,
+  ddl: Ddl,
+): Promise<void> {
+  const ofKind = (...kinds: readonly string[]): CollectionInfo[] =>
+    given.filter((each) => kinds.includes(sqlKindOf(each)));
+  const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
+  const current = ({ name }: CollectionInfo): CollectionInfo[] =>
+    ddl.everyCollection.filter((each) => each.name === name);
+  const relations = ofKind('table', 'view');
+  const releases: (readonly [table: CollectionInfo, used: CollectionInfo])[] = [];
+  const owned = relations
+    .flatMap((table) => ownedSequences(table, ddl))
+    .filter((sequence) => !ownersOf(sequence, ddl).some(remains));
+  for (const used of [...ofKind('sequence', 'type'), ...owned]) {
+    const what = `${sqlKindOf(used)} ${sqlNameOf(used)}`;
+    for (const owner of ownersOf(used, ddl).filter(remains)) {
+      if (
+        owner.columns!.some(
+          ({ sql }) => sql?.sequence === sqlNameOf(used) && sql.identity !== undefined,
+        )
+      )
+        throw sqlError('2BP01', `cannot drop ${what} because ${ddl.shown(owner)} requires it`, {
+          hint: 'Drop the column instead.',
+        });
+      ddl.mustManage(owner.name);
+    }
+    for (const user of usersOf(used, ddl).filter(remains)) {
+      if (!cascades) throw dependedOn(what, user, ddl);
+      ddl.mustManage(user.name);
+      if (sqlKindOf(user) === 'view') relations.push(user);
+      else releases.push([user, used]);
+    }
+  }
+  await dropAll(relations, cascades, ddl);
+  for (const [table, used] of releases) await release(current(table)[0]!, used, ddl);
+  for (const object of [...ofKind('sequence', 'type'), ...ofKind('schema')].flatMap(current)) {
+    for (const owner of ownersOf(object, ddl))
+      await ddl.redefine(owner, withSequenceRenamed(owner, sqlNameOf(object), undefined));
+    await ddl.collections.drop(object.name);
+  }
+}
+
+/** Removes the parts of a table that use a type or a sequence. */
+async function release(table: CollectionInfo, used: CollectionInfo, ddl: Ddl): Promise<void> {
+  const change = new TableChange(table, ddl);
+  const { draft } = change;
+  const uses = (text: string | undefined): boolean =>
+    text !== undefined &&
+    mentions(
+      expressionPrefix + text,
+      referenceKindOf(used),
+      qualifiedNameOf(used),
+      ddl.names.parse,
+    );
+  draft.checks = draft.checks.filter(({ text }) => !uses(text));
+  draft.indexes = draft.indexes.filter(
+    ({ keys, predicate }) => !uses(predicate) && !keys.some(({ text }) => uses(text)),
+  );
+  // Generated columns go first, because they depend on others.
+  for (const { name, sql, generated } of table.columns!.toSorted(
+    (a, b) => Number(!a.generated) - Number(!b.generated),
+  )) {
+    const hasType = sql?.enum !== undefined && sql.enum.oid === used.sql!.enum?.oid;
+    if (hasType || (generated !== undefined && uses(sql?.expression)))
+      change.apply({ subtype: 'AT_DropColumn', name, behavior: 'DROP_CASCADE' });
+    else if (uses(sql?.expression)) draft.setDefault(name, undefined);
+  }
+  await change.commit();
+}
+
+export async function dropRelations(
+  { objects, removeType, behavior, missing_ok }: pg.DropStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const kind = relationKinds[removeType!]!;
+  const given = objects!.map(objectNameOf).flatMap((name) => {
+    if (
+      missing_ok !== true &&
+      findRelation(name, ddl.schema) === undefined &&
+      !name.relname!.startsWith('pg_')
+    ) {
+      if (name.schemaname !== undefined) ddl.mustSchema(name.schemaname);
+      throw sqlError('42P01', `${kind} "${name.relname}" does not exist`);
+    }
+    return ddl.target(name, [kind], missing_ok) ?? [];
+  });
+  await dropObjects(given, behavior === 'DROP_CASCADE', ddl);
+}

@@ -1,0 +1,120 @@
+import { hasCode } from '@themisdb/base';
+import { sqlKindOf, sqlNameOf } from '@themisdb/models';
+import { sqlTree } from '@themisdb/query';
+import { sqlError, type pg } from '@themisdb/sql';
+import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
+import { sequencesOf } from '../system-catalog/sequences.ts';
+import type { Ddl } from './ddl-context.ts';
+import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
+
+const { nodesAs } = sqlTree;
+
+/** Removes the foreign keys of a table that `isDropped` selects. */
+export async function dropForeignKeys(
+  table: CollectionInfo,
+  isDropped: (key: ForeignKeySpec) => boolean,
+  ddl: Ddl,
+): Promise<void> {
+  ddl.mustManage(table.name);
+  const { foreignKeys = [], sql } = ddl.collections.get(table.name);
+  await ddl.collections.alter(table.name, {
+    foreignKeys: foreignKeys.filter((key) => !isDropped(key)),
+    ...(sql && { sql: { definition: sql } }),
+  });
+}
+
+/** Drops those sequences that no column owns any more. */
+export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
+  for (const sequence of sequences)
+    if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);
+}
+
+/** Drops tables and views, each after those that depend on it. All dependencies are checked before the first is dropped. */
+export async function dropAll(
+  given: readonly CollectionInfo[],
+  cascades: boolean,
+  ddl: Ddl,
+): Promise<void> {
+  const order: CollectionInfo[] = [];
+  const seen = new Set<string>();
+  const refersTo = (table: CollectionInfo, { name }: CollectionInfo): boolean =>
+    table.name !== name &&
+    table.foreignKeys?.some(({ references }) => references.collection === name) === true;
+  const visit = (collection: CollectionInfo): void => {
+    if (seen.has(collection.name)) return;
+    seen.add(collection.name);
+    const what = `${sqlKindOf(collection)} ${sqlNameOf(collection)}`;
+    for (const other of [
+      ...viewsOn(collection, ddl),
+      ...ddl.everyCollection.filter((table) => refersTo(table, collection)),
+    ]) {
+      const isGiven = given.some(({ id }) => id === other.id);
+      if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
+      ddl.mustManage(other.name);
+      if (isGiven || sqlKindOf(other) === 'view') visit(other);
+    }
+    order.push(collection);
+  };
+  given.forEach(visit);
+  for (const collection of order) {
+    for (const table of ddl.everyCollection.filter((each) => refersTo(each, collection)))
+      await dropForeignKeys(
+        table,
+        ({ references }) => references.collection === collection.name,
+        ddl,
+      );
+    const sequences = ownedSequences(collection, ddl);
+    await ddl.collections.drop(collection.name);
+    await dropOrphans(sequences, ddl);
+  }
+}
+
+export async function truncate(
+  { relations, restart_seqs, behavior }: pg.TruncateStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const tables = nodesAs(relations, 'RangeVar').map((name) => ddl.target(name, ['table'])!);
+  const referring = ({ name }: CollectionInfo): CollectionInfo[] =>
+    ddl.everyCollection.filter(
+      (other) =>
+        other.name !== name &&
+        other.foreignKeys?.some(({ references }) => references.collection === name),
+    );
+  const order: CollectionInfo[] = [];
+  const seen = new Set<number>();
+  const visit = (table: CollectionInfo): void => {
+    if (seen.size === seen.add(table.id).size) return;
+    for (const other of referring(table)) {
+      if (behavior !== 'DROP_CASCADE' && !tables.some(({ id }) => id === other.id))
+        throw sqlError('0A000', 'cannot truncate a table referenced in a foreign key constraint', {
+          detail: `${ddl.shown(other)} references "${sqlNameOf(table)}".`,
+          hint: 'Truncate that table at the same time, or use TRUNCATE ... CASCADE.',
+        });
+      ddl.mustManage(other.name);
+      visit(other);
+    }
+    order.push(table);
+  };
+  tables.forEach(visit);
+  for (const table of order) {
+    await ddl.collections.truncate(table.name);
+    for (const sequence of restart_seqs === true ? ownedSequences(table, ddl) : []) {
+      const other = ownersOf(sequence, ddl).find((owner) =>
+        order.every(({ name }) => name !== owner.name),
+      );
+      if (other === undefined)
+        await sequencesOf(ddl.session).restart(sequence, BigInt(sequence.sql!.sequence!.start));
+      else
+        ddl.notice(
+          `sequence "${sqlNameOf(sequence)}" is not restarted, because ${ddl.shown(other)} uses it too`,
+        );
+    }
+  }
+}
+
+/** Ignores the error for a namespace without collections, which is not stored. */
+export async function ignoringEmpty(drop: Promise<void>): Promise<void> {
+  await drop.catch((error: unknown) => {
+    if (!hasCode(error, 'NAMESPACE_NOT_FOUND')) throw error;
+  });
+}

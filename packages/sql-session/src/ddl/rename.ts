@@ -1,0 +1,163 @@
+// RENAME and SET SCHEMA. The stored texts of other objects follow the new name.
+
+import {
+  collectionNameOf,
+  isTemporary,
+  sqlColumnType,
+  sqlKindOf,
+  sqlNameOf,
+} from '@themisdb/models';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
+import { withTexts, type QualifiedName } from '../system-catalog/stored-text.ts';
+import { targetIndex } from './alter.ts';
+import { objectNameOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
+import {
+  ownedSequences,
+  ownersOf,
+  usersOf,
+  viewsOn,
+  withNewName,
+  withSequenceRenamed,
+} from './dependencies.ts';
+import { moveType, targetType } from './enum-statements.ts';
+import { withRenamedColumn } from './source-text.ts';
+import { TableChange } from './table-change.ts';
+import { columnOfType } from './table-draft.ts';
+import { withColumnRenamed } from './view-columns.ts';
+
+const anyRelation = ['table', 'view', 'sequence'] as const;
+
+/** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
+export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
+  const from = qualifiedNameOf(old);
+  const stored = collectionNameOf(to.name, to.schema);
+  ddl.mustManage(stored);
+  if (sqlKindOf(old) === 'type') return moveType(old, to, ddl);
+  const isMoved = from.schema !== to.schema;
+  const sequences = isMoved ? ownedSequences(old, ddl).map(sqlNameOf) : [];
+  const indexes = isMoved ? (old.sql?.indexes ?? []).map(({ name }) => name) : [];
+  for (const name of [to.name, ...sequences, ...indexes]) ddl.isNew({ schema: to.schema, name });
+  if (old.sql === undefined && stored !== to.name)
+    throw unsupported(
+      `this name for "${from.name}", which was not created in SQL,`,
+      'Leave it in the schema public, under a name that is valid for a collection.',
+    );
+  const owners = ownersOf(old, ddl);
+  const users = [...new Set([...usersOf(old, ddl), ...owners])].filter(({ id }) => id !== old.id);
+  for (const { name } of users) ddl.mustManage(name);
+  for (const user of users) {
+    const { columns, sql } = withNewName(user, old, to, ddl);
+    const view = sql?.view && {
+      ...sql.view,
+      sources: sql.view.sources.map((name) => (name === old.name ? stored : name)),
+    };
+    const renamed = owners.includes(user)
+      ? withSequenceRenamed({ columns }, from.name, to.name)
+      : { columns };
+    await ddl.redefine(user, { ...renamed, sql: { ...sql, view } });
+  }
+  if (old.sql === undefined) return void (await ddl.collections.alter(old.name, { name: stored }));
+  // The expressions of a table may qualify its columns with the old name.
+  const own = withTexts(withNewName(old, old, to, ddl), (statement, use) =>
+    use ? withRenamedColumn(statement, undefined, undefined, ddl.names.parse) : statement,
+  );
+  await ddl.redefine(old, own, to);
+  for (const name of sequences)
+    await move(
+      ddl.collections.get(collectionNameOf(name, from.schema)),
+      { schema: to.schema, name },
+      ddl,
+    );
+}
+
+export async function setSchema(
+  { objectType, relation, object, newschema, missing_ok }: pg.AlterObjectSchemaStmt,
+  ddl: Ddl,
+): Promise<void> {
+  if (!/^OBJECT_(TABLE|VIEW|SEQUENCE|TYPE)$/.test(objectType!))
+    throw unsupported(
+      'SET SCHEMA for this kind of object',
+      'Only tables, views, sequences and types belong to a schema.',
+    );
+  const old = relation
+    ? ddl.target(relation, anyRelation, missing_ok)
+    : targetType(objectNameOf(object!), ddl);
+  if (old === undefined) return;
+  const [from, schema] = [qualifiedNameOf(old), ddl.mustSchema(newschema!)];
+  if (isTemporary(from.schema) || isTemporary(schema))
+    throw sqlError('0A000', 'cannot move objects into or out of temporary schemas');
+  if (ownersOf(old, ddl).length > 0)
+    throw sqlError('0A000', 'cannot move an owned sequence into another schema');
+  if (schema !== from.schema) await move(old, { ...from, schema }, ddl);
+}
+
+export async function rename(
+  { renameType, relation, object, subname, newname, missing_ok }: pg.RenameStmt,
+  ddl: Ddl,
+): Promise<void> {
+  const to = newname!;
+  if (renameType === 'OBJECT_INDEX') {
+    const index = targetIndex(relation!, ddl, missing_ok);
+    if (index === undefined) return;
+    ddl.isNew({ schema: index.schema, name: to });
+    return renameConstraint(index.table.collection, index.name, to, ddl);
+  }
+  if (!/^OBJECT_(TABLE|VIEW|SEQUENCE|TYPE|COLUMN|TABCONSTRAINT)$/.test(renameType!))
+    throw unsupported('renaming this kind of object', 'Create it under the new name.');
+  const isPart = renameType === 'OBJECT_COLUMN' || renameType === 'OBJECT_TABCONSTRAINT';
+  const old = relation
+    ? ddl.target(relation, isPart ? ['table'] : anyRelation, missing_ok)
+    : targetType(objectNameOf(object!), ddl);
+  if (old === undefined) return;
+  if (!isPart) return move(old, { ...qualifiedNameOf(old), name: to }, ddl);
+  return (renameType === 'OBJECT_COLUMN' ? renameColumn : renameConstraint)(old, subname!, to, ddl);
+}
+
+async function renameColumn(
+  table: CollectionInfo,
+  from: string,
+  to: string,
+  ddl: Ddl,
+): Promise<void> {
+  const change = new TableChange(table, ddl);
+  const { draft } = change;
+  const column = draft.column(from);
+  if (draft.columns.some(({ name }) => name === to))
+    throw sqlError('42701', `column "${to}" of relation "${draft.name}" already exists`);
+  columnOfType(to, sqlColumnType(column));
+  draft.renameColumn(from, to);
+  if (draft.shardKey === from) draft.shardKey = to;
+  change.renamed = { [from]: to };
+  const after = { ...table, ...draft.finish() };
+  const views = viewsOn(table, ddl).flatMap((view) => {
+    const definition = withColumnRenamed(view, [table, after], [from, to], ddl);
+    if (JSON.stringify(definition.sql!.view) === JSON.stringify(view.sql!.view)) return [];
+    ddl.mustManage(view.name);
+    return [{ view, definition }];
+  });
+  await change.commit(false);
+  for (const { view, definition } of views) await ddl.redefine(view, definition);
+}
+
+function renameConstraint(
+  table: CollectionInfo,
+  from: string,
+  to: string,
+  ddl: Ddl,
+): Promise<void> {
+  const change = new TableChange(table, ddl);
+  const { draft } = change;
+  if (!draft.hasConstraint(from))
+    throw sqlError('42704', `constraint "${from}" for table "${draft.name}" does not exist`);
+  if (draft.hasConstraint(to))
+    throw sqlError('42710', `constraint "${to}" for relation "${draft.name}" already exists`);
+  const renamed = <Item extends { readonly name?: string | undefined }>(item: Item): Item =>
+    item.name === from ? { ...item, name: to } : item;
+  draft.checks = draft.checks.map(renamed);
+  draft.indexes = draft.indexes.map(renamed);
+  draft.foreignKeys = draft.foreignKeys.map(renamed);
+  draft.indexComments = draft.indexComments.map(renamed);
+  draft.constraintComments = draft.constraintComments.map(renamed);
+  return change.commit();
+}

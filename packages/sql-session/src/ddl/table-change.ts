@@ -1,0 +1,323 @@
+import type { Value, ValueObject } from '@themisdb/base';
+import { sqlColumnType, sqlNameOf } from '@themisdb/models';
+import { nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
+import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
+import { columnPairsOf, isUniqueOn, type CollectionInfo } from '@themisdb/storage';
+import { foreignKeyName } from '../system-catalog/relations.ts';
+import { optionsOf, type Ddl } from './ddl-context.ts';
+import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
+import { dropAll, dropForeignKeys, dropOrphans } from './drop.ts';
+import { defineSequence } from './sequence-options.ts';
+import { changeSequence } from './sequence-statements.ts';
+import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { changeBreaks, protectViews, survives } from './view-columns.ts';
+
+const { itemsOf, nodeAs, nodesAs } = sqlTree;
+
+/** Creates the sequences that the new columns of a draft need. */
+export async function createSequencesOf({ ddl, schema, sequences }: TableDraft): Promise<void> {
+  for (const [name, sequence] of sequences)
+    await ddl.create({ schema, name }, { sql: { sequence } });
+}
+
+/** Computes the new value of a column from the old row. */
+type Conversion = (row: ValueObject) => Value | Promise<Value>;
+
+/** One atomic change of a table, which the store carries out as a migration. */
+export class TableChange {
+  readonly draft: TableDraft;
+  readonly #old: CollectionInfo;
+  readonly #conversions = new Map<string, Conversion>();
+  /** The old columns whose values may change or go. */
+  readonly #changed = new Set<string>();
+  readonly #dropped: string[] = [];
+  /** The options for the sequences of identity columns, by the name of the sequence. */
+  readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
+  renamed: Record<string, string> = {};
+  cascades = false;
+
+  constructor(old: CollectionInfo, ddl: Ddl) {
+    this.#old = old;
+    this.draft = draftOf(old, ddl);
+  }
+
+  apply(command: pg.AlterTableCmd): void {
+    const { draft } = this;
+    const { subtype, def, missing_ok, behavior } = command;
+    const name = command.name!;
+    this.cascades ||= behavior === 'DROP_CASCADE';
+    switch (subtype) {
+      case 'AT_AddColumn':
+        return this.#addColumn(nodeAs(def, 'ColumnDef')!, missing_ok === true);
+      case 'AT_DropColumn':
+        if (missing_ok === true && !draft.columns.some((column) => column.name === name))
+          return draft.ddl.notice(
+            `column "${name}" of relation "${draft.name}" does not exist, skipping`,
+          );
+        if (this.#old.columns!.some((column) => column.name === name)) this.#dropped.push(name);
+        return draft.dropColumn(name);
+      case 'AT_ColumnDefault':
+        return draft.setDefault(name, def);
+      case 'AT_SetNotNull':
+        return draft.change(name, { notNull: true });
+      case 'AT_DropNotNull':
+        if (draft.primaryKey?.columns.includes(name))
+          throw sqlError('42P16', `column "${name}" is in a primary key`);
+        if (draft.column(name).sql?.identity !== undefined)
+          throw sqlError(
+            '42601',
+            `column "${name}" of relation "${draft.name}" is an identity column`,
+          );
+        return draft.change(name, { notNull: undefined });
+      case 'AT_AlterColumnType':
+        return this.#setType(name, nodeAs(def, 'ColumnDef')!);
+      case 'AT_AddConstraint':
+        return draft.addConstraint(nodeAs(def, 'Constraint')!);
+      case 'AT_DropConstraint':
+        return this.#dropConstraint(name, missing_ok === true);
+      case 'AT_AddIdentity':
+        if (
+          draft.column(name).notNull !== true ||
+          (draft.column(name).sql?.expression ?? draft.column(name).sql?.identity) !== undefined
+        )
+          throw sqlError(
+            '55000',
+            `column "${name}" of relation "${draft.name}" must be declared NOT NULL, and have no default, before identity can be added`,
+          );
+        return draft.addIdentity(name, nodeAs(def, 'Constraint')!);
+      case 'AT_DropIdentity':
+        if (draft.column(name).sql?.identity !== undefined)
+          return draft.change(name, {}, { identity: undefined, sequence: undefined });
+        if (missing_ok !== true)
+          throw sqlError(
+            '55000',
+            `column "${name}" of relation "${draft.name}" is not an identity column`,
+          );
+        return;
+      case 'AT_DropExpression':
+        if (draft.column(name).generated !== undefined)
+          return draft.change(name, { generated: undefined }, { expression: undefined });
+        if (missing_ok === true) return;
+        throw sqlError(
+          '55000',
+          `column "${name}" of relation "${draft.name}" is not a stored generated column`,
+        );
+      case 'AT_SetIdentity':
+        return this.#setIdentity(name, itemsOf(def));
+      case 'AT_ValidateConstraint':
+        // The rows were checked when the constraint was added, even if it was declared NOT VALID.
+        if (draft.hasConstraint(name)) return;
+        throw sqlError('42704', `constraint "${name}" of relation "${draft.name}" does not exist`);
+      default:
+        if (!hasNoEffect(command))
+          throw unsupported(
+            `ALTER TABLE … ${subtype!.slice(3)}`,
+            'Create a new table, and copy the rows with INSERT … SELECT.',
+          );
+    }
+  }
+
+  /** Gives each value of a column a new one. */
+  convert(name: string, conversion: Conversion): void {
+    this.#conversions.set(name, conversion);
+    this.#changed.add(name);
+  }
+
+  #setIdentity(name: string, options: readonly pg.Node[]): void {
+    const { draft } = this;
+    const { identity, sequence } = draft.column(name).sql ?? {};
+    if (identity === undefined)
+      throw sqlError(
+        '55000',
+        `column "${name}" of relation "${draft.name}" is not an identity column`,
+      );
+    const when = optionsOf(options).get('generated');
+    // The parser gives the code of the letter in `pg_attribute.attidentity`.
+    if (when !== undefined)
+      draft.change(
+        name,
+        {},
+        { identity: String.fromCharCode(Number(when)) === 'a' ? 'always' : 'by default' },
+      );
+    if (nodesAs(options, 'DefElem').some(({ defname }) => defname !== 'generated'))
+      this.#addSequenceOptions(sequence!, options);
+  }
+
+  #addSequenceOptions(sequence: string, options: readonly pg.Node[]): void {
+    const { sequences } = this.draft;
+    if (sequences.has(sequence))
+      return void sequences.set(
+        sequence,
+        defineSequence(options, undefined, sequences.get(sequence)),
+      );
+    this.#sequenceOptions.set(sequence, [
+      ...(this.#sequenceOptions.get(sequence) ?? []),
+      ...options,
+    ]);
+  }
+
+  #addColumn(definition: pg.ColumnDef, mayExist: boolean): void {
+    const { draft } = this;
+    const { ddl } = draft;
+    const name = definition.colname!;
+    if (mayExist && draft.columns.some((column) => column.name === name))
+      return ddl.notice(
+        `column "${name}" of relation "${draft.name}" already exists, skipping`,
+        '42701',
+      );
+    for (const constraint of draft.addColumn(definition)) draft.addConstraint(constraint, name);
+    const column = draft.column(name);
+    const { sequence, expression } = column.sql!;
+    if (column.generated !== undefined || (sequence ?? expression) === undefined) return;
+    if (
+      sequence === undefined &&
+      draft.compile(expression!, { kind: 'DEFAULT expression', column }).text !== undefined
+    )
+      return;
+    // Only a session can compute this default.
+    const { type, typmod, store } = sqlColumnType(column);
+    const query = ddl.parseStored(
+      `SELECT (${sequence === undefined ? expression : nextvalText(sequence, draft.schema)})::${formatType(type, typmod)}`,
+    );
+    this.#conversions.set(name, async () => {
+      const value = (await ddl.run(query)).rows[0]![0]!;
+      return value === null || store === undefined ? value : store(value);
+    });
+  }
+
+  #setType(name: string, { typeName, raw_default: using }: pg.ColumnDef): void {
+    const { draft } = this;
+    const before = draft.column(name);
+    const { precision, scale, type, sql } = columnOfType(
+      name,
+      sqlTree.resolveTypeName(typeName!, draft.ddl.names),
+    );
+    draft.change(name, { type, precision, scale }, sql);
+    if (
+      before.sql?.identity !== undefined &&
+      !/^int\d$/.test(sqlColumnType(draft.column(name)).type.name)
+    )
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    // The sequence of an identity column has the type of that column.
+    if (before.sql?.identity !== undefined)
+      this.#addSequenceOptions(before.sql.sequence!, [
+        { DefElem: { defname: 'as', arg: { TypeName: typeName! } } },
+      ]);
+    if (before.sql === undefined && before.default !== undefined)
+      draft.change(name, { default: undefined });
+    if (before.generated !== undefined) return void this.#changed.add(name);
+    const old = this.#old.columns!;
+    const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
+    const { text } = draft.compile(
+      value,
+      { kind: 'transform expression', column: draft.column(name) },
+      old,
+    );
+    if (text === undefined)
+      throw unsupported(
+        'a function of the session in USING',
+        'Change the type first, and then update the rows.',
+      );
+    const evaluate = rowExpressionCompiler(draft.ddl.session.database.env)(text, old);
+    this.#conversions.set(name, (row) => evaluate(row, { units: 0, bytes: 0 }));
+    if (using !== undefined) this.#changed.add(name);
+  }
+
+  #dropConstraint(name: string, mayBeMissing: boolean): void {
+    const { draft } = this;
+    const count = (): number =>
+      draft.checks.length + draft.indexes.length + draft.foreignKeys.length;
+    const before = count();
+    draft.checks = draft.checks.filter((each) => each.name !== name);
+    draft.indexes = draft.indexes.filter(
+      (each) => each.name !== name || each.constraint === undefined,
+    );
+    draft.foreignKeys = draft.foreignKeys.filter((key) => foreignKeyName(draft.name, key) !== name);
+    if (count() < before) return;
+    const message = `constraint "${name}" of relation "${draft.name}" does not exist`;
+    if (!mayBeMissing) throw sqlError('42704', message);
+    draft.ddl.notice(`${message}, skipping`);
+  }
+
+  /** @param checksDependents False if the caller changes the dependent views too. */
+  async commit(checksDependents: boolean = true): Promise<void> {
+    const { draft } = this;
+    const { ddl } = draft;
+    const old = this.#old;
+    const sequences = ownedSequences(old, ddl);
+    await createSequencesOf(draft);
+    const { columns, foreignKeys, sql } = draft.finish();
+    if (checksDependents) await this.#releaseDependents({ ...old, columns, sql });
+    const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
+      primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
+    const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
+    const conversions = [...this.#conversions].filter(([name]) =>
+      columns.some((column) => column.name === name),
+    );
+    await ddl.collections.alter(old.name, {
+      dropColumns: this.#dropped,
+      renameColumns: this.renamed,
+      columns,
+      foreignKeys,
+      sql: {
+        definition: sql,
+        changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
+        conversions: new Map(conversions),
+      },
+    });
+    for (const sequence of sequences) {
+      const options = this.#sequenceOptions.get(sqlNameOf(sequence));
+      if (options !== undefined) await changeSequence(sequence, options, ddl);
+    }
+    await dropOrphans(sequences, ddl);
+  }
+
+  /** Checks the views and foreign keys that depend on the table, and with CASCADE drops those that the change breaks. */
+  async #releaseDependents(after: CollectionInfo): Promise<void> {
+    const { ddl, name } = this.draft;
+    const old = this.#old;
+    const what =
+      this.#dropped.length > 0
+        ? `column ${this.#dropped[0]} of table ${name}`
+        : `a constraint of table ${name}`;
+    await protectViews(old, { columns: after.columns }, ddl);
+    const views = viewsOn(old, ddl).filter((view) => !survives(view, after, ddl));
+    const dropsKey = old.sql?.primaryKey !== undefined && after.sql!.primaryKey === undefined;
+    if (views.length > 0 && this.#dropped.length === 0 && !dropsKey)
+      throw changeBreaks(old, views[0]!, ddl);
+    const kept = (index: CollectionInfo['indexes'][number]): boolean =>
+      !old.sql?.indexes?.some(({ fields }) => fields.join() === index.fields.join()) ||
+      after.sql!.indexes!.some(
+        ({ fields, isEnforcing }) => isEnforcing && fields.join() === index.fields.join(),
+      );
+    const isBroken = (key: NonNullable<CollectionInfo['foreignKeys']>[number]): boolean => {
+      const columns = columnPairsOf(key).map(({ references }) => references);
+      if (
+        key.references.collection !== old.name ||
+        columns[0] === '_key' ||
+        Object.keys(this.renamed).length > 0
+      )
+        return false;
+      return !isUniqueOn(
+        { sql: after.sql, indexes: old.indexes.filter(kept) },
+        columns,
+        old.shardKey,
+      );
+    };
+    const tables = ddl.everyCollection.filter(
+      (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
+    );
+    const [dependent] = [...views, ...tables];
+    if (dependent !== undefined && !this.cascades) throw dependedOn(what, dependent, ddl);
+    await dropAll(views, true, ddl);
+    for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
+  }
+}
+
+/** The commands that concern only PostgreSQL's storage, planner or roles. */
+export function hasNoEffect({ subtype, def }: pg.AlterTableCmd): boolean {
+  if (subtype === 'AT_SetRelOptions') return !optionsOf(itemsOf(def)).has('shard_key');
+  return /^AT_(ChangeOwner|ResetRelOptions|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|Set(Un)?Logged|ReplicaIdentity|DisableRowSecurity)$/.test(
+    subtype!,
+  );
+}

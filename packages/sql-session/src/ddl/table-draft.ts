@@ -1,0 +1,434 @@
+import { sqlColumnType } from '@themisdb/models';
+import {
+  compileRowExpression,
+  mustBePlainCollation,
+  nextvalText,
+  parseSqlExpression,
+  sqlTree,
+  type CompiledExpression,
+  type ExpressionUse,
+} from '@themisdb/query';
+import {
+  columnStorage,
+  enumOf,
+  formatType,
+  sqlError,
+  types,
+  unsupported,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import {
+  columnPairsOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type SqlColumn,
+  type SqlComment,
+  type SqlDefinition,
+  type SqlIndex,
+  type SqlSequence,
+} from '@themisdb/storage';
+import { foreignKeyName } from '../system-catalog/relations.ts';
+import { inExpression, type QualifiedName } from '../system-catalog/stored-text.ts';
+import { qualifiedNameOf, relationNameOf, storageNames, type Ddl } from './ddl-context.ts';
+import { compileColumn, compileIndex } from './draft-compiler.ts';
+import { addKey } from './draft-indexes.ts';
+import { foreignKeyOf } from './foreign-key.ts';
+import { defineSequence } from './sequence-options.ts';
+import { withRenamedColumn } from './source-text.ts';
+import { withTimesFixed } from './stored-literals.ts';
+
+const { namesOf, nodeAs, nodesAs } = sqlTree;
+
+export type DraftIndex = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
+
+const serialTypes: Readonly<Record<string, SqlType>> = {
+  smallserial: types.int2,
+  serial2: types.int2,
+  serial: types.int4,
+  serial4: types.int4,
+  bigserial: types.int8,
+  serial8: types.int8,
+};
+const systemAttributes = ['_key', '_id', '_rev', '_urn', '_from', '_to'];
+const columnsMax = 1600;
+
+/** The declaration of a column that holds a type. */
+export function columnOfType(name: string, { type, typmod }: sqlTree.ModifiedType): ColumnSpec {
+  if (systemAttributes.includes(name))
+    throw sqlError('42701', `column name "${name}" conflicts with a system column name`);
+  return {
+    name,
+    ...columnStorage(type, typmod).column,
+    sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, enum: enumOf(type) },
+  };
+}
+
+/**
+ * The definition of a table while CREATE TABLE or ALTER TABLE changes it. It holds expressions as SQL text, and
+ * `finish` compiles them all for the final columns.
+ */
+export class TableDraft {
+  readonly schema: string;
+  readonly name: string;
+  columns: ColumnSpec[];
+  foreignKeys: ForeignKeySpec[];
+  checks: { readonly name: string; readonly text: string }[];
+  indexes: DraftIndex[];
+  comment: string | undefined;
+  indexComments: readonly SqlComment[];
+  constraintComments: readonly SqlComment[];
+  shardKey: string | undefined;
+  /** The sequences that new columns need. */
+  readonly sequences: Map<string, SqlSequence> = new Map();
+  readonly ddl: Ddl;
+  readonly old: CollectionInfo | undefined;
+  /** Foreign keys wait for the end of the statement, because they can refer to keys that it declares later. */
+  readonly #pendingKeys: {
+    readonly constraint: pg.Constraint;
+    readonly columns: readonly string[];
+  }[] = [];
+
+  constructor(ddl: Ddl, { schema, name }: QualifiedName, old?: CollectionInfo) {
+    this.ddl = ddl;
+    this.old = old;
+    this.schema = schema;
+    this.name = name;
+    this.columns = [...(old?.columns ?? [])];
+    this.foreignKeys = [...(old?.foreignKeys ?? [])];
+    this.checks = [...(old?.sql?.checks ?? [])];
+    this.indexes = [...(old?.sql?.indexes ?? [])];
+    this.comment = old?.sql?.comment;
+    this.indexComments = old?.sql?.indexComments ?? [];
+    this.constraintComments = old?.sql?.constraintComments ?? [];
+    this.shardKey = old?.shardKey;
+  }
+
+  get primaryKey(): SqlDefinition['primaryKey'] {
+    const index = this.indexes.find(({ constraint }) => constraint === 'primary');
+    return index && { name: index.name, columns: index.keys.map(({ column }) => column!) };
+  }
+
+  column(name: string): ColumnSpec {
+    const found = this.columns.find((column) => column.name === name);
+    if (found === undefined)
+      throw sqlError('42703', `column "${name}" of relation "${this.name}" does not exist`);
+    return found;
+  }
+
+  /** Changes a column. One that was declared over HTTP keeps the SQL type that it was seen as. */
+  change(name: string, patch: Partial<ColumnSpec>, sql?: Partial<SqlColumn>): void {
+    const column = this.column(name);
+    const { type, typmod } = sqlColumnType(column);
+    const declared = sql && {
+      sql: { type: type.name, typmod: typmod < 0 ? undefined : typmod, ...column.sql, ...sql },
+    };
+    this.columns[this.columns.indexOf(column)] = { ...column, ...patch, ...declared };
+  }
+
+  compile(
+    text: string | pg.Node,
+    use: ExpressionUse,
+    columns: readonly ColumnSpec[] = this.columns,
+  ): CompiledExpression {
+    const { schema } = this.ddl;
+    const node = typeof text === 'string' ? parseSqlExpression(text, { schema }) : text;
+    return compileRowExpression(node, use, { name: this.name, columns }, schema);
+  }
+
+  /** Adds a column, and returns the constraints of its definition that may name other columns. */
+  addColumn({ colname, typeName, collClause, constraints }: pg.ColumnDef): pg.Constraint[] {
+    const name = colname!;
+    if (this.columns.some((column) => column.name === name))
+      throw sqlError(
+        '42701',
+        this.old
+          ? `column "${name}" of relation "${this.name}" already exists`
+          : `column "${name}" specified more than once`,
+      );
+    if (this.columns.length >= columnsMax)
+      throw sqlError('54011', `tables can have at most ${columnsMax} columns`);
+    if (collClause !== undefined) mustBePlainCollation(collClause);
+    const typeText = namesOf(typeName!.names).join('.');
+    const serial = Object.hasOwn(serialTypes, typeText) ? serialTypes[typeText] : undefined;
+    this.columns.push(
+      columnOfType(
+        name,
+        serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!, this.ddl.names),
+      ),
+    );
+    if (serial !== undefined) {
+      const sequence = this.#addSequence(name, undefined);
+      this.change(
+        name,
+        { notNull: true },
+        { sequence, expression: nextvalText(sequence, this.schema) },
+      );
+    }
+    return nodesAs(constraints, 'Constraint').filter(
+      (constraint) => !this.#addColumnConstraint(name, constraint),
+    );
+  }
+
+  #addSequence(column: string, options: readonly pg.Node[] | undefined): string {
+    const given = nodesAs(options, 'DefElem').find(({ defname }) => defname === 'sequence_name');
+    const { schemaname = this.schema, relname } = relationNameOf(
+      namesOf(sqlTree.itemsOf(given?.arg)),
+    );
+    if (this.ddl.mustSchema(schemaname) !== this.schema)
+      throw sqlError('55000', 'sequence must be in same schema as table it is linked to');
+    const name =
+      relname ?? this.ddl.freeName(this, [column], 'seq', (each) => this.sequences.has(each));
+    this.ddl.isNew({ schema: this.schema, name });
+    this.sequences.set(name, defineSequence(options, sqlColumnType(this.column(column)).type));
+    return name;
+  }
+
+  /** Returns false for a constraint that belongs to the table. */
+  #addColumnConstraint(name: string, constraint: pg.Constraint): boolean {
+    const { contype, raw_expr, location } = constraint;
+    const { sql } = this.column(name);
+    if (
+      /DEFAULT|IDENTITY|GENERATED/.test(contype!) &&
+      (sql!.expression ?? sql!.identity) !== undefined
+    )
+      throw sqlError(
+        '42601',
+        `multiple default values specified for column "${name}" of table "${this.name}"`,
+        { location },
+      );
+    if (contype === 'CONSTR_NOTNULL') this.change(name, { notNull: true });
+    else if (contype === 'CONSTR_DEFAULT') this.setDefault(name, raw_expr);
+    else if (contype === 'CONSTR_IDENTITY') this.addIdentity(name, constraint);
+    else if (contype === 'CONSTR_GENERATED') {
+      if (constraint.generated_kind !== 's')
+        throw sqlError('42601', 'generated columns must be STORED', { location });
+      this.change(name, { generated: '' }, { expression: this.ddl.source.of(raw_expr!) });
+    } else return contype === 'CONSTR_NULL';
+    return true;
+  }
+
+  addIdentity(name: string, { generated_when, options }: pg.Constraint): void {
+    if (!/^int\d$/.test(sqlColumnType(this.column(name)).type.name))
+      throw sqlError('22023', 'identity column type must be smallint, integer, or bigint');
+    this.change(
+      name,
+      { notNull: true },
+      {
+        identity: generated_when === 'a' ? 'always' : 'by default',
+        sequence: this.#addSequence(name, options),
+      },
+    );
+  }
+
+  setDefault(name: string, expression: pg.Node | undefined): void {
+    const column = this.column(name);
+    if (column.generated !== undefined || column.sql?.identity !== undefined)
+      throw sqlError(
+        '42601',
+        `column "${name}" of relation "${this.name}" is ${column.sql?.identity ? 'an identity' : 'a generated'} column`,
+      );
+    const literal = nodeAs(expression, 'A_Const');
+    const text =
+      expression && literal?.isnull !== true ? this.ddl.source.of(expression) : undefined;
+    const { type } = sqlColumnType(column);
+    // PostgreSQL shows the type of a string, and that of the sequence in `nextval`.
+    const shown = literal?.sval
+      ? typedLiteral(literal.sval.sval ?? '', text!, type)
+      : text?.replace(/^nextval\(('[^']*')\)$/, 'nextval($1::regclass)');
+    if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
+    this.change(name, { default: undefined, defaultExpression: undefined }, { expression: shown });
+  }
+
+  hasConstraint(name: string): boolean {
+    return (
+      this.checks.some((check) => check.name === name) ||
+      this.indexes.some((index) => index.name === name) ||
+      this.foreignKeys.some((key) => foreignKeyName(this.name, key) === name)
+    );
+  }
+
+  /** Returns the given name of a new constraint, or makes one. */
+  constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
+    if (conname === undefined)
+      return this.ddl.freeName(this, parts, label, (name) => this.hasConstraint(name));
+    if (this.hasConstraint(conname))
+      throw sqlError('42710', `constraint "${conname}" for relation "${this.name}" already exists`);
+    return conname;
+  }
+
+  /** @param column The column in whose definition the constraint stands. */
+  addConstraint(constraint: pg.Constraint, column?: string): void {
+    const { contype, deferrable, raw_expr, location } = constraint;
+    if (
+      deferrable === true ||
+      contype === 'CONSTR_ATTR_DEFERRABLE' ||
+      contype === 'CONSTR_ATTR_DEFERRED'
+    )
+      throw unsupported(
+        'a deferrable constraint',
+        'Foreign keys are checked at the end of each statement. Order the statements accordingly.',
+        location,
+      );
+    const listed = (nodes: readonly pg.Node[] | undefined): string[] =>
+      column === undefined ? namesOf(nodes) : [column];
+    if (contype === 'CONSTR_FOREIGN')
+      this.#pendingKeys.push({ constraint, columns: listed(constraint.fk_attrs) });
+    else if (contype === 'CONSTR_PRIMARY' || contype === 'CONSTR_UNIQUE')
+      addKey(this, constraint, listed(constraint.keys));
+    else if (contype === 'CONSTR_CHECK') {
+      const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
+      this.checks.push({
+        name: this.constraintName(constraint, columns.length === 1 ? columns : [], 'check'),
+        text: this.ddl.source.of(raw_expr!),
+      });
+    } else if (contype !== 'CONSTR_ATTR_NOT_DEFERRABLE' && contype !== 'CONSTR_ATTR_IMMEDIATE')
+      throw unsupported(
+        contype === 'CONSTR_EXCLUSION' ? 'an exclusion constraint' : 'this kind of constraint',
+        'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
+        location,
+      );
+  }
+
+  #reads(text: string | undefined, column: string): boolean {
+    return text !== undefined && this.#renamed(text, column, `${column} `) !== this.#renamed(text);
+  }
+
+  #renamed(text: string, from?: string, to?: string): string {
+    return inExpression(text, (statement) =>
+      withRenamedColumn(statement, from, to, this.ddl.names.parse),
+    );
+  }
+
+  /** Removes a column, with the constraints and indexes of this table that use it. */
+  dropColumn(name: string): void {
+    const column = this.column(name);
+    const dependent = this.columns.find(
+      (each) => each.generated !== undefined && this.#reads(each.sql?.expression, name),
+    );
+    if (dependent !== undefined)
+      throw sqlError(
+        '2BP01',
+        `cannot drop column ${name} of table ${this.name} because other objects depend on it`,
+        { detail: `Column ${dependent.name} is generated from it.` },
+      );
+    this.columns.splice(this.columns.indexOf(column), 1);
+    this.checks = this.checks.filter(({ text }) => !this.#reads(text, name));
+    this.indexes = this.indexes.filter(
+      ({ keys, predicate }) =>
+        ![predicate, ...keys.map(({ text }) => text)].some((text) => this.#reads(text, name)),
+    );
+    this.foreignKeys = this.foreignKeys.filter(
+      (key) => !columnPairsOf(key).some((pair) => pair.column === name),
+    );
+  }
+
+  renameColumn(from: string, to: string): void {
+    const name = (each: string): string => (each === from ? to : each);
+    const text = (each: string): string => this.#renamed(each, from, to);
+    const own = this.old!.name;
+    this.columns = this.columns.map((column) => ({
+      ...column,
+      name: name(column.name),
+      ...(column.generated !== undefined &&
+        column.sql?.expression !== undefined && {
+          sql: { ...column.sql, expression: text(column.sql.expression) },
+        }),
+    }));
+    this.checks = this.checks.map((check) => ({ ...check, text: text(check.text) }));
+    this.indexes = this.indexes.map((index) => ({
+      ...index,
+      keys: index.keys.map((key) => ({
+        ...key,
+        column: key.column && name(key.column),
+        text: text(key.text),
+      })),
+      predicate: index.predicate && text(index.predicate),
+    }));
+    this.foreignKeys = this.foreignKeys.map((key) => {
+      const isOwn = key.references.collection === own;
+      const [first, ...more] = columnPairsOf(key).map((pair) => ({
+        column: name(pair.column),
+        references: isOwn ? name(pair.references) : pair.references,
+      }));
+      const references = isOwn ? { collection: own, column: first!.references } : key.references;
+      return {
+        ...key,
+        column: first!.column,
+        references,
+        ...(more.length > 0 && { moreColumns: more }),
+      };
+    });
+  }
+
+  /** Compiles the definition. The sequences of its columns must exist by now. */
+  finish(): { columns: ColumnSpec[]; foreignKeys: ForeignKeySpec[]; sql: SqlDefinition } {
+    this.columns = this.columns.map((column) => compileColumn(this, column));
+    const { primaryKey, shardKey, comment, name } = this;
+    if (shardKey !== undefined && primaryKey?.columns.includes(shardKey) === false)
+      throw sqlError(
+        '42P16',
+        `the primary key of "${name}" must include its shard key "${shardKey}"`,
+      );
+    const indexes = this.indexes.map((index) => compileIndex(this, index));
+    const checks = this.checks.map((check) => {
+      const { text } = this.compile(check.text, { kind: 'check constraint' });
+      if (text === undefined)
+        throw unsupported(
+          'a function of the session in a check constraint',
+          'Check the condition in the application.',
+        );
+      return { ...check, expression: text };
+    });
+    const sql = {
+      ...storageNames(this).sql,
+      onCommit: this.old?.sql?.onCommit,
+      primaryKey,
+      checks,
+      indexes,
+      comment,
+      indexComments: this.#existing(this.indexComments),
+      constraintComments: this.#existing(this.constraintComments),
+    };
+    const stored = indexes
+      .filter(({ isEnforcing }) => isEnforcing)
+      .map(({ fields }) => ({ fields, state: 'ready', unique: true, type: 'persistent' }));
+    const own = {
+      sql,
+      columns: this.columns,
+      indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
+    };
+    for (const { constraint, columns } of this.#pendingKeys.splice(0))
+      this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
+    const fixed = withTimesFixed({ columns: this.columns, sql }, name, this.ddl);
+    return { columns: [...fixed.columns!], foreignKeys: this.foreignKeys, sql: fixed.sql! };
+  }
+
+  /** Leaves out the comments on dropped indexes and constraints. */
+  #existing(comments: readonly SqlComment[]): SqlComment[] | undefined {
+    return comments.length === 0
+      ? undefined
+      : comments.filter(({ name }) => this.hasConstraint(name));
+  }
+}
+
+/** Writes a string literal as PostgreSQL shows it in a default. */
+function typedLiteral(value: string, literal: string, type: SqlType): string {
+  const isPlain =
+    type === types.int4
+      ? /^\d{1,9}$/.test(value)
+      : type === types.bool && /^(true|false)$/.test(value);
+  return isPlain ? value : `${literal}::${formatType(type, -1)}`;
+}
+
+/** Opens the definition of an existing table for a change. */
+export function draftOf(collection: CollectionInfo, ddl: Ddl): TableDraft {
+  const table = qualifiedNameOf(collection);
+  if (collection.columns === undefined || collection.encryption !== undefined)
+    throw unsupported(
+      `changing the definition of "${table.name}", which is ${collection.encryption ? 'encrypted' : `a ${collection.model} collection without columns`},`,
+      'Use themisdb alter, or PATCH /collections/{name}.',
+    );
+  return new TableDraft(ddl, table, collection);
+}

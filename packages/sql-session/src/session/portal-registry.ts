@@ -1,0 +1,56 @@
+import type { Lease, Value } from '@themisdb/base';
+import { sqlError } from '@themisdb/sql';
+import { Portal, type SessionStatement } from '../statement/portal.ts';
+
+const portalsMax = 1_000;
+
+/** The portals and cursors of a session, by name. The unnamed portal has the empty name. */
+export class PortalRegistry {
+  /** The portal that is being executed, which need not be registered. */
+  running: Portal | undefined;
+  readonly #portals = new Map<string, Portal>();
+  readonly #lease: () => Lease;
+
+  /** @param lease Returns a new lease for the memory of a named portal. */
+  constructor(lease: () => Lease) {
+    this.#lease = lease;
+  }
+
+  values(): Iterable<Portal> {
+    return this.#portals.values();
+  }
+
+  add(name: string, portal: Portal): void {
+    if (name === '') this.close(name);
+    else if (this.#portals.has(name)) throw sqlError('42P03', `cursor "${name}" already exists`);
+    else if (this.#portals.size >= portalsMax)
+      throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
+    else portal.keep(this.#lease(), 2 * name.length);
+    this.#portals.set(name, portal);
+  }
+
+  /** Creates a portal. Its parameters have the types of the statement. */
+  bind(name: string, statement: SessionStatement, params: readonly Value[]): Portal {
+    const portal = new Portal(statement, params);
+    this.add(name, portal);
+    return portal;
+  }
+
+  named(name: string, noun = 'portal'): Portal {
+    const portal = this.#portals.get(name);
+    if (portal === undefined) throw sqlError('34000', `${noun} "${name}" does not exist`);
+    return portal;
+  }
+
+  /** Without a name, closes all. The running portal only loses its name. */
+  close(name?: string): void {
+    if (name === undefined) return this.closeWhere(() => true);
+    const portal = this.#portals.get(name);
+    if (portal !== this.running) portal?.close();
+    this.#portals.delete(name);
+  }
+
+  closeWhere(matches: (portal: Portal) => boolean): void {
+    for (const [name, portal] of this.#portals) if (matches(portal)) this.close(name);
+  }
+}

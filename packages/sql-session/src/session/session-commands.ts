@@ -1,0 +1,413 @@
+/** The statements that concern only the session: settings, transaction control, prepared statements and cursors. */
+import type { Abortable, Awaitable, Value } from '@themisdb/base';
+import {
+  arrayTypeOf,
+  findCast,
+  quoteIdentifier,
+  sqlError,
+  typeByName,
+  types,
+  unsupported,
+  type ParsedStatement,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
+import { copy, type CopyTarget } from '../copy/copy.ts';
+import {
+  fixedRows,
+  Portal,
+  type RowSource,
+  type SessionStatement,
+  type SqlColumns,
+} from '../statement/portal.ts';
+import { unknownSetting, type SqlSettings } from '../settings/settings.ts';
+import type { PreparedStatement, SqlScope } from '../statement/statement.ts';
+import type { PortalRegistry } from './portal-registry.ts';
+import type { StatementRegistry } from './statement-registry.ts';
+import type { TransactionBlock } from '../statement/transaction-block.ts';
+
+/** What the commands need of their session. */
+export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks'> {
+  readonly parameters: SqlSettings;
+  readonly block: TransactionBlock;
+  changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
+  commit(): Awaitable<void>;
+  rollback(): void;
+  discardTemporary(): Promise<void>;
+  readonly statements: StatementRegistry;
+  readonly portals: PortalRegistry;
+}
+
+type Run = (params: readonly Value[], signal: Abortable) => Awaitable<string | RowSource>;
+
+function command(
+  run: Run,
+  columns?: SqlColumns,
+  parameterTypes: readonly SqlType[] = [],
+): PreparedStatement {
+  return {
+    kind: 'utility',
+    parameterTypes,
+    columns,
+    async execute(params, { signal }) {
+      const result = await run(params, signal);
+      return typeof result === 'string' ? fixedRows(result) : result;
+    },
+  };
+}
+
+function textColumns(...names: readonly string[]): SqlColumns {
+  return names.map((name) => ({
+    name,
+    type: types.text,
+    typmod: -1,
+    tableOid: 0,
+    columnNumber: 0,
+  }));
+}
+
+export const emptyStatement: PreparedStatement = command(() => '');
+
+/** Whether a statement is allowed in a failed transaction block. */
+export function endsFailure(parsed: ParsedStatement | undefined): boolean {
+  if (parsed === undefined) return true;
+  return (
+    'TransactionStmt' in parsed.tree &&
+    /_(COMMIT|ROLLBACK|ROLLBACK_TO)$/.test(parsed.tree.TransactionStmt.kind!)
+  );
+}
+
+function constantText(node: pg.Node): string {
+  if (!('A_Const' in node))
+    throw unsupported('an interval as a time zone', 'Name the zone, or give its offset in hours.');
+  const { sval, fval, ival } = node.A_Const;
+  return ival === undefined ? (fval?.fval ?? sval?.sval ?? '') : String(ival.ival ?? 0);
+}
+
+/** Applies the modes of BEGIN or SET TRANSACTION, which the parser names like their settings. */
+function setModes(target: CommandTarget, modes: readonly pg.Node[] = [], prefix = ''): void {
+  for (const mode of modes) {
+    const { defname, arg } = (mode as { DefElem: pg.DefElem }).DefElem;
+    target.changeSetting(`${prefix}${defname}`, constantText(arg!), prefix === '');
+  }
+}
+
+function warnOutsideBlock(target: CommandTarget, statement: string): void {
+  if (target.block.state === 'none' && !target.isInBatch)
+    target.notice('WARNING', '25P01', `${statement} can only be used in transaction blocks`);
+}
+
+function set(
+  target: CommandTarget,
+  { kind, name = '', args = [], is_local: isLocal = false }: pg.VariableSetStmt,
+): string {
+  if (isLocal) warnOutsideBlock(target, 'SET LOCAL');
+  if (kind === 'VAR_RESET_ALL') target.parameters.resetAll();
+  else if (kind === 'VAR_SET_MULTI') {
+    if (name === 'TRANSACTION SNAPSHOT')
+      throw unsupported('SET TRANSACTION SNAPSHOT', 'Read in one transaction.');
+    if (name === 'TRANSACTION') warnOutsideBlock(target, 'SET TRANSACTION');
+    setModes(target, args, name === 'TRANSACTION' ? '' : 'default_');
+  } else if (kind === 'VAR_SET_VALUE') {
+    const texts = args.map(constantText);
+    if (texts.length > 1 && !/^(search_path|datestyle)$/i.test(name))
+      throw sqlError('22023', `SET ${name} takes only one argument`);
+    target.changeSetting(
+      name,
+      (name === 'search_path' ? texts.map(quoteIdentifier) : texts).join(', '),
+      isLocal,
+    );
+  } else if (kind !== 'VAR_SET_CURRENT') target.changeSetting(name, undefined, isLocal);
+  return kind!.startsWith('VAR_RESET') ? 'RESET' : 'SET';
+}
+
+function show({ parameters }: CommandTarget, name: string): PreparedStatement {
+  if (name === 'all')
+    return command(
+      () =>
+        fixedRows(
+          'SHOW',
+          parameters.all().map((pair) => [...pair, '']),
+        ),
+      textColumns('name', 'setting', 'description'),
+    );
+  if (parameters.get(name) === undefined) throw unknownSetting(name);
+  return command(
+    () => fixedRows('SHOW', [[parameters.get(name) ?? '']]),
+    textColumns(parameters.nameOf(name)),
+  );
+}
+
+function mustBeInBlock({ block }: CommandTarget, statement: string): TransactionBlock {
+  if (block.state !== 'none') return block;
+  throw sqlError('25P01', `${statement} can only be used in transaction blocks`);
+}
+
+async function endTransaction(
+  target: CommandTarget,
+  wanted: 'COMMIT' | 'ROLLBACK',
+  isChained: boolean,
+): Promise<string> {
+  const { block, parameters } = target;
+  if (isChained) mustBeInBlock(target, `${wanted} AND CHAIN`);
+  if (block.state === 'none')
+    target.notice('WARNING', '25P01', 'there is no transaction in progress');
+  const modes = isChained
+    ? ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'].map(
+        (name) => [name, parameters.get(name)] as const,
+      )
+    : [];
+  const outcome = block.state === 'failed' ? 'ROLLBACK' : wanted;
+  if (outcome === 'COMMIT') await target.commit();
+  else target.rollback();
+  if (isChained) block.state = 'explicit';
+  for (const [name, value] of modes) target.changeSetting(name, value, true);
+  return outcome;
+}
+
+function controlTransaction(
+  target: CommandTarget,
+  { kind, options, chain = false, savepoint_name: savepoint = '' }: pg.TransactionStmt,
+): Awaitable<string> {
+  switch (kind) {
+    case 'TRANS_STMT_BEGIN':
+    case 'TRANS_STMT_START':
+      if (target.block.state === 'explicit')
+        target.notice('WARNING', '25001', 'there is already a transaction in progress');
+      target.block.state = 'explicit';
+      setModes(target, options);
+      return kind === 'TRANS_STMT_BEGIN' ? 'BEGIN' : 'START TRANSACTION';
+    case 'TRANS_STMT_COMMIT':
+      return endTransaction(target, 'COMMIT', chain);
+    case 'TRANS_STMT_ROLLBACK':
+      return endTransaction(target, 'ROLLBACK', chain);
+    case 'TRANS_STMT_SAVEPOINT':
+      mustBeInBlock(target, 'SAVEPOINT').addSavepoint(savepoint);
+      return 'SAVEPOINT';
+    case 'TRANS_STMT_RELEASE':
+      mustBeInBlock(target, 'RELEASE SAVEPOINT').release(savepoint);
+      return 'RELEASE';
+    case 'TRANS_STMT_ROLLBACK_TO':
+      mustBeInBlock(target, 'ROLLBACK TO SAVEPOINT').rollbackTo(savepoint);
+      return 'ROLLBACK';
+    default:
+      throw unsupported('a prepared transaction', 'Use COMMIT, which is atomic across all shards.');
+  }
+}
+
+async function discard(target: CommandTarget, what: string): Promise<string> {
+  if (what === 'ALL') {
+    if (target.block.state !== 'none')
+      throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
+    target.portals.close();
+    target.statements.close();
+    target.advisoryLocks?.releaseAll('session');
+    target.parameters.resetAll();
+  }
+  if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
+  return `DISCARD ${what}`;
+}
+
+function declaredType(node: pg.Node): SqlType {
+  const { names = [], arrayBounds, location } = (node as { TypeName: pg.TypeName }).TypeName;
+  const name = (names.at(-1) as { String: pg.String }).String.sval!;
+  const type = typeByName(name);
+  if (type === undefined) throw sqlError('42704', `type "${name}" does not exist`, { location });
+  return arrayBounds === undefined ? type : arrayTypeOf(type);
+}
+
+/** Returns at most `rowsMax` rows of another portal, which is cancelled together with the running one. */
+function rowsOf(
+  target: CommandTarget,
+  portal: Portal,
+  rowsMax: number,
+  signal: Abortable,
+  tag: (count: number) => string,
+  close?: () => void,
+): RowSource {
+  let count = 0;
+  signal.addEventListener('abort', () => portal.cancellation.abort(signal.reason));
+  return {
+    async next() {
+      const rows = count < rowsMax ? await target.fetch(portal, rowsMax - count) : undefined;
+      count += rows?.length ?? 0;
+      return rows;
+    },
+    get commandTag() {
+      return tag(count);
+    },
+    close: () => close?.(),
+  };
+}
+
+/** The arguments of EXECUTE are evaluated as the columns of a SELECT. */
+async function execute(
+  target: CommandTarget,
+  source: string,
+  parsed: ParsedStatement,
+  { name = '', params = [] }: pg.ExecuteStmt,
+): Promise<PreparedStatement> {
+  const statement = target.statements.named(name);
+  const { parameterTypes, columns } = statement.prepared;
+  if (params.length !== parameterTypes.length) {
+    throw sqlError('42601', `wrong number of parameters for prepared statement "${name}"`, {
+      detail: `Expected ${parameterTypes.length} parameters but got ${params.length}.`,
+    });
+  }
+  const tree: pg.Node = {
+    SelectStmt: {
+      targetList: params.map((val) => ({ ResTarget: { val } })),
+      op: 'SETOP_NONE',
+      limitOption: 'LIMIT_OPTION_DEFAULT',
+    },
+  };
+  const select = await target.prepareParsed(source, { ...parsed, tree }, []);
+  const casts = parameterTypes.map((type, i) => {
+    const [param, given] = [params[i]!, select.prepared.columns![i]!.type];
+    const cast = findCast(
+      'A_Const' in param && given === types.text ? types.unknown : given,
+      type,
+      'assignment',
+    );
+    if (cast !== undefined) return cast;
+    throw sqlError(
+      '42804',
+      `parameter $${i + 1} of type ${given.displayName} cannot be coerced to the expected type ${type.displayName}`,
+    );
+  });
+  return command(async (_, signal) => {
+    const values = new Portal(select, []);
+    const [row] =
+      (await target
+        .start(values)
+        .then(() => target.fetch(values, 1))
+        .finally(() => values.close())) ?? [];
+    const portal = new Portal(
+      statement,
+      row!.map((value, i) =>
+        value === null || casts[i]!.convert === undefined
+          ? value
+          : casts[i]!.convert(value, target.context),
+      ),
+    );
+    const rows = rowsOf(
+      target,
+      portal,
+      Infinity,
+      signal,
+      () => portal.commandTag,
+      () => portal.close(),
+    );
+    await target.start(portal);
+    return rows;
+  }, columns);
+}
+
+const cursorOptions = { binary: 0x1, scroll: 0x2, hold: 0x20 };
+
+async function declareCursor(
+  target: CommandTarget,
+  query: Promise<SessionStatement>,
+  { portalname = '', options = 0 }: pg.DeclareCursorStmt,
+): Promise<PreparedStatement> {
+  const statement = await query;
+  if (options & cursorOptions.scroll)
+    throw unsupported('a scrollable cursor', 'Fetch forwards, or declare the cursor again.');
+  if (options & cursorOptions.binary)
+    throw unsupported('a binary cursor', 'Ask for binary results in the Bind message of FETCH.');
+  if (statement.prepared.kind !== 'read' && statement.prepared.kind !== 'lock')
+    throw sqlError('0A000', 'DECLARE CURSOR must not contain data-modifying statements');
+  const isHeld = (options & cursorOptions.hold) !== 0;
+  return command(
+    async (params) => {
+      if (!isHeld && !target.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
+      const portal = new Portal(statement, params);
+      if (isHeld) portal.hold = 'wanted';
+      target.portals.add(portalname, portal);
+      await target.start(portal);
+      return 'DECLARE CURSOR';
+    },
+    undefined,
+    statement.prepared.parameterTypes,
+  );
+}
+
+function fetch(
+  target: CommandTarget,
+  { portalname = '', direction, howMany, ismove = false }: pg.FetchStmt,
+): PreparedStatement {
+  const count = Number(howMany ?? 0);
+  if (direction !== 'FETCH_FORWARD' || count <= 0)
+    throw sqlError('55000', 'cursor can only scan forward', {
+      hint: 'Use FETCH FORWARD with a positive count.',
+    });
+  const cursor = (): Portal => target.portals.named(portalname, 'cursor');
+  return command(
+    async (_, signal) => {
+      const rows = rowsOf(
+        target,
+        cursor(),
+        count,
+        signal,
+        (fetched) => `${ismove ? 'MOVE' : 'FETCH'} ${fetched}`,
+      );
+      if (!ismove) return rows;
+      while ((await rows.next()) !== undefined);
+      return rows.commandTag;
+    },
+    ismove ? undefined : cursor().columns,
+  );
+}
+
+/** Prepares a statement if it is a session command. */
+export function prepareCommand(
+  target: CommandTarget,
+  source: string,
+  parsed: ParsedStatement,
+  declared: readonly (SqlType | undefined)[],
+): Awaitable<PreparedStatement> | undefined {
+  const { tree } = parsed;
+  if ('TransactionStmt' in tree)
+    return command(() => controlTransaction(target, tree.TransactionStmt));
+  if ('VariableSetStmt' in tree) return command(() => set(target, tree.VariableSetStmt));
+  if ('VariableShowStmt' in tree) return show(target, tree.VariableShowStmt.name!);
+  if ('DiscardStmt' in tree)
+    return command(() => discard(target, tree.DiscardStmt.target!.replace('DISCARD_', '')));
+  // Connection pools send UNLISTEN, although nothing can listen.
+  if ('UnlistenStmt' in tree) return command(() => 'UNLISTEN');
+  if ('ExecuteStmt' in tree) return execute(target, source, parsed, tree.ExecuteStmt);
+  if ('CopyStmt' in tree && target.copyChannel !== undefined)
+    return command((_, signal) => copy(target, source, parsed, tree.CopyStmt, signal));
+  if ('FetchStmt' in tree) return fetch(target, tree.FetchStmt);
+  if ('DeclareCursorStmt' in tree)
+    return declareCursor(
+      target,
+      target.prepareParsed(source, { ...parsed, tree: tree.DeclareCursorStmt.query! }, declared),
+      tree.DeclareCursorStmt,
+    );
+  if ('PrepareStmt' in tree) {
+    const { name, query, argtypes = [] } = tree.PrepareStmt;
+    return command(async () => {
+      target.statements.add(
+        name!,
+        await target.prepareParsed(source, { ...parsed, tree: query! }, argtypes.map(declaredType)),
+      );
+      return 'PREPARE';
+    });
+  }
+  if ('DeallocateStmt' in tree) {
+    const { name } = tree.DeallocateStmt;
+    return command(() => {
+      if (name !== undefined) target.statements.named(name);
+      target.statements.close(name);
+      return name === undefined ? 'DEALLOCATE ALL' : 'DEALLOCATE';
+    });
+  }
+  if (!('ClosePortalStmt' in tree)) return undefined;
+  const { portalname: name } = tree.ClosePortalStmt;
+  return command(() => {
+    if (name !== undefined) target.portals.named(name, 'cursor');
+    target.portals.close(name);
+    return name === undefined ? 'CLOSE CURSOR ALL' : 'CLOSE CURSOR';
+  });
+}

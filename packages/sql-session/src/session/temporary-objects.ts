@@ -1,0 +1,59 @@
+/**
+ * Temporary tables, views and sequences are ordinary collections in a schema whose name only their session knows.
+ * They are left out of listings and backups. The session drops the schema when it ends. If it cannot, for example
+ * after a crash, the server finds the schema with `temporarySchemasOf` and drops it.
+ */
+import { embeddedCaller, Session, unrestricted, type OpenDatabase } from '@themisdb/database';
+import { sqlNameOf, temporaryOwnerOf } from '@themisdb/models';
+import { qualifiedName } from '@themisdb/sql';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { runSql } from './run-sql.ts';
+
+export const discardTemporary = 'DROP SCHEMA IF EXISTS pg_temp CASCADE';
+
+/** Returns the statements that carry out the ON COMMIT clauses of a session's temporary tables. */
+export function commitActions({ whole, session, usedTemporarySchema }: SessionCatalog): string[] {
+  if (usedTemporarySchema === undefined) return [];
+  const own = whole
+    .collections(session.namespace)
+    .filter(({ sql }) => sql?.schema === usedTemporarySchema);
+  const namesWith = (action: string): string[] =>
+    own
+      .filter(({ sql }) => sql!.onCommit === action)
+      .sort((a, b) => b.id - a.id)
+      .map((table) => qualifiedName(sqlNameOf(table), 'pg_temp'));
+  const dropped = namesWith('drop');
+  return [
+    ...(dropped.length === 0 ? [] : [`DROP TABLE ${dropped.join(', ')} CASCADE`]),
+    ...namesWith('delete rows').map((name) => `DELETE FROM ${name}`),
+  ];
+}
+
+export interface TemporarySchema {
+  readonly namespace: string;
+  readonly schema: string;
+  /** The process ID of the session that created the schema. */
+  readonly backendPid: number;
+}
+
+/** Returns the temporary schemas of all sessions, in all namespaces. */
+export function temporarySchemasOf({ store }: OpenDatabase): TemporarySchema[] {
+  const catalog = store.catalog();
+  const found = new Map<string, TemporarySchema>();
+  for (const namespace of catalog.namespaces())
+    for (const { name } of catalog.collections(namespace)) {
+      const owner = temporaryOwnerOf(name);
+      if (owner !== undefined) found.set(`${namespace} ${owner.schema}`, { namespace, ...owner });
+    }
+  return [...found.values()];
+}
+
+/** Drops the temporary schema of a session that has ended. Call it on the leader of shard 1. */
+export async function dropTemporarySchema(
+  database: OpenDatabase,
+  { namespace, schema }: TemporarySchema,
+): Promise<void> {
+  const statements = (await database.sqlParser()).parse(discardTemporary);
+  const session = new Session(database, embeddedCaller(namespace, unrestricted));
+  await runSql(session, { text: discardTemporary, statements, temporarySchema: schema });
+}

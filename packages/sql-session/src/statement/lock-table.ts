@@ -1,0 +1,45 @@
+import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
+import { mustRelation, sqlTree } from '@themisdb/query';
+import { unsupported, type pg } from '@themisdb/sql';
+import type { LockMode, Transaction } from '@themisdb/storage';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+
+/**
+ * PostgreSQL's table lock modes, by their number. Readers take no locks, so the two weakest modes have no effect,
+ * and the three strongest are alike.
+ */
+const modes: Readonly<Partial<Record<number, LockMode>>> = {
+  3: 'intent',
+  4: 'key share',
+  5: 'share',
+  6: 'update',
+  7: 'update',
+  8: 'update',
+};
+
+export function takesTableLock({ mode }: pg.LockStmt): boolean {
+  return modes[mode!] !== undefined;
+}
+
+/** Runs LOCK TABLE. */
+export async function lockTables(
+  { session, path }: SessionCatalog,
+  { relations, mode: number, nowait }: pg.LockStmt,
+  transaction: Transaction | undefined,
+): Promise<void> {
+  const { database, caller, namespace } = session;
+  const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
+  await database.store.syncCatalog();
+  for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
+    const table = mustRelation(name, { catalog: session.catalog, namespace, ...path });
+    if (mode === undefined) continue;
+    if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
+    mustBeAllowed(caller, 'entity:write', database.isAllowed, table.name);
+    if (locks === undefined)
+      throw unsupported(
+        'LOCK in this transaction',
+        'Use a read-write transaction of a PostgreSQL connection.',
+      );
+    await locks.lockTable(table, mode, nowait === true ? 'nowait' : 'wait');
+  }
+}

@@ -1,0 +1,2 @@
+export { TestConnection } from './sql-connection.ts';
+export { TestSql } from './sql.ts';

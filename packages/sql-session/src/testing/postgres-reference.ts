@@ -1,0 +1,141 @@
+// Runs the same statements on ThemisDB and on PostgreSQL, and compares rows, column names, types, tags and SQLSTATEs.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import pg from 'pg';
+import { assert, Prng } from '@themisdb/base';
+import { withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
+import { PostgresProcess } from '@themisdb/testing/postgres-process';
+import { randomSelect, randomTables } from './random-sql.ts';
+import { TestSql, type SqlOutcome } from './sql.ts';
+
+export interface PostgresReference {
+  /** Runs the statements in a new database for each setup, and describes each outcome that differs. */
+  differences(
+    statements: readonly string[],
+    setups: readonly TestDatabaseOptions[],
+  ): Promise<string[]>;
+  end(): Promise<void>;
+}
+
+/** Returns undefined if PostgreSQL is not installed. */
+export async function startReference(): Promise<PostgresReference | undefined> {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-sql-'));
+  const remove = (): void => rmSync(folder, { recursive: true, force: true });
+  const postgres = await PostgresProcess.create(folder, ['fsync=off', 'jit=off', 'timezone=UTC']);
+  if (postgres === undefined) {
+    remove();
+    return undefined;
+  }
+  let databases = 0;
+  return {
+    differences: async (statements, setups) =>
+      differences(
+        await onPostgres(postgres, `test_${++databases}`, statements),
+        statements,
+        setups,
+      ),
+    end: () => postgres.end('SIGQUIT').then(remove),
+  };
+}
+
+const scripts = new URL('../testdata/', import.meta.url);
+export const scriptNames: readonly string[] = readdirSync(scripts);
+
+export function scriptStatements(name: string): string[] {
+  const text = readFileSync(new URL(name, scripts), 'utf8').replace(/^--.*\n/gm, '');
+  return text
+    .split(';\n')
+    .map((each) => each.trim())
+    .filter((each) => each !== '');
+}
+
+export const seeds = (count = '1'): number[] =>
+  Array.from({ length: Number(count) }, (_, i) => i + 1);
+
+export function randomStatements(seed: number): string[] {
+  const prng = new Prng(seed);
+  return [...randomTables(prng), ...Array.from({ length: 250 }, () => randomSelect(prng))];
+}
+
+/** A statement, and the parameters that follow it after `\bind`, as JSON. */
+function withParams(entry: string): [string, (string | null)[]] {
+  const [text, params = '[]'] = entry.split(' \\bind ');
+  return [text!, JSON.parse(params) as (string | null)[]];
+}
+
+async function onPostgres(
+  postgres: PostgresProcess,
+  name: string,
+  statements: readonly string[],
+): Promise<SqlOutcome[]> {
+  await postgres.execute(`CREATE DATABASE ${name} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'`);
+  const client = new pg.Client({
+    connectionString: postgres.url.replace(/\w+$/, name),
+    types: { getTypeParser: () => String },
+  });
+  let tag = '';
+  await client.connect();
+  client.connection.on('commandComplete', (message: { text: string }) => (tag = message.text));
+  const outcomes: SqlOutcome[] = [];
+  for (const [text, values] of statements.map(withParams))
+    outcomes.push(
+      await client.query<string[]>({ text, values, rowMode: 'array' }).then(
+        ({ fields, rows }) => ({
+          columns: fields.map((field) => `${field.name} ${field.dataTypeID}`),
+          rows,
+          tag,
+        }),
+        ({ code, message }: pg.DatabaseError) => ({ sqlstate: code!, message }),
+      ),
+    );
+  await client.end();
+  return outcomes;
+}
+
+/** Messages are compared only for constraints, because applications read those. */
+function comparable({ rows, message, ...rest }: SqlOutcome, text: string): string {
+  const lines = rows?.map((row) => JSON.stringify(row));
+  const isOrdered =
+    /ORDER BY/.test(text.replace(/\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g, '')) &&
+    !text.includes('OVER');
+  const isRead = rest.sqlstate?.startsWith('23') === true && !/^(ALTER|CREATE)/.test(text);
+  return JSON.stringify({
+    ...rest,
+    // The oids of enum types differ.
+    columns: rest.columns?.map((column) => column.replace(/ \d{5,}$/, ' enum')),
+    rows: isOrdered ? lines : lines?.sort(),
+    message: isRead ? message : undefined,
+  }).replaceAll('\\"', '');
+}
+
+async function differences(
+  expected: readonly SqlOutcome[],
+  statements: readonly string[],
+  setups: readonly TestDatabaseOptions[],
+): Promise<string[]> {
+  // Statements that fail on both sides show little.
+  const answered = expected.filter(({ rows }) => rows !== undefined);
+  assert(answered.length > statements.length / 2, 'PostgreSQL answers most statements');
+  const found: string[] = [];
+  for (const setup of setups)
+    await withDatabase(setup, async ({ open }) => {
+      const sql = new TestSql(open);
+      for (const [i, entry] of statements.entries()) {
+        const outcome = await sql
+          .outcome(...withParams(entry))
+          .catch((error: Error): SqlOutcome => ({
+            sqlstate: (error.cause as Error).stack!.slice(0, 500),
+          }));
+        const [ours, theirs] = [outcome, expected[i]!].map((each) => comparable(each, entry));
+        // PostgreSQL refuses some full joins that have an answer.
+        if (ours === theirs || expected[i]!.message?.startsWith('FULL JOIN is only') === true)
+          continue;
+        found.push(
+          `${entry}\n  ${JSON.stringify(setup)}: ${ours!.slice(0, 700)} ${outcome.message ?? ''}\n  PostgreSQL: ${theirs!.slice(0, 700)} ${expected[i]!.message ?? ''}`,
+        );
+      }
+    });
+  return found;
+}

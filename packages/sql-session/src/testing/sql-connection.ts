@@ -1,0 +1,95 @@
+import { isThemisError, utf8Encode } from '@themisdb/base';
+import {
+  embeddedCaller,
+  Session,
+  unrestricted,
+  type OpenDatabase,
+  type Principal,
+} from '@themisdb/database';
+import { loadSqlParser, toSqlError } from '@themisdb/sql';
+import { runSql } from '../session/run-sql.ts';
+import { SqlSession } from '../session/session.ts';
+
+// Compiling WebAssembly takes real time, which simulated time does not wait for.
+const parser = await loadSqlParser();
+
+/** An SQL session as a connection has it, but without a socket. */
+export class TestConnection {
+  readonly session: SqlSession;
+  /** The error with which the server would have closed the connection. */
+  fatal: Error | undefined;
+
+  constructor(database: OpenDatabase, principal: Principal = unrestricted) {
+    const namespace = 'default';
+    this.session = new SqlSession({
+      database,
+      principal,
+      namespace,
+      user: 'postgres',
+      backendPid: 1,
+      settings: [],
+      parse: (text) => parser.parse(text),
+      changeSchema: async (request) => {
+        const session = new Session(database, embeddedCaller(namespace, principal));
+        return (await runSql(session, { ...request, statements: parser.parse(request.text) }))
+          .value;
+      },
+      auditErasure: () => Promise.resolve(),
+      onFatal: (error) => (this.fatal = error),
+      onNotice() {},
+    });
+  }
+
+  /**
+   * Runs a simple query, and describes the outcome of its last statement: the sorted rows with `|` between the
+   * values, or else the command tag, or the SQLSTATE.
+   *
+   * @param input The data of COPY FROM STDIN.
+   */
+  async query(text: string, input: Iterable<string> = []): Promise<string> {
+    const { session } = this;
+    let [rows, outcome]: [string[] | undefined, string] = [undefined, ''];
+    session.copyChannel = {
+      async *receive() {
+        for (const chunk of input) yield await Promise.resolve(utf8Encode(chunk));
+      },
+      send: () => Promise.reject(new Error('COPY TO needs a socket')),
+    };
+    try {
+      await session.query(text, {
+        columns: () => void (rows = []),
+        rows: (batch, { columns }) =>
+          void rows!.push(
+            ...batch.map((row) =>
+              row
+                .map((value, i) =>
+                  value === null ? '' : columns![i]!.type.output(value, session.context),
+                )
+                .join('|'),
+            ),
+          ),
+        complete(tag) {
+          outcome = rows?.sort().join(', ') ?? tag;
+          rows = undefined;
+        },
+      });
+      return outcome;
+    } catch (error) {
+      session.fail();
+      if (!isThemisError(error)) throw new Error(text, { cause: error });
+      const { sqlstate, message } = toSqlError(error);
+      this.lastMessage = message;
+      return `ERROR ${sqlstate}`;
+    }
+  }
+
+  /** The message of the last error. */
+  lastMessage = '';
+
+  /** Like `query`, but throws after an error. */
+  async must(text: string, input?: Iterable<string>): Promise<string> {
+    const outcome = await this.query(text, input);
+    if (outcome.startsWith('ERROR')) throw new Error(`${text}: ${outcome} ${this.lastMessage}`);
+    return outcome;
+  }
+}

@@ -7,18 +7,38 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestCli, type Run, type TestCli } from '../testing/cli.ts';
 import { isCommandBuilt, sleep, until, untilHealthy } from '../testing/processes.ts';
 
-/** Replacements in the compiled code: the end of a module's path, a text in it, and the new text. */
-type Edits = readonly (readonly [path: string, text: string, replacement: string])[];
+/** Replacements in the compiled code: the end of a module's path, a text in it, the new text and its imports. */
+type Edits = readonly (readonly [
+  path: string,
+  text: string,
+  replacement: string,
+  imports?: string,
+])[];
 
-/** The current build without the features of cluster version 2: it fails if it ever has to read one of them. */
+const versions = (oldest: number, newest: number): Edits[number] => [
+  'base/dist/cluster-version.js',
+  'oldest: 1, newest: 1',
+  `oldest: ${oldest}, newest: ${newest}`,
+];
+
+/** A release without the log command `deletePrefix`. It fails if it ever has to read that command. */
 const previousEdits: Edits = [
-  ['base/dist/cluster-version.js', 'oldest: 1, newest: 2', 'oldest: 1, newest: 1'],
   ['storage/dist/format/command.js', ', deletePrefix: 5', ''],
-  ['cluster/dist/shards/shard-rpc.js', 'body[0] !== tracedMarker', 'true'],
+  gateDeletePrefix(),
 ];
-const futureEdits: Edits = [
-  ['base/dist/cluster-version.js', 'oldest: 1, newest: 2', 'oldest: 3, newest: 4'],
-];
+/** The release after it, which introduces that command with cluster version 2. */
+const currentEdits: Edits = [versions(1, 2), gateDeletePrefix()];
+const futureEdits: Edits = [versions(3, 4)];
+
+function gateDeletePrefix(): Edits[number] {
+  return [
+    'storage/dist/participant/schema-writer.js',
+    'command.deletePrefix(prefix);',
+    `if (mayUse(this.#context.env, { introducedIn: 2 })) command.deletePrefix(prefix);
+     else command.deleteRange(rangeOf(prefix).gte, rangeOf(prefix).lt);`,
+    "import { mayUse } from '@themisdb/base';",
+  ];
+}
 
 type Build = Readonly<Record<string, string>>;
 
@@ -27,17 +47,17 @@ function edited(edits: Edits): Build {
   const url = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
   const hooks = `export async function load(url, context, next) {
     const loaded = await next(url, context);
-    const [, text, replacement] = ${JSON.stringify(edits)}.find(([path]) => url.endsWith(path)) ?? [];
+    const [, text, replacement, imports = ''] = ${JSON.stringify(edits)}.find(([path]) => url.endsWith(path)) ?? [];
     if (text === undefined) return loaded;
     if (!String(loaded.source).includes(text)) throw new Error(url + ' no longer contains ' + text);
-    return { ...loaded, source: String(loaded.source).replace(text, replacement) };
+    return { ...loaded, source: imports + String(loaded.source).replace(text, replacement) };
   }`;
   const main = `import { register } from 'node:module'; register(${JSON.stringify(url(hooks))});`;
   return { NODE_OPTIONS: `--no-warnings --conditions=themis-unbundled --import=${url(main)}` };
 }
 
 const patiently = { timeout: 120_000, interval: 200 };
-const current: Build = {};
+const current = edited(currentEdits);
 const previous = edited(previousEdits);
 
 // Follows docs/how-to/upgrade.md. The tests build on each other.

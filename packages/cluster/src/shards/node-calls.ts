@@ -1,4 +1,4 @@
-import { mayUse, utf8Decode, type Env, type Timers } from '@themisdb/base';
+import { utf8Decode, type Env, type Timers } from '@themisdb/base';
 import { errorFromBody, themisError, type ErrorBody } from '@themisdb/protocol';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
 import {
@@ -36,15 +36,11 @@ export class NodeCalls {
   rpcCount = 0;
   readonly #nodes: ShardCalls;
   readonly #timers: Timers;
-  readonly #tracing: Pick<Env, 'tracer' | 'clusterVersion'>;
+  readonly #tracing: Pick<Env, 'tracer'>;
   readonly #queued = new Map<number, Call[]>();
   readonly #unreleased = new Map<number, number[]>();
 
-  constructor(
-    nodes: ShardCalls,
-    timers: Timers,
-    tracing: Pick<Env, 'tracer' | 'clusterVersion'> = {},
-  ) {
+  constructor(nodes: ShardCalls, timers: Timers, tracing: Pick<Env, 'tracer'> = {}) {
     this.#nodes = nodes;
     this.#timers = timers;
     this.#tracing = tracing;
@@ -59,8 +55,7 @@ export class NodeCalls {
   ): Promise<ResultOf<Name>> {
     let body = encodeRequest(method, argument);
     const traceparent = this.#tracing.tracer?.traceparent();
-    if (traceparent !== undefined && mayUse(this.#tracing, 'tracedShardCalls'))
-      body = withTraceparent(body, traceparent);
+    if (traceparent !== undefined) body = withTraceparent(body, traceparent);
     const response = await new Promise<Uint8Array>((resolve, reject) =>
       this.#enqueue(node, { shard, body, deadlineMs, resolve, reject }),
     );

@@ -10,7 +10,7 @@ import { ShardClient } from './shard-client.ts';
 import { ShardServer } from './shard-server.ts';
 
 export interface ShardAccessOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'tracer' | 'clusterVersion'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'tracer'>;
   readonly nodes: ShardCalls;
   /** The number of shards in the cluster. Default: the number of `replicas`. */
   readonly shardCount?: number | undefined;

@@ -320,7 +320,7 @@ export function methodOf(request: Uint8Array): Method {
 /** Takes the place of the method in a request that carries a trace context. */
 const tracedMarker = 255;
 
-/** Wraps a request as `[255][length u8][traceparent][request]`. Needs `mayUse(env, 'tracedShardCalls')`. */
+/** Wraps a request as `[255][length u8][traceparent][request]`. */
 export function withTraceparent(request: Uint8Array, traceparent: string): Uint8Array {
   const text = utf8Encode(traceparent);
   const out = new Uint8Array(2 + text.length + request.length);

@@ -54,8 +54,6 @@ export interface CommitExtras {
 export interface SplitDeps {
   readonly after: Timestamp;
   readonly map: ShardMap;
-  /** Whether all nodes understand `ShardWriteSet.locking`. */
-  readonly hasLocks: boolean;
   readonly extras: CommitExtras | undefined;
   /** Whether a shard is known to have the definition of a collection. */
   hasDefinition(shard: number, collectionId: number): boolean;
@@ -65,7 +63,7 @@ export interface SplitDeps {
 export function splitByShard(
   view: DistributedView,
   state: TransactionState,
-  { after, map, hasLocks, extras, hasDefinition }: SplitDeps,
+  { after, map, extras, hasDefinition }: SplitDeps,
 ): ReadonlyMap<number, ShardWriteSet> {
   const drafts = new Map<number, Draft>();
   const at = (shard: number): Draft => {
@@ -121,7 +119,7 @@ export function splitByShard(
   addReads(view, state, at);
   for (const shard of extras?.grants.keys() ?? []) at(shard);
   for (const [shard, draft] of drafts)
-    if (extras !== undefined || (hasLocks && writesRows && !writers.has(shard)))
+    if (extras !== undefined || (writesRows && !writers.has(shard)))
       draft.locking = {
         isPessimistic: extras?.isPessimistic ?? false,
         grant: extras?.grants.get(shard),

@@ -1,4 +1,4 @@
-import { mayUse, type Env } from '@themisdb/base';
+import type { Env } from '@themisdb/base';
 import type { Shard, Timestamp } from '@themisdb/storage';
 import {
   virtualShard,
@@ -117,7 +117,7 @@ export class TransactionCommitter {
     state: TransactionState,
     extras: CommitExtras | undefined,
   ): Promise<Timestamp> {
-    const { env, first, snapshots, twoPhaseCommit } = this.#deps;
+    const { first, snapshots, twoPhaseCommit } = this.#deps;
     // The commit must be ordered after the creation of every collection that it uses. Collections are created
     // on shard 1, so include that shard's last commit.
     const after = highest([view.timestamp, state.after, first.lastCommit]);
@@ -126,7 +126,6 @@ export class TransactionCommitter {
     const writeSets = splitByShard(view, state, {
       after,
       map: view.fixed?.map ?? snapshots.map,
-      hasLocks: mayUse(env, 'locks'),
       extras,
       hasDefinition,
     });

@@ -1,4 +1,4 @@
-import { hasCode, mayUse, type Env } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { emptyWriteSet, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
@@ -113,7 +113,7 @@ export class SchemaCommitter {
       return known !== undefined && known.state === undefined;
     });
     const isAnyDown = [...shards.values()].some(({ outage }) => outage !== undefined);
-    if (isAnyDown || !mayUse(env, 'locks')) return;
+    if (isAnyDown) return;
     const endMs = env.clock.monotonicMs() + lockWaitMsMax;
     try {
       for (const { info } of writable)

@@ -234,7 +234,7 @@ async function copyFrom(
       ));
     } catch (error) {
       const isDataError = /^2[23]/.test(sqlstateOf(error));
-      if (isDataError && rows.length > 1 && target.block.undoesFailedStatements) {
+      if (isDataError && rows.length > 1) {
         // The INSERT does not know the line, so bisect the batch. One of its halves fails again.
         await write(rows.slice(0, rows.length >> 1));
         await write(rows.slice(rows.length >> 1));

@@ -1,4 +1,4 @@
-import { mayUse, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import { Collections, mustBeAllowed, type Session } from '@themisdb/database';
 import { collectionNameOf, isTemporary, sqlKindOf, sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import {
@@ -112,16 +112,10 @@ export class Ddl {
     this.#running.scope.notice('NOTICE', sqlstate, message);
   }
 
-  /** @throws 42501, and 55000 while a rolling upgrade is not finalized. */
+  /** @throws 42501 */
   mustManage(collection: string): void {
     const { database, caller } = this.session;
     mustBeAllowed(caller, 'collection:manage', database.isAllowed, collection);
-    if (!mayUse(database.env, 'sqlDefinitions'))
-      throw sqlError(
-        '55000',
-        'SQL cannot change the schema before the upgrade of the cluster is finalized',
-        { hint: 'Run themisdb upgrade finalize.' },
-      );
   }
 
   /** Finds a relation that the statement changes. Returns undefined, with a notice, if it may be missing and is. */

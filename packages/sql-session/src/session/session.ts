@@ -11,7 +11,6 @@
 import {
   hasCode,
   isThemisError,
-  mayUse,
   toHex,
   type Awaitable,
   type Lease,
@@ -120,11 +119,6 @@ export class SqlSession implements SqlScope, CommandTarget {
     this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
     this.catalog = sqlCatalogOf(this);
     this.advisoryLocks = new SessionAdvisoryLocks(() => {
-      if (!mayUse(database.env, 'locks'))
-        throw sqlError(
-          '55000',
-          'there are no locks before the upgrade of the cluster is finalized',
-        );
       return database.store.openAdvisoryLocks!(this.block.lockSession, () =>
         options.onFatal(
           sqlError(

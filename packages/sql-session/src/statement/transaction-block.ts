@@ -1,4 +1,4 @@
-import { hasCode, mayUse, toHex, type Abortable } from '@themisdb/base';
+import { hasCode, toHex, type Abortable } from '@themisdb/base';
 import {
   beginTransaction,
   mustBeAllowed,
@@ -65,16 +65,11 @@ export class TransactionBlock {
     return this.#open !== undefined;
   }
 
-  /** Whether each statement gets a new snapshot. Until a rolling upgrade is finalized, REPEATABLE READ is used instead. */
+  /** Whether each statement gets a new snapshot. */
   get isReadCommitted(): boolean {
     if (this.#open !== undefined) return this.#isReadCommitted;
     const level = this.#settings.get('transaction_isolation')!;
-    return level.startsWith('read') && mayUse(this.#session.database.env, 'locks');
-  }
-
-  /** Whether a failed statement leaves no writes, so that the transaction could continue. */
-  get undoesFailedStatements(): boolean {
-    return mayUse(this.#session.database.env, 'locks');
+    return level.startsWith('read');
   }
 
   /** Whether a read would have the same result outside the transaction, where it is cheaper. */
@@ -99,7 +94,7 @@ export class TransactionBlock {
           ? 'read committed'
           : 'snapshot',
       readOnly,
-      lockSession: readOnly || !mayUse(database.env, 'locks') ? undefined : this.lockSession,
+      lockSession: readOnly ? undefined : this.lockSession,
       idleMs: durationMs(this.#settings.get('idle_in_transaction_session_timeout')!) || undefined,
     });
   }

@@ -13,7 +13,7 @@ import { rangeOf, type KeySpace } from './keys.ts';
  * `[format u8 = 5][timestamp u64]`, then operations: a type byte, then
  * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
  * - 4 changes: value, put under the change key of the log index the command got;
- * - 5 delete prefix: prefix; only from cluster version 2;
+ * - 5 delete prefix: prefix;
  * each byte string preceded by its length as varint.
  *
  * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
@@ -124,7 +124,7 @@ export class CommandWriter {
     this.#operations.push({ type: 'deleteRange', gte, lt });
   }
 
-  /** Deletes all keys that start with `prefix`. The caller must have checked `mayUse(env, 'deletePrefix')`. */
+  /** Deletes all keys that start with `prefix`. */
   deletePrefix(prefix: Uint8Array): void {
     this.#out.u8(type.deletePrefix);
     this.#bytes(prefix);

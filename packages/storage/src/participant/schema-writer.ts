@@ -1,4 +1,3 @@
-import { mayUse } from '@themisdb/base';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
@@ -190,9 +189,7 @@ export class SchemaWriter {
   }
 
   #clear(command: CommandWriter, prefix: Uint8Array): TextRange {
-    const { gte, lt } = rangeOf(prefix);
-    if (mayUse(this.#context.env, 'deletePrefix')) command.deletePrefix(prefix);
-    else command.deleteRange(gte, lt);
+    command.deletePrefix(prefix);
     return textRangeOf(prefix);
   }
 }

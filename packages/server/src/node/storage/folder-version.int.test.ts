@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterVersions, silentLog } from '@themisdb/base';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { makeConfig } from '../../config/config.ts';
 import { startServer } from '../../server.ts';
 import { open } from './open.ts';
@@ -39,14 +39,17 @@ test.each([
 });
 
 test('a single server keeps its old version until the upgrade is finalized', async () => {
+  const next = newest + 1;
+  Object.assign(clusterVersions, { newest: next });
+  onTestFinished(() => void Object.assign(clusterVersions, { newest }));
   writeFileSync(file, JSON.stringify({ active: oldest, required: oldest }));
   const server = await start();
   try {
     const url = `${server.url}/api/admin/upgrade`;
     expect(await (await fetch(url)).json()).toMatchObject({ cluster_version: oldest });
     const finalized = await fetch(`${url}/finalize`, { method: 'POST' });
-    expect(await finalized.json()).toMatchObject({ cluster_version: newest });
-    expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ active: newest, required: newest });
+    expect(await finalized.json()).toMatchObject({ cluster_version: next });
+    expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ active: next, required: next });
   } finally {
     await server.stop();
   }

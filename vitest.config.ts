@@ -1,38 +1,67 @@
+// CONTRIBUTING.md describes the test tiers, and scripts/test.mjs selects the projects of each.
 import { resolve } from 'node:path';
-import { configDefaults, defineConfig } from 'vitest/config';
+import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
+import { effort } from './packages/testing/src/effort.ts';
+import { loadBuild } from './tools/vitest/load-build.ts';
+import { SeedsFirst, searchFiles } from './tools/vitest/searches.ts';
+import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
+/** The npm scripts have just compiled the packages. `npx vitest` runs the sources, and needs no build. */
+const isBuilt = process.env['TEST_BUILT'] === '1';
 // The private `themis-src` export condition makes tests use the packages' sources. `import` and `module` are omitted
 // because Node.js also receives this list, and would then resolve a library's `require` to ES modules.
-const conditions = ['themis-src', 'node', 'default'];
+const conditions = [...(isBuilt ? [] : ['themis-src']), 'node', 'default'];
+
+const named = (suffix: string): string[] => [
+  `{packages,apps}/*/src/**/*${suffix}`,
+  `{bench,conformance,examples,tests,tools}/**/*${suffix}`,
+];
+const project = (name: string, test: TestUserConfig) =>
+  ({ extends: true, test: { name, ...test } }) as const;
+
+const searches = searchFiles(import.meta.dirname);
+const exclude = [...configDefaults.exclude, '**/*.{system,deploy,operations}.test.ts'];
+const projects = [
+  project('unit', { include: named('.test.ts'), exclude: [...exclude, ...searches] }),
+  project('search', { include: searches, exclude }),
+  project('system', { include: named('.system.test.ts') }),
+  project('browser', {
+    include: ['apps/*/e2e/**/*.test.ts'],
+    testTimeout: 600_000,
+    expect: { poll: { timeout: 180_000, interval: 200 } },
+  }),
+];
+// These need root and change the machine, so a plain `npx vitest` leaves them out.
+if (effort === 'full')
+  projects.push(
+    project('deploy', {
+      include: named('.deploy.test.ts'),
+      globalSetup: 'tests/deploy/build-image.ts',
+    }),
+    project('operations', { include: named('.operations.test.ts') }),
+  );
+
+// This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not set their own.
+const timeoutMs = effort === 'full' ? 1_800_000 : 300_000;
 
 export default defineConfig({
+  plugins: isBuilt ? [loadBuild()] : [],
   resolve: { conditions },
   ssr: { resolve: { conditions, externalConditions: ['node', 'import', 'default'] } },
   test: {
-    include: [
-      'packages/*/src/**/*.test.ts',
-      'apps/*/src/**/*.test.ts',
-      'examples/src/**/*.test.ts',
-      'conformance/**/*.test.ts',
-      'bench/**/*.test.ts',
-      'tests/**/*.test.ts',
-      'tools/**/*.test.ts',
-    ],
-    // `npm run test:slow`, `test:deploy` and `test:operations` run these.
-    exclude: [...configDefaults.exclude, '**/*.{slow,deploy,operations}.test.ts'],
+    projects,
     pool: 'forks',
-    maxWorkers: 2,
+    sequence: { sequencer: SeedsFirst },
+    reporters: isBuilt ? [new SummaryReporter()] : ['default'],
     // Test files in a worker share modules, because reloading them for each file took half of the run time.
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
-    experimental: { fsModuleCache: true },
+    experimental: { fsModuleCache: !isBuilt },
     // The servers and commands that tests start share their compiled code.
     env: { NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled') },
     // The production server uses this flag too, because a database evaluates untrusted input.
     execArgv: ['--disallow-code-generation-from-strings'],
-    // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not
-    // set their own.
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
   },
 });

@@ -1,37 +1,102 @@
-// `npm test`: runs the type check, the linter and every test that a laptop can run. Arguments go to
-// vitest. The build already type-checks the sources, so only the tests need a separate check.
+// `npm test` and `npm run test:TIER`: builds, and runs one of the tiers that CONTRIBUTING.md describes.
+// `--effort NAME` overrides the effort of the tier. Other arguments, such as paths, go to vitest.
 import { spawn } from 'node:child_process';
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { constants, getPriority, setPriority } from 'node:os';
-import { join } from 'node:path';
-import { build, buildConsole, checkNode, install, root } from './lib/prepare.mjs';
+import { availableParallelism } from 'node:os';
+import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
+
+const [tier, ...args] = process.argv.slice(2);
+const givenEffort = takeOption('--effort');
+const minutes = takeOption('--minutes');
+const processors = String(availableParallelism());
+const failures = [];
+
+function takeOption(name) {
+  const at = args.indexOf(name);
+  return at < 0 ? undefined : args.splice(at, 2)[1];
+}
+
+async function node(name, command, variables = {}) {
+  const env = { ...process.env, ...variables };
+  const child = spawn(process.execPath, command, { cwd: root, stdio: 'inherit', env });
+  const [code, signal] = await once(child, 'exit');
+  if (code !== 0) failures.push(`Failed: ${name} (exit code ${code ?? signal}).`);
+}
+
+function npm(script, ...rest) {
+  const code = run('npm', ['run', script, '--', ...rest]);
+  if (code !== 0) failures.push(`Failed: ${script} (exit code ${code}).`);
+}
+
+function vitest(projects, effort, workers = Math.min(4, availableParallelism())) {
+  const options = projects.map((name) => `--project=${name}`);
+  if (!args.some((arg) => arg.startsWith('--maxWorkers'))) options.push(`--maxWorkers=${workers}`);
+  return node(
+    `${projects.join(' and ')} tests`,
+    ['node_modules/vitest/vitest.mjs', 'run', ...options, ...args],
+    {
+      TEST_BUILT: '1',
+      TEST_EFFORT: givenEffort ?? effort,
+    },
+  );
+}
+
+/** The build has already checked the types of the sources. */
+async function checkTypesAndLint() {
+  await node('types of tests', ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.tests.json']);
+  const options = ['--type-aware', '--tsconfig', 'tsconfig.check.json', '--deny-warnings'];
+  await node('lint', ['node_modules/oxlint/bin/oxlint', ...options]);
+}
+
+function searchNewSeeds() {
+  const options = [
+    '--minutes',
+    minutes,
+    '--from',
+    String(randomInt(1e6, 1e9)),
+    '--workers',
+    processors,
+  ];
+  return node('new seeds', ['packages/simulator/dist/bin/sim.js', ...options, '--shrink', ...args]);
+}
+
+const tiers = {
+  quick: () =>
+    Promise.all([vitest(['unit', 'search'], 'quick'), args.length === 0 && checkTypesAndLint()]),
+  // These tests spend much of their time waiting for servers.
+  system: () => vitest(['system'], 'standard', 3),
+  search: () => (minutes === undefined ? vitest(['search'], 'standard') : searchNewSeeds()),
+  browser: () => vitest(['browser'], 'standard', 2),
+  async clients() {
+    npm('test:sdks');
+    await tiers.browser();
+  },
+  deploy: () => vitest(['deploy'], 'full', 1),
+  operations: () => vitest(['operations'], 'full', 1),
+  async full() {
+    for (const folder of ['conformance/sql/clients', 'examples/drizzle'])
+      if (run('npm', ['ci', '--ignore-scripts', '--prefix', folder]) !== 0)
+        failures.push(`Failed: the installation in ${folder}.`);
+    await vitest(['unit', 'search', 'system', 'browser'], 'full', 2);
+    if (args.length > 0) return;
+    await checkTypesAndLint();
+    for (const script of [
+      'test:sdks',
+      'conformance:raft',
+      'test:faults',
+      'test:deploy',
+      'test:operations',
+    ])
+      npm(script);
+    npm('sim:bugs', '--workers', processors);
+  },
+};
 
 checkNode();
 install();
 build();
 buildConsole();
-
-/** Runs a program from node_modules, and returns a message if it fails. */
-async function step(name, [program, ...args], priority) {
-  const path = join(root, 'node_modules', program);
-  const child = spawn(process.execPath, [path, ...args], { cwd: root, stdio: 'inherit' });
-  // The priority cannot be raised, so it is left alone if `npm test` already has a lower one.
-  if (priority > getPriority()) setPriority(child.pid, priority);
-  const [code, signal] = await once(child, 'exit');
-  return code === 0 ? [] : [`npm test: ${name} failed (exit code ${code ?? signal}).`];
-}
-
-/** The checks use the processor time that is left while tests wait. */
-async function check() {
-  const low = constants.priority.PRIORITY_BELOW_NORMAL;
-  const lint = ['--type-aware', '--tsconfig', 'tsconfig.check.json', '--deny-warnings'];
-  return [
-    ...(await step('types of tests', ['typescript/bin/tsc', '-p', 'tsconfig.tests.json'], low)),
-    ...(await step('lint', ['oxlint/bin/oxlint', ...lint], low)),
-  ];
-}
-
-const tests = step('tests', ['vitest/vitest.mjs', 'run', ...process.argv.slice(2)]);
-const failures = (await Promise.all([check(), tests])).flat();
+await tiers[tier]();
 for (const failure of failures) console.error(failure);
 process.exitCode = failures.length === 0 ? 0 : 1;

@@ -54,7 +54,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: ['test:slow', 'test:browser', 'test:seeds', 'conformance:raft']
+        script: ['test:system', 'test:search', 'test:browser', 'conformance:raft']
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

@@ -18,7 +18,8 @@ jobs:
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
       - run: npm ci
-      - run: npm run test:seeds -- 2000
+      - run: npm run test:search -- --effort full
+      - run: npm run test:search -- --minutes 90
 
   faults:
     strategy:

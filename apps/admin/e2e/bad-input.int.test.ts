@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { button, field, link, queryPath, see } from './find.ts';
-import { chromium, useConsole } from './fixture.ts';
+import { needsChromium, useConsole } from './fixture.ts';
 import { clipped, inspect } from './inspect.ts';
 import { password } from './servers.ts';
 
 const markup = '"><img src=//evil.example onerror=alert(1)><script>alert(2)</script>';
 const rightToLeft = 'علي 🐪 \u202Eשלום';
 
-describe.skipIf(chromium === undefined)('bad input', () => {
+describe('bad input', needsChromium, () => {
   const it = useConsole();
 
   beforeAll(async () => {

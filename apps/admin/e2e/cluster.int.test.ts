@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import type { TopologyBody } from '../src/server/topology.ts';
 import { button, field, link, see } from './find.ts';
-import { chromium, useConsole } from './fixture.ts';
+import { needsChromium, useConsole } from './fixture.ts';
 import { hands, mouse, type Hand } from './hands.ts';
 import { inspect } from './inspect.ts';
 import { timeoutMs, securedCluster } from './servers.ts';
@@ -14,7 +14,7 @@ import { timeoutMs, securedCluster } from './servers.ts';
 const documents = 2000;
 const documentBytes = 4000;
 
-describe.skipIf(chromium === undefined)('three processes with certificates', () => {
+describe('three processes with certificates', needsChromium, () => {
   const it = useConsole(securedCluster);
 
   beforeAll(async () => {

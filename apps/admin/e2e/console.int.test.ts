@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { button, field, queryPath, see } from './find.ts';
-import { chromium, useConsole } from './fixture.ts';
+import { needsChromium, useConsole } from './fixture.ts';
 import { inspect, violations } from './inspect.ts';
 
 /** Each page's path, and a selector that matches once it has loaded. */
@@ -27,7 +27,7 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
 };
 
 // The tests follow a new user's first day. Each builds on the state that the previous one left.
-describe.skipIf(chromium === undefined)('the console in a browser', () => {
+describe('the console in a browser', needsChromium, () => {
   const it = useConsole();
 
   /** Calls the API directly, bypassing the console. */

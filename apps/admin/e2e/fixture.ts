@@ -3,15 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, vi } from 'vitest';
+import { needs } from '@themisdb/testing/needs';
 import { findChromium, launch } from './browser.ts';
 import { takePicture } from './inspect.ts';
 import { oneNode, timeoutMs, type Servers } from './servers.ts';
 
 /** The path of Chromium, or undefined if it is not installed, in which case the tests are skipped. */
-export const chromium: string | undefined = findChromium();
-if (chromium === undefined) {
-  console.warn('apps/admin/e2e is skipped: no Chromium on PATH, nor in CHROMIUM');
-}
+const chromium: string | undefined = findChromium();
+export const needsChromium = needs('Chromium, on PATH or in CHROMIUM', chromium !== undefined);
 
 export interface Console extends Servers {
   readonly folder: string;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { button, field, link, queryPath, see } from './find.ts';
-import { chromium, useConsole } from './fixture.ts';
+import { needsChromium, useConsole } from './fixture.ts';
 import { hands } from './hands.ts';
 import { password } from './servers.ts';
 
@@ -12,7 +12,7 @@ const command = join(import.meta.dirname, '../../../packages/cli/dist/bin/themis
 
 // Ten of the twelve main tasks, in the order in which a new user meets them. cluster.int.test.ts has the
 // other two.
-describe.skipIf(chromium === undefined).each(hands)('by $name', ({ name, press, fill, choose }) => {
+describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) => {
   const it = useConsole();
 
   test('1. load the demo data and run an example', async () => {

@@ -1,11 +1,8 @@
 import { test } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { runModel } from './testing/model/run.ts';
 
-/** `npm test` runs 4 seeds, `npm run test:seeds` 50. Even seeds use three shards, odd seeds one. */
-const seeds = Math.ceil(Number(process.env['THEMIS_SEEDS'] ?? 16) / 4);
-
-test.each(Array.from({ length: seeds }, (_, n) => n + 1))(
-  'the database behaves like the model with seed %i',
-  (seed) => runModel(seed, 150),
-  60_000,
+// Even seeds use three shards, odd seeds one.
+test.each(seedsByEffort(2, 16, 50))('the database behaves like the model with seed %i', (seed) =>
+  runModel(seed, 150),
 );

@@ -1,6 +1,14 @@
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { expectEqual, get, put, soon, strong } from './testing/group-use.ts';
-import { areQuiesced, replicasOn, terms, trio, whenIdle } from './testing/idle-groups.ts';
+import {
+  areQuiesced,
+  leadersOn,
+  replicasOn,
+  terms,
+  trio,
+  whenIdle,
+} from './testing/idle-groups.ts';
 import type { SimGroup } from './testing/sim-group.ts';
 import { defaultTiming } from './timing.ts';
 
@@ -197,4 +205,21 @@ test('followers that confirm reads do not campaign, although node heartbeats are
       expect(terms(group)).toEqual(before);
     },
     { count: 1, timing: { leaseMs: 500 } },
+  ));
+
+const manyGroups = byEffort(40, 333);
+
+test(`${manyGroups} groups have leaders three election timeouts after their node died`, () =>
+  whenIdle(
+    7,
+    async (group) => {
+      group.crash(1);
+      await group.sleep(3 * electionMs);
+      expect(leadersOn(group, [2, 3])).toHaveLength(manyGroups);
+      expect(leadersOn(group, [2]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
+      expect(leadersOn(group, [3]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
+      // The remaining replicas go idle (quiesce) even though one node is dead.
+      expect(areQuiesced(group, [2, 3])).toBe(true);
+    },
+    { count: manyGroups },
   ));

@@ -1,13 +1,15 @@
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { Operator } from './servers/operator.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
 import { splitWithCrashes } from './testing/killed-splits.ts';
 
-test(
-  'a shard splits in place under load, although a server crashes during each split',
-  () => splitWithCrashes(1, 3, 3),
-  300_000,
-);
+test('a shard splits in place under load, although a server crashes during each split', () =>
+  splitWithCrashes(1, 3, byEffort(1, 3)));
+
+for (const seed of byEffort([], [3], [2, 3, 4, 5]))
+  test(`one shard becomes seven while servers crash, seed ${seed}`, () =>
+    splitWithCrashes(seed, seed % 2 === 0 ? 3 : 5, 6));
 
 test('nodes that are added to a single shard are filled automatically', () => {
   const settings = { 'cluster.shardBytesMax': 1_000_000 };
@@ -35,4 +37,4 @@ test('nodes that are added to a single shard are filled automatically', () => {
     await cluster.sleep(15_000);
     expect(await rangesOf()).toHaveLength(5);
   });
-}, 300_000);
+});

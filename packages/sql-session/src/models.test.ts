@@ -1,4 +1,4 @@
-// SQL together with the other models and features. postgres.int.test.ts compares SQL with PostgreSQL.
+// SQL together with the other models and features. postgres.system.test.ts compares SQL with PostgreSQL.
 
 import { describe, expect, test } from 'vitest';
 import type { Authorizer } from '@themisdb/database';

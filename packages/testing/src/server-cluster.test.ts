@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { needsLinux } from './needs.ts';
 import { findLeader, makeServerCluster, ServerCluster } from './server-cluster.ts';
 import { cpuSecondsOf, freePorts } from './server-process.ts';
 
@@ -89,6 +90,6 @@ test('ports are free and differ', async () => {
   expect(new Set(ports).size).toBe(20);
 });
 
-test.skipIf(process.platform !== 'linux')('processor time is read from the system', () => {
+test('processor time is read from the system', needsLinux, () => {
   expect(cpuSecondsOf(process.pid)).toBeGreaterThan(0);
 });

@@ -191,8 +191,11 @@ export async function freePorts(count: number): Promise<number[]> {
 
 // The lowest port to allocate. It is above 10080, because browsers and `fetch` refuse to connect to that
 // port.
-const portMin = 10_100;
-const portCount = 18_000;
+const lowestPort = 10_100;
+// Each of vitest's workers has its own range, so that none takes the port of another's restarting server.
+const portRanges = 4;
+const portCount = 5000;
+const portMin = lowestPort + portCount * (Number(process.env['VITEST_POOL_ID'] ?? 0) % portRanges);
 /**
  * The counter from which ports are allocated. It starts at a random offset and only increases. A port is
  * therefore not handed out again while it is briefly free because its server is restarting.
@@ -204,6 +207,7 @@ export async function freePortRange(count: number): Promise<number> {
   for (;;) {
     const first = portMin + (portCounter % portCount);
     portCounter += count;
+    if (first + count > portMin + portCount) continue;
     const servers = Array.from({ length: count }, (_, n) =>
       createServer().listen(first + n, '127.0.0.1'),
     );

@@ -8,7 +8,7 @@ export type SourceProcess = ChildProcessByStdio<null, Readable, null>;
 /** Flags of Node with which a process or a worker thread can run a TypeScript file of the repository. */
 export const sourceFlags: readonly string[] = [
   '--import',
-  new URL('./ts-register.mjs', import.meta.url).href,
+  new URL('../src/ts-register.mjs', import.meta.url).href,
   '--no-warnings',
 ];
 

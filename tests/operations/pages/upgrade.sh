@@ -1,4 +1,4 @@
-# upgrade.slow.test.ts follows this page with two builds, and under load.
+# upgrade.system.test.ts follows this page with two builds, and under load.
 cluster 3
 export THEMIS_URL=http://127.0.0.1:8001
 eventually themisdb doctor

@@ -81,7 +81,8 @@ function copyTree(dir: string): void {
   for (const file of ['package.json', 'tsconfig.base.json', 'vitest.config.ts']) {
     cpSync(join(ROOT, file), join(dir, file));
   }
-  cpSync(join(ROOT, 'types'), join(dir, 'types'), { recursive: true });
+  for (const folder of ['types', join('tools', 'vitest')])
+    cpSync(join(ROOT, folder), join(dir, folder), { recursive: true });
   const withoutModules = (path: string): boolean =>
     !relative(ROOT, path).split(sep).includes('node_modules');
   for (const name of COPIED) {

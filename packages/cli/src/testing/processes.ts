@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { findLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
@@ -7,14 +6,6 @@ import type { ServerProcess } from '@themisdb/testing/server-process';
 export const commandPath: string = fileURLToPath(
   new URL('../../dist/bin/themis.js', import.meta.url),
 );
-
-/** Whether the command has been built. Prints a warning if not. */
-export function isCommandBuilt(): boolean {
-  const isBuilt = existsSync(commandPath);
-  if (!isBuilt)
-    console.warn('server processes: not tested, the command is not built (npm run build)');
-  return isBuilt;
-}
 
 export interface HttpResponse {
   readonly status: number;

@@ -19,7 +19,7 @@ export function runMetadataContract(
       opened = await open();
     });
     beforeEach(({ skip }) => {
-      store = opened ?? skip();
+      store = opened ?? skip('needs etcd or PostgreSQL');
       key = `/themis/${randomUUID()}/plan`;
     });
     afterAll(() => opened?.close());

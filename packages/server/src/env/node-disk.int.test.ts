@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runDiskContract } from '@themisdb/testing/disk-contract';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { needs } from '@themisdb/testing/needs';
 import { makeNodeDisk } from './node-disk.ts';
 
 runDiskContract('makeNodeDisk', async () => {
@@ -35,8 +36,9 @@ describe('errors of the operating system', () => {
     }
   });
 
-  test.skipIf(!existsSync('/proc/self'))(
+  test(
     'a location where folders cannot be created is rejected at once',
+    needs('/proc', existsSync('/proc/self')),
     () => {
       expect(() => makeNodeDisk('/proc/nowhere/data')).toThrow(/no folder can be created there/);
     },
@@ -50,8 +52,9 @@ describe('errors of the operating system', () => {
     await file.close();
   });
 
-  test.skipIf(!existsSync('/dev/full'))(
+  test(
     'a write without space rejects with DISK_FULL',
+    needs('/dev/full', existsSync('/dev/full')),
     async () => {
       await symlink('/dev/full', join(root, 'f'));
       const file = await makeNodeDisk(root).open('f', {});

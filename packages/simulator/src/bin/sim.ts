@@ -1,4 +1,4 @@
-// `npm run sim -- --seeds N [--from S] [--nodes N] [--seconds N] [--workers 2] [--double-check]
+// `npm run sim -- [--seeds N] [--minutes N] [--from S] [--nodes N] [--seconds N] [--workers 2] [--double-check]
 // [--shrink] [--set NAME=NUMBER ...] [--scenario FILE] [--report FILE] [--tail]`
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -15,7 +15,8 @@ import { sourceCommit } from '../run/source-commit.ts';
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: 'string', default: '100' },
+    seeds: { type: 'string' },
+    minutes: { type: 'string' },
     from: { type: 'string', default: '1' },
     nodes: { type: 'string' },
     seconds: { type: 'string' },
@@ -65,9 +66,13 @@ async function main(): Promise<number> {
     if (values.seeds !== '1') throw new TypeError('--tail is for one seed: --seeds 1 --from SEED');
     return replay(drawSettings(from, fixedSettings()));
   }
+  const durationMs = 60_000 * Number(values.minutes ?? Infinity);
+  if (!(durationMs > 0))
+    throw new TypeError(`--minutes takes a positive number, not ${values.minutes}`);
   print(`commit ${sourceCommit() ?? 'unknown'}, seeds from ${from}`);
   const tally = await simulate({
-    seeds: Number(values.seeds),
+    seeds: Number(values.seeds ?? (values.minutes === undefined ? 100 : Infinity)),
+    durationMs,
     from,
     workers: Number(values.workers),
     fixed: fixedSettings(),

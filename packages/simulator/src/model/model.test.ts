@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { searchModel } from './model.ts';
 import { omissions } from './omissions.ts';
 import { builtRules } from './rules.ts';
 import { scenes } from './scenes.ts';
 
 for (const [name, scene] of Object.entries(scenes)) {
-  const elections = scene.quick;
+  const elections = byEffort(scene.quick, scene.slow);
   if (elections === undefined) continue;
   test(`all promises hold in every order: ${name}, elections: ${elections}`, () => {
     expect(searchModel({ scene, rules: builtRules, elections }).violation).toBeUndefined();

@@ -12,6 +12,8 @@ import { Tally, type SeedReport } from './tally.ts';
 export interface SimulateOptions {
   readonly seeds: number;
   readonly from: number;
+  /** The time after which no more seeds are started. */
+  readonly durationMs?: number;
   readonly workers: number;
   /** Settings that apply to every seed instead of drawn values. */
   readonly fixed: Partial<Record<SettingName, number>>;
@@ -34,7 +36,7 @@ const workerFile: URL = new URL(
 
 /** Runs seeds, and prints the progress and the failures. */
 export async function simulate(options: SimulateOptions): Promise<Tally> {
-  const { workers, print, isDoubleChecked, nowMs, failuresMax } = options;
+  const { workers, print, isDoubleChecked, nowMs, failuresMax, durationMs = Infinity } = options;
   const pool = new SeedWorkers(isDoubleChecked ? 2 : workers, workerFile);
   const tally = new Tally();
   const startMs = nowMs();
@@ -46,11 +48,14 @@ export async function simulate(options: SimulateOptions): Promise<Tally> {
     toldMs = nowMs();
     print(`${tally.seeds} seeds, ${rate(tally, nowMs() - startMs)}, ${tally.failed.length} failed`);
   };
-  const isRunning = (): boolean => tally.failed.length < failuresMax;
+  const isRunning = (): boolean =>
+    tally.failed.length < failuresMax && nowMs() - startMs < durationMs;
   try {
     if (isDoubleChecked) {
-      for (const settings of settingsOf(options))
-        if (isRunning()) onReport(compareRepeatedRuns(await pool.twice(settings)));
+      for (const settings of settingsOf(options)) {
+        if (!isRunning()) break;
+        onReport(compareRepeatedRuns(await pool.twice(settings)));
+      }
     } else await pool.run(settingsOf(options), onReport, isRunning);
   } finally {
     pool.close();

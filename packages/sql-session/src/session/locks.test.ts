@@ -1,5 +1,5 @@
 // The behaviour of locks and of transactional DDL that PostgreSQL cannot be asked about, or not repeatably.
-// `interleavings.int.test.ts` has the rest.
+// `interleavings.system.test.ts` has the rest.
 import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';

@@ -7,6 +7,7 @@ import pg from 'pg';
 import { assert, Prng } from '@themisdb/base';
 import { withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
+import { withResults } from '@themisdb/testing/stored-results';
 import { randomSelect, randomTables } from './random-sql.ts';
 import { TestSql, type SqlOutcome } from './sql.ts';
 
@@ -16,6 +17,8 @@ export interface PostgresReference {
     statements: readonly string[],
     setups: readonly TestDatabaseOptions[],
   ): Promise<string[]>;
+  /** Returns the script with PostgreSQL's results. */
+  runScript(script: string): Promise<string>;
   end(): Promise<void>;
 }
 
@@ -36,23 +39,47 @@ export async function startReference(): Promise<PostgresReference | undefined> {
         statements,
         setups,
       ),
+    async runScript(script) {
+      const outcomes = await onPostgres(postgres, `test_${++databases}`, statementsOf(script));
+      return withResults(script, ';', (entry) => resultLines(outcomes.shift()!, entry));
+    },
     end: () => postgres.end('SIGQUIT').then(remove),
   };
 }
 
-const scripts = new URL('../testdata/', import.meta.url);
-export const scriptNames: readonly string[] = readdirSync(scripts);
+const testdata = join(import.meta.dirname, '../../src/testdata');
+export const scripts: readonly { name: string; path: string; text: string }[] = readdirSync(
+  testdata,
+).map((name) => {
+  const path = join(testdata, name);
+  return { name, path, text: readFileSync(path, 'utf8') };
+});
 
-export function scriptStatements(name: string): string[] {
-  const text = readFileSync(new URL(name, scripts), 'utf8').replace(/^--.*\n/gm, '');
-  return text
+/** Every operator spills every row, and `IN`, `ANY` and `ALL` join their subqueries. */
+export const spilling: readonly TestDatabaseOptions[] = [1, 3].map((shards) => ({
+  shards,
+  queryLimits: { spillThresholdBytes: 1 },
+}));
+
+/** Returns the script with the results of ThemisDB. */
+export async function runScript(script: string, setup: TestDatabaseOptions): Promise<string> {
+  let text = '';
+  await withDatabase(setup, async ({ open }) => {
+    const sql = new TestSql(open);
+    text = await withResults(script, ';', async (entry) =>
+      resultLines(await sql.outcome(...withParams(entry)), entry),
+    );
+  });
+  return text;
+}
+
+function statementsOf(script: string): string[] {
+  return script
+    .replace(/^--.*\n/gm, '')
     .split(';\n')
     .map((each) => each.trim())
     .filter((each) => each !== '');
 }
-
-export const seeds = (count = '1'): number[] =>
-  Array.from({ length: Number(count) }, (_, i) => i + 1);
 
 export function randomStatements(seed: number): string[] {
   const prng = new Prng(seed);
@@ -95,19 +122,21 @@ async function onPostgres(
 }
 
 /** Messages are compared only for constraints, because applications read those. */
-function comparable({ rows, message, ...rest }: SqlOutcome, text: string): string {
-  const lines = rows?.map((row) => JSON.stringify(row));
+function resultLines(
+  { columns = [], rows = [], tag, sqlstate, message }: SqlOutcome,
+  text: string,
+): string[] {
+  if (sqlstate !== undefined) {
+    const isRead = sqlstate.startsWith('23') && !/^(ALTER|CREATE)/.test(text);
+    return [isRead ? `ERROR ${sqlstate}: ${message}` : `ERROR ${sqlstate}`];
+  }
+  const lines = rows.map((row) => JSON.stringify(row));
   const isOrdered =
     /ORDER BY/.test(text.replace(/\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g, '')) &&
     !text.includes('OVER');
-  const isRead = rest.sqlstate?.startsWith('23') === true && !/^(ALTER|CREATE)/.test(text);
-  return JSON.stringify({
-    ...rest,
-    // The oids of enum types differ.
-    columns: rest.columns?.map((column) => column.replace(/ \d{5,}$/, ' enum')),
-    rows: isOrdered ? lines : lines?.sort(),
-    message: isRead ? message : undefined,
-  }).replaceAll('\\"', '');
+  // The oids of enum types differ.
+  const header = columns.map((column) => column.replace(/ \d{5,}$/, ' enum')).join(', ');
+  return [header === '' ? `${tag}` : `${tag} (${header})`, ...(isOrdered ? lines : lines.sort())];
 }
 
 async function differences(
@@ -128,7 +157,9 @@ async function differences(
           .catch((error: Error): SqlOutcome => ({
             sqlstate: (error.cause as Error).stack!.slice(0, 500),
           }));
-        const [ours, theirs] = [outcome, expected[i]!].map((each) => comparable(each, entry));
+        const [ours, theirs] = [outcome, expected[i]!].map((each) =>
+          resultLines(each, entry).join(' '),
+        );
         // PostgreSQL refuses some full joins that have an answer.
         if (ours === theirs || expected[i]!.message?.startsWith('FULL JOIN is only') === true)
           continue;

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { CrashWorkload } from '../testing/crash-workload.ts';
 import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
 // Workers write to a simulated disk and the memory engine. Several times per seed, power is cut at a random
 // time, and the store is reopened and checked. `CrashWorkload.check` lists the invariants.
 const rounds = 5;
-// Set THEMIS_SEEDS to run more seeds.
-const seeds = Number(process.env['THEMIS_SEEDS'] ?? 8);
+const seeds = byEffort(2, 8, 200);
 
 async function crashAndReopen(env: SimEnv, last: TestStore): Promise<TestStore> {
   env.crash();

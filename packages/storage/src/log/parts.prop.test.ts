@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { toHex, type Prng } from '@themisdb/base';
 import { makeMemoryEngine, type KvEngine, type MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import type { LogEntry, StateMachine } from '../contract/command-log.ts';
 import { openMachine } from '../open.ts';
 import type { ShardStore } from '../store.ts';
@@ -13,7 +14,7 @@ import { verify } from '../verify.ts';
 // next leader commits some of the uncommitted entries, and the old leader may crash before it is re-elected.
 // At the end, the old leader's engine must match that of a follower that applied the whole log at once, and
 // must contain every acknowledged write.
-const seeds = Number(process.env['THEMIS_SEEDS'] ?? 8);
+const seeds = byEffort(2, 8, 200);
 const terms = 15;
 const options = { partBytesMax: 300, pageCacheBytes: 0 };
 

@@ -1,0 +1,128 @@
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { makeConfig, startServer } from '@themisdb/server';
+import { PostgresProcess } from '@themisdb/testing/postgres-process';
+import { afterAll, expect, test } from 'vitest';
+import { effort } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
+
+const cwd = fileURLToPath(new URL('../tasks', import.meta.url));
+const python = '/opt/themisdb-sql-clients/bin/python';
+const psql = 'psql -X -q -v ON_ERROR_STOP=1';
+const driver = '/usr/share/java/postgresql.jar';
+
+type Tasks = Readonly<Record<string, readonly [command: string, needed?: string]>>;
+
+/** The command of each task, in which `$DATABASE_URL` is set, and a file that it needs. */
+const usualTasks: Tasks = {
+  psql: ['psql -X -f psql.sql $DATABASE_URL'],
+  'node-postgres': ['node node-postgres.mjs $DATABASE_URL'],
+  psycopg: [`${python} psycopg_tasks.py $DATABASE_URL`, python],
+  asyncpg: [`${python} asyncpg_tasks.py $DATABASE_URL`, python],
+  'SQLAlchemy with pandas': [`${python} sqlalchemy_tasks.py $DATABASE_URL`, python],
+  JDBC: [`java -XX:TieredStopAtLevel=1 -cp ${driver} Jdbc.java $DATABASE_URL`, driver],
+};
+
+/** `npm run conformance:sql-clients` installs and runs these too. */
+const runsAll = effort === 'full';
+const moreTasks: Tasks = {
+  'psql with Ctrl-C': ['sh interrupt.sh $DATABASE_URL'],
+  'postgres.js': ['node postgres-js.mjs $DATABASE_URL'],
+  Kysely: ['node kysely.mjs $DATABASE_URL'],
+  Alembic: [`${python} alembic_tasks.py $DATABASE_URL`, join(dirname(python), 'alembic')],
+  Prisma: [
+    `${psql} -f dump.sql $DATABASE_URL && cd prisma && ../../node_modules/.bin/prisma db pull --print`,
+  ],
+  'A replay of dashboards': [`${psql} -f dashboards.sql $DATABASE_URL`],
+};
+
+const folder = mkdtempSync(join(tmpdir(), 'themis-sql-clients-'));
+const postgres = await PostgresProcess.create(folder, ['fsync=off', 'timezone=UTC']);
+const server = await startServer(
+  makeConfig({ port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': 3 }),
+);
+
+afterAll(async () => {
+  await Promise.all([server.stop(), postgres?.end('SIGQUIT')]);
+  rmSync(folder, { recursive: true, force: true });
+});
+
+function run(command: string, url: string): Promise<string> {
+  const env = { ...process.env, DATABASE_URL: url, CHECKPOINT_DISABLE: '1' };
+  return new Promise((resolve, reject) =>
+    execFile(
+      'bash',
+      ['-o', 'pipefail', '-c', `exec 2>&1; ${command}`],
+      { cwd, env },
+      (error, output) =>
+        error === null ? resolve(output) : reject(new Error(`${command} on ${url}\n${output}`)),
+    ),
+  );
+}
+
+/** Creates a database on PostgreSQL or ThemisDB, and returns its URL. */
+async function createDatabase({ url }: { readonly url: string }, name: string): Promise<string> {
+  const base = `postgres://${new URL(postgres!.url).username}@${new URL(url).host}`;
+  const database = name.toLowerCase().replace(/\W/g, '_');
+  await run(
+    `${psql} -c "CREATE DATABASE ${database} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'" $DATABASE_URL`,
+    `${base}/postgres`,
+  );
+  return `${base}/${database}`;
+}
+
+test.for(Object.entries({ ...usualTasks, ...(runsAll && moreTasks) }))(
+  '%s observes the same as on PostgreSQL',
+  async ([name, [command, needed]], { skip }) => {
+    skip(postgres === undefined, 'PostgreSQL is not installed');
+    skip(needed !== undefined && !existsSync(needed), `${needed} is not installed`);
+    const [expected, found] = await Promise.all(
+      [postgres!, server].map(async (each) =>
+        run(`${psql} -f schema.sql $DATABASE_URL && ${command}`, await createDatabase(each, name)),
+      ),
+    );
+    expect(found).toBe(expected);
+  },
+);
+
+test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreSQL unchanged', async ({
+  skip,
+}) => {
+  skip(postgres === undefined, 'PostgreSQL is not installed');
+  const [original, middle, copy] = await Promise.all([
+    createDatabase(postgres!, 'original'),
+    createDatabase(server, 'middle'),
+    createDatabase(postgres!, 'returned'),
+  ]);
+  await run(`${psql} -f schema.sql -f dump.sql $DATABASE_URL`, original);
+  await run(`pg_dump ${original} | ${psql} $DATABASE_URL`, middle);
+  await run(`pg_dump --no-owner ${middle} | ${psql} $DATABASE_URL`, copy);
+  // The order of the rows can differ, and each dump has a random key.
+  const [expected, found] = await Promise.all(
+    [original, copy].map(async (url) =>
+      (await run('pg_dump $DATABASE_URL', url))
+        .replace(/^\\(un)?restrict .*/gm, '')
+        .split('\n')
+        .sort(),
+    ),
+  );
+  expect(expected).toContain('CREATE VIEW shop.totals AS');
+  expect(found).toEqual(expected);
+});
+
+test.for(['PostgreSQL', 'ThemisDB'])(
+  'the example with Drizzle migrates and passes its tests on %s',
+  needs('full effort', runsAll),
+  async (name, { skip }) => {
+    skip(postgres === undefined, 'PostgreSQL is not installed');
+    const url = await createDatabase(name === 'ThemisDB' ? server : postgres!, 'tracker');
+    const npm = (script: string): Promise<string> =>
+      run(`npm run --prefix ../../../../examples/drizzle ${script}`, url);
+    await npm('migrate');
+    expect(await npm('push')).toContain('No changes detected');
+    expect(await npm('test')).toMatch(/ pass 6\n/);
+  },
+);

@@ -1,0 +1,89 @@
+import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, describe, expect, test } from 'vitest';
+import { ThemisClient } from '@themisdb/client';
+import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '../testing/processes.ts';
+
+const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
+const run = promisify(execFile);
+
+describe('themisdb secure', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-secure-'));
+  const nodes: ChildProcess[] = [];
+
+  afterAll(async () => {
+    for (const node of nodes) if (node.kill('SIGKILL')) await once(node, 'exit');
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  async function themis(...args: readonly string[]): Promise<string> {
+    const env = { ...process.env, HOME: folder, THEMIS_CERTS: join(folder, 'shop/admin') };
+    return (await run(process.execPath, [command, ...args], { cwd: folder, env })).stdout;
+  }
+
+  /** Runs the commands in docs/how-to/secure.md in order, without editing any file. */
+  test('sets up a three-node cluster that requires authentication', async () => {
+    const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const made = await themis('secure', '--cluster', 'shop', ...addresses);
+    expect(made).toMatch(/Passphrase of shop\/ca, shown once: {3}(\w{4}-){5}\w{4}\n/);
+    for (const node of ['node1', 'node2', 'node3']) {
+      const cwd = join(folder, 'shop', node);
+      const args = [command, 'start', '--config', 'themis.yaml'];
+      nodes.push(spawn(process.execPath, args, { cwd, stdio: 'ignore' }));
+    }
+    await until(() =>
+      themis('topology').then(
+        (text) => /leader/.test(text) && !/not reachable/.test(text),
+        () => false,
+      ),
+    );
+    const topology = (await themis('topology')).split('\n').map((line) => line.trim());
+    expect(topology[0]).toBe('node  role      address                  certificate');
+    expect(topology.slice(1, 4).map((line) => line.replace(/leader {2}|follower/, '…'))).toEqual(
+      addresses.map((address, n) => `${n + 1}     …  https://${address}  365 days`),
+    );
+
+    const anna = await themis('user', 'add', 'anna', '--role', 'owner', '--namespace', 'shop');
+    const [, password] = /^anna can log in\. Password, shown once: (\S+)\n$/.exec(anna)!;
+    const client = new ThemisClient({
+      url: addresses.map((address) => `https://${address}`),
+      namespace: 'shop',
+      tls: { ca: readFileSync(join(folder, 'shop/admin/root.crt'), 'utf8') },
+      auth: { user: 'anna', password: password! },
+    });
+    await client.createCollection({ name: 'films' });
+    await client.collection('films').put('alien', { year: 1979 });
+    expect(await client.collection('films').get('alien')).toMatchObject({ year: 1979 });
+    await client.close();
+
+    for (const name of ['root.crt', 'url'])
+      cpSync(join(folder, 'shop/admin', name), join(folder, 'anna', name));
+    const env = { ...process.env, HOME: join(folder, 'anna'), THEMIS_CERTS: join(folder, 'anna') };
+    const login = run(process.execPath, [command, 'login', 'anna', '--new-password'], { env });
+    login.child.stdin!.end(`${password}\nblue lamp river\n`);
+    await login;
+    const query = ['shell', '-n', 'shop', '--json', '-e', 'RETURN CURRENT_USER()'];
+    expect((await run(process.execPath, [command, ...query], { env })).stdout).toBe('"anna"\n');
+    expect(await themis('console')).toMatch(
+      /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}valid for one login within 60 s\n$/,
+    );
+  });
+
+  test('a revoked node is disconnected, and the audit log records who revoked it', async () => {
+    const revoked = await themis('revoke', 'shop/node1', '--reason', 'stolen');
+    expect(revoked).toBe('shop/node1 is revoked and can no longer be used to connect\n');
+    await until(async () => /1 +not reachable[^]*leader/.test(await themis('topology')));
+    await until(async () => (await themis('audit', 'show')).includes('CERTIFICATE_REVOKED'));
+    expect(await themis('audit', 'show')).toMatch(
+      /"CERTIFICATE_REVOKED","who":"operator admin".*"reason":"stolen"/,
+    );
+    const log = await themis('audit', 'verify', 'shop/node2/data/audit');
+    expect(log).toMatch(/ entries, hash chain intact\n$/);
+  });
+});

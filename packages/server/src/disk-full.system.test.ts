@@ -1,0 +1,114 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { needs } from '@themisdb/testing/needs';
+import { open } from './node/storage/open.ts';
+import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
+import type { TestResponse } from './testing/test-server.ts';
+
+// Runs a real server on a 128 MiB file system that fills up. Requires permission to mount it.
+
+const root = mkdtempSync(join(tmpdir(), 'themis-full-'));
+const mounting = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', root]);
+const isMounted = mounting.status === 0;
+if (!isMounted) {
+  rmdirSync(root);
+  const why = mounting.error?.message ?? mounting.stderr.toString().trim();
+  console.log(`skipped: the disk-full test of a whole server needs to mount a tmpfs: ${why}`);
+}
+afterAll(() => {
+  if (!isMounted) return;
+  spawnSync('umount', ['--lazy', root]);
+  rmdirSync(root);
+});
+
+const data = join(root, 'data');
+const ballast = join(root, 'ballast');
+const freeBytes = (): number => {
+  const { bavail, bsize } = statfsSync(root);
+  return bavail * bsize;
+};
+const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Writes sequentially until a write is rejected, and returns the successful ones. */
+async function writeUntilRefused(
+  server: ServerProcess,
+  acknowledged: Set<string>,
+): Promise<TestResponse> {
+  for (let n = 0; n < 1000; n++) {
+    const key = `k${acknowledged.size}`;
+    const json = { n: acknowledged.size, pad: 'x'.repeat(200_000) };
+    const response = await server.send('PUT', `/entity/docs/${key}`, { json });
+    if (response.status !== 201) return response;
+    acknowledged.add(key);
+  }
+  throw new Error('the disk did not fill up');
+}
+
+async function keysOf(server: ServerProcess): Promise<string[]> {
+  const { json } = await server.aql('FOR d IN docs RETURN d._key', {}, { batchSize: 10_000 });
+  return json.results as string[];
+}
+
+test(
+  'writes are refused, reads go on, writes resume with room, and a restart has what was acknowledged',
+  needs('the right to mount a tmpfs', isMounted),
+  async () => {
+    writeFileSync(ballast, Buffer.alloc(84 * 1024 * 1024));
+    const server = await startServerProcess(data);
+    await server.send('POST', '/collections', { json: { name: 'docs' } });
+    const acknowledged = new Set<string>();
+
+    const refusal = await writeUntilRefused(server, acknowledged);
+    expect([refusal.status, refusal.code]).toEqual([507, 'DISK_FULL']);
+    expect(refusal.json.retryable).toBe(true);
+    expect(acknowledged.size).toBeGreaterThan(10);
+
+    // Every kind of write is refused, for as long as there is no room.
+    const refused: TestResponse[] = [
+      await server.aql('FOR i IN 1..10 INSERT { _key: CONCAT("q", i), pad: @pad } INTO docs', {
+        pad: 'y'.repeat(100_000),
+      }),
+      await server.send('POST', '/batch/put', {
+        json: { items: [{ ref: 'docs/b', entity: { pad: 'y'.repeat(1_000_000) } }] },
+      }),
+    ];
+    expect(refused.map(({ status, code }) => [status, code])).toEqual([
+      [507, 'DISK_FULL'],
+      [507, 'DISK_FULL'],
+    ]);
+
+    // Point reads, queries and the change feed still work.
+    expect((await server.send('GET', '/entity/docs/k3')).json.n).toBe(3);
+    expect((await keysOf(server)).sort()).toEqual([...acknowledged].sort());
+    let page = (await server.send('GET', '/changefeed')).json;
+    let changeCount: number = page.changes.length;
+    while (page.has_more === true) {
+      page = (await server.send('GET', `/changefeed?after=${page.next}`)).json;
+      changeCount += page.changes.length;
+    }
+    expect(changeCount).toBe(acknowledged.size);
+    expect((await server.send('GET', '/readyz')).status).toBe(200);
+
+    // Once space is freed, the server recovers without a restart.
+    rmSync(ballast);
+    let resumed: TestResponse;
+    do {
+      await pause(50);
+      resumed = await server.send('PUT', '/entity/docs/after', { json: { n: -1 } });
+    } while (resumed.code === 'DISK_FULL');
+    expect(resumed.status).toBe(201);
+    acknowledged.add('after');
+    expect(freeBytes()).toBeGreaterThan(0);
+
+    server.kill('SIGKILL');
+    await server.ended;
+    const again = await open(data);
+    const found = await again.query('FOR d IN docs RETURN d._key').all();
+    expect((found as string[]).sort()).toEqual([...acknowledged].sort());
+    await again.collection('docs').put('last', {});
+    await again.close();
+  },
+);

@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
+import { drawSettings } from './config/settings.ts';
+import { runSeed } from './run/run-seed.ts';
+import { reportOf, Tally } from './run/tally.ts';
+
+const seeds = seedsByEffort(2, 50, 200);
+
+/** Any fifty seeds should reach all of these rare paths; if not, the faults have become too weak. */
+const important = [
+  'a commit ended as unknown',
+  'a commit was not waited for',
+  'a deposed leader leads again',
+  'a disk was full when a state was written',
+  'a keyed write was repeated',
+  'a range moved',
+  'a replica quiesced',
+  'a replica stopped after a failed sync',
+  'a replica without its data stopped itself',
+  'a snapshot could not be fetched',
+  'a snapshot was installed',
+  'an unknown write had happened',
+  'damaged log refused',
+  'entries replaced in a log',
+  'index under faults',
+  'joint membership',
+  'leadership transferred',
+  'lost leadership',
+  'read at a deposed leader',
+  'read by lease',
+  'read round retried',
+  'replica replaced',
+  'states compared',
+  'texts searched',
+  'the engine of a leader stood still',
+  'two leaders for a while',
+  'written while a state travelled',
+];
+
+test(`seeds 1 to ${seeds.length} hold`, { timeout: 300_000 + seeds.length * 20_000 }, async () => {
+  const tally = new Tally();
+  for (const seed of seeds) tally.add(reportOf(await runSeed(drawSettings(seed))));
+  expect(tally.failed.map(({ seed, text }) => `seed ${seed}: ${text}`)).toEqual([]);
+  if (seeds.length >= 50) expect(important.filter((mark) => !tally.marks.has(mark))).toEqual([]);
+});

@@ -1,0 +1,13 @@
+// The scripts in testdata/ carry PostgreSQL's results. After changing one, store its results with
+// `npm run test:system -- sql-session/src/postgres --update`.
+import { describe, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
+import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
+
+const setups = sampleByEffort([{ shards: 3 }, { shards: 1 }, ...spilling], 2);
+
+describe.each(scripts)('$name', ({ text }) => {
+  test.each(setups)('has the results of PostgreSQL with %j', async (setup) => {
+    expect(await runScript(text, setup)).toBe(text);
+  });
+});

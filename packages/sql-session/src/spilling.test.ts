@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { withDatabase } from '@themisdb/database/testing';
+import { TestConnection } from './testing/sql-connection.ts';
+
+test.each([1, 3])(
+  'a statement that starts again in a transaction writes once, on %i shards',
+  (shards) =>
+    withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {
+      const connection = new TestConnection(open);
+      const update = `WITH u AS (UPDATE t SET n = n + 1 WHERE id < 3 RETURNING id, s)
+        SELECT id FROM u WHERE s IN (SELECT s FROM t WHERE id > 1)`;
+      const counters = (): Promise<string> => connection.must('SELECT n FROM t WHERE id < 4');
+      await connection.must('CREATE TABLE t (id int PRIMARY KEY, n int, s text)');
+      await connection.must(
+        'INSERT INTO t SELECT i, 0, md5(i::text) FROM generate_series(1, 99) i',
+      );
+      await connection.must('BEGIN; UPDATE t SET n = 10 WHERE id = 2');
+      expect(await connection.must(update)).toBe('2');
+      await connection.must(`SAVEPOINT a; ${update}`);
+      expect(await counters()).toBe('0, 12, 2');
+      await connection.must('ROLLBACK TO a; COMMIT');
+      expect(await counters()).toBe('0, 1, 11');
+    }),
+);

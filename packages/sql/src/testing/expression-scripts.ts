@@ -1,0 +1,28 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { withResults } from '@themisdb/testing/stored-results';
+
+const folder = join(import.meta.dirname, '../testdata');
+export const scripts: readonly { name: string; path: string; text: string }[] = readdirSync(
+  folder,
+).map((name) => {
+  const path = join(folder, name);
+  return { name, path, text: readFileSync(path, 'utf8') };
+});
+
+/** Returns the script with a result for each expression. A line `-- zone NAME` sets the time zone. */
+export async function runScript(
+  script: string,
+  evaluate: (expression: string, zone: string) => string | Promise<string>,
+): Promise<string> {
+  let text = '';
+  for (const part of script.split(/^(?=-- zone )/m)) {
+    const zone = /^-- zone (.*)/.exec(part)?.[1] ?? 'UTC';
+    text += await withResults(part, '', async (line) => {
+      const results: string[] = [];
+      for (const expression of line.split(' ; ')) results.push(await evaluate(expression, zone));
+      return results;
+    });
+  }
+  return text;
+}

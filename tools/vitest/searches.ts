@@ -1,0 +1,25 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
+
+/** Lists the test files whose size depends on the effort. */
+export function searchFiles(root: string, folder = 'packages'): string[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.isDirectory())
+      return ['dist', 'node_modules'].includes(entry.name) ? [] : searchFiles(root, path);
+    const isSearch =
+      path.endsWith('.test.ts') &&
+      readFileSync(join(root, path), 'utf8').includes("'@themisdb/testing/effort'");
+    return isSearch ? [path] : [];
+  });
+}
+
+/** Starts the simulator's seeds first. They take longest, so at the end they would leave the other workers idle. */
+export class SeedsFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification): number =>
+      moduleId.endsWith('seeds.test.ts') ? 0 : 1;
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+  }
+}

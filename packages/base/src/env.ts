@@ -70,6 +70,8 @@ export interface Timers {
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
   /** Yields to the event loop, so that pending I/O can run. Long loops await it periodically. */
   yield(): Promise<void>;
+  /** Calls `run` at the end of this event loop turn, after the I/O that is ready. Calls run in order. */
+  defer(run: () => void): void;
 }
 
 export interface Random {
@@ -125,6 +127,11 @@ export interface DiskFile {
   /** Writes all bytes or rejects. The caller must not modify `bytes` until the promise settles. */
   write(position: number, bytes: Uint8Array): Promise<void>;
   datasync(): Promise<void>;
+  /**
+   * Writes all bytes and makes them durable, in one step where the operating system can. Earlier writes are not
+   * synced. After `DISK_FULL`, only these bytes are in doubt. `DISK_IO` is as fatal as a failed `datasync`.
+   */
+  writeDurably(position: number, bytes: Uint8Array): Promise<void>;
   truncate(length: number): Promise<void>;
   /** Reserves space so that later writes within it do not change the file's size. */
   allocate(length: number): Promise<void>;

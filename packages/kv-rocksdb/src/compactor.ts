@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compareBytes, concatBytes, isThemisError, latin1Decode } from '@themisdb/base';
+import { compareBytes, concatBytes, isThemisError, latin1Decode, orElse } from '@themisdb/base';
 import type { KvBatch, KvEngine } from '@themisdb/kv';
 import { guardsOf, type RegionBytes } from './guard-keys.ts';
 
@@ -114,7 +114,10 @@ export class Compactor {
     if (compareBytes(last, region.lt) >= 0) region.lt = concatBytes(last, zero);
     // A write that fails here also fails for the engine's callers, and guard keys are only an optimization.
     if (++region.count % guardEveryDeletes === 0)
-      this.#deps.engine.write(guardsOf(prefix)).catch(() => undefined);
+      void orElse(
+        () => this.#deps.engine.write(guardsOf(prefix)),
+        () => undefined,
+      );
     if (region.count >= examinedDeletesMin) this.#schedule();
   }
 

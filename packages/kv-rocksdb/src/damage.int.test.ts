@@ -36,7 +36,7 @@ test('a flipped byte in a data block is DATA_CORRUPT, never a wrong value', asyn
   }
   await expect(engine.multiGet(keys)).rejects.toMatchObject({ code: 'DATA_CORRUPT' });
   // Other blocks stay readable, even for reads in the same event loop turn.
-  const each = await Promise.allSettled(keys.map((key) => engine.get(key)));
+  const each = await Promise.allSettled(keys.map(async (key) => engine.get(key)));
   const failed = each.filter((result) => result.status === 'rejected');
   expect(failed.length).toBeGreaterThan(0);
   expect(failed.length).toBeLessThan(200);

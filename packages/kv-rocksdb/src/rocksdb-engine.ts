@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert, emptyBytes, type ThemisError } from '@themisdb/base';
+import { assert, emptyBytes, type Awaitable, type ThemisError } from '@themisdb/base';
 import {
   operationCount,
   withReadCache,
@@ -34,6 +34,8 @@ export interface RocksDBOptions {
   readonly cacheBytes?: number;
   /** See `ReadCacheOptions`. */
   readonly regionPrefixBytes?: number;
+  /** See `ReadCacheOptions`. */
+  readonly isRow?: (key: Uint8Array) => boolean;
   /** If given, the engine compacts deleted ranges in the background (see `Compactor`), and keeps guard keys. */
   readonly regionBytes?: RegionBytes;
   /** The interval at which deleted ranges are examined. Default 1000. */
@@ -71,9 +73,9 @@ export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
   await rm(join(options.path, exportsFolder), { recursive: true, force: true });
   const engine = new Engine(session, options);
   const cacheBytes = options.cacheBytes ?? 128 * 1024 * 1024;
-  const { regionPrefixBytes } = options;
+  const { regionPrefixBytes, isRow } = options;
   return cacheBytes > 0
-    ? withReadCache(engine, { bytesMax: cacheBytes, pause, regionPrefixBytes })
+    ? withReadCache(engine, { bytesMax: cacheBytes, pause, regionPrefixBytes, isRow })
     : engine;
 }
 
@@ -163,10 +165,10 @@ class Engine implements KvEngine {
     return (await this.#reader.read(session, [key]))[0];
   }
 
-  async multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Promise<Values> {
+  multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Awaitable<Values> {
     const session = this.#view(options);
     this.#gets += keys.length;
-    return keys.length === 0 ? [] : await this.#reader.read(session, keys);
+    return keys.length === 0 ? [] : this.#reader.read(session, keys);
   }
 
   async *scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {

@@ -56,43 +56,24 @@ function put(key: string): KvOperation {
   return { type: 'put', key: utf8Encode(key), value: new Uint8Array(0) };
 }
 
-test('one native batch is in flight at a time, and queued writes form the next', async () => {
+test('one native batch is in flight at a time, in call order', async () => {
   const { session, writer } = setUp();
   const writes = [writer.write([put('a'), put('b')]), writer.write([put('c')])];
   await turn();
-  expect(session.batches).toEqual([['a', 'b', 'c']]);
-  writes.push(writer.write([put('d')]), writer.write([put('e')]));
-  await turn();
-  expect(session.batches).toHaveLength(1);
+  expect(session.batches).toEqual([['a', 'b']]);
   await session.result();
-  expect(session.batches).toEqual([
-    ['a', 'b', 'c'],
-    ['d', 'e'],
-  ]);
+  expect(session.batches).toEqual([['a', 'b'], ['c']]);
   await session.result();
   await Promise.all(writes);
   await writer.idle();
 });
 
-test('a group stops growing at some thousand operations, but takes one batch of any size', async () => {
-  const { session, writer } = setUp();
-  const large = Array.from({ length: 5_000 }, (_, i) => put(String(i)));
-  const writes = [large, [put('a')], [put('b')]].map((batch) => writer.write(batch));
-  await turn();
-  await session.result();
-  await session.result();
-  await Promise.all(writes);
-  expect(session.batches.map((batch) => batch.length)).toEqual([5_000, 2]);
-});
-
-test('a refused group rejects all its writes and is reported', async () => {
+test('a refused write is reported, and the next one is tried', async () => {
   const { session, writer, failures } = setUp();
-  const writes = Promise.allSettled([writer.write([put('a')]), writer.write([put('b')])]);
+  const writes = Promise.allSettled([writer.write([put('a')])]);
   await turn();
   await session.result(new Error('No space left on device'));
-  for (const write of await writes) {
-    expect(write).toMatchObject({ status: 'rejected', reason: { code: 'DISK_FULL' } });
-  }
+  expect(await writes).toMatchObject([{ status: 'rejected', reason: { code: 'DISK_FULL' } }]);
   expect(failures).toHaveLength(1);
   const next = writer.write([put('c')]);
   await turn();

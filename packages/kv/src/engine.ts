@@ -1,8 +1,11 @@
+import type { Awaitable } from '@themisdb/base';
+
 /**
  * The ordered key-value interface that every storage engine implements.
  *
  * - **Order**: keys are byte strings in bytewise order; a prefix sorts before its extensions.
- * - **Visibility**: after `write` resolves, every later `get`, `scan` and `snapshot` sees the whole
+ * - **Waiting**: `get`, `multiGet` and `write` return a promise only if they have to wait.
+ * - **Visibility**: after `write` completes, every later `get`, `scan` and `snapshot` sees the whole
  * batch. No read sees part of a batch; reads that started earlier see all of it or none. A `multiGet`
  * reads one consistent state, and a `scan` reads the state as of its first `next`.
  * - **Durability**: `write` guarantees none. After a crash the engine recovers a prefix of the written
@@ -16,16 +19,19 @@
  * - **Close** waits for gets and writes in flight. Scans in flight fail with `STORE_FAILED`.
  */
 export interface KvEngine {
-  get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined>;
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined>;
   /** Returns one value per key, in the same order. Cheaper than separate gets. */
-  multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Promise<(Uint8Array | undefined)[]>;
+  multiGet(
+    keys: readonly Uint8Array[],
+    options?: ReadOptions,
+  ): Awaitable<(Uint8Array | undefined)[]>;
   /**
    * Yields non-empty batches of entries in key order, descending if `reverse`. No resources are held
    * before the first `next`. To stop early, call `return`, as `for await` does.
    */
   scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]>;
   /** Applies a batch atomically. Batches take effect in call order. */
-  write(batch: KvBatch): Promise<void>;
+  write(batch: KvBatch): Awaitable<void>;
   /** Takes a snapshot that includes all resolved writes, and possibly later ones. It must be released. */
   snapshot(): KvSnapshot;
   /**

@@ -4,3 +4,4 @@ export { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 export { withReadCache, type ReadCacheOptions } from './cache/read-cache.ts';
 export { eachOperation, operationCount, putCount, putKey, putValue } from './puts.ts';
 export { packEntries, unpackEntries } from './packed-entries.ts';
+export { withApplyBuffer, type ApplyBufferOptions } from './buffer/apply-buffer.ts';

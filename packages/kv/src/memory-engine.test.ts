@@ -27,7 +27,9 @@ test('a crash keeps everything up to the flush and a prefix of what came later',
     for (let i = 0; i < 8; i++) {
       expect((await back.get(bytes(`key${i}`))) !== undefined).toBe(i < count);
     }
-    await expect(engine.get(bytes('count'))).rejects.toMatchObject({ code: 'STORE_FAILED' });
+    await expect(async () => engine.get(bytes('count'))).rejects.toMatchObject({
+      code: 'STORE_FAILED',
+    });
   }
   expect([...survivors].sort()).toEqual([4, 5, 6, 7, 8]);
 });

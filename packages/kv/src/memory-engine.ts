@@ -1,4 +1,4 @@
-import { assert, concatBytes, emptyBytes, type Prng } from '@themisdb/base';
+import { assert, concatBytes, emptyBytes, type Awaitable, type Prng } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   KvBatch,
@@ -72,15 +72,15 @@ class Engine implements MemoryEngine {
     this.#durable = crashable ? map.fork() : undefined;
   }
 
-  async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
     this.#gets++;
     return this.#view(options).get(key);
   }
 
-  async multiGet(
+  multiGet(
     keys: readonly Uint8Array[],
     options?: ReadOptions,
-  ): Promise<(Uint8Array | undefined)[]> {
+  ): Awaitable<(Uint8Array | undefined)[]> {
     this.#gets += keys.length;
     const view = this.#view(options);
     return keys.map((key) => view.get(key));
@@ -105,7 +105,7 @@ class Engine implements MemoryEngine {
     }
   }
 
-  async write(batch: KvBatch): Promise<void> {
+  write(batch: KvBatch): Awaitable<void> {
     this.#mustBeOpen();
     for (const operation of eachOperation(batch)) apply(this.#map, operation);
     if (this.#durable !== undefined) this.#unflushed.push(batch);

@@ -8,6 +8,11 @@ export function isModel(text: string): text is Model {
 }
 
 export const defaultNamespace = 'default';
+
+/**
+ * The namespace that stores users and API keys. No grant applies to it, not even one for all namespaces.
+ */
+export const systemNamespace = '_system';
 export const keyBytesMax = 254;
 
 const namePattern = /^[A-Za-z_][A-Za-z0-9_-]{0,255}$/;

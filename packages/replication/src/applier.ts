@@ -1,4 +1,4 @@
-import { assert, probe, type TimerHandle } from '@themisdb/base';
+import { andThen, assert, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
 import {
   asConfChangeV2,
   ConfChangeType,
@@ -30,18 +30,25 @@ export class Applier {
     this.#reads = reads;
   }
 
-  async apply(entries: readonly Entry[]): Promise<void> {
-    const { machine, log, nodeId, shard } = this.#context;
-    const change = this.#missing(entries).findLast(isConfChangeEntry);
-    if (change !== undefined) await log.saveState({ changedAt: change.index });
+  apply(entries: readonly Entry[]): Awaitable<void> {
     const missing = this.#missing(entries);
+    const change = missing.findLast(isConfChangeEntry);
+    if (change === undefined) return this.#apply(missing);
+    return this.#context.log
+      .saveState({ changedAt: change.index })
+      .then(() => this.#apply(this.#missing(entries)));
+  }
+
+  #apply(missing: readonly Entry[]): Awaitable<void> {
+    const { machine, nodeId, shard } = this.#context;
     if (missing.length === 0) return;
     const before = this.#context.group.membership;
     const fresh = missing.map((entry) => this.#logEntry(entry));
     probe('replica applies', { nodeId, shard, entries: fresh });
-    await machine.apply(this.#withMembership(fresh, before));
-    if (fresh.some(({ membership }) => membership !== undefined)) this.compactInitialEntries();
-    if (shard === 1 && !this.#context.group.isAlone) this.#saveCommitIndexSoon();
+    return andThen(machine.apply(this.#withMembership(fresh, before)), () => {
+      if (fresh.some(({ membership }) => membership !== undefined)) this.compactInitialEntries();
+      if (shard === 1 && !this.#context.group.isAlone) this.#saveCommitIndexSoon();
+    });
   }
 
   /**
@@ -112,9 +119,9 @@ export class Applier {
    * membership.
    */
   #withMembership(entries: readonly LogEntry[], before: Membership): readonly LogEntry[] {
-    const [first, ...rest] = entries;
+    const first = entries[0];
     if (this.#context.machine.membership !== undefined || first!.membership !== undefined)
       return entries;
-    return [{ ...first!, membership: encodeMembership(before) }, ...rest];
+    return [{ ...first!, membership: encodeMembership(before) }, ...entries.slice(1)];
   }
 }

@@ -1,3 +1,4 @@
+import type { Awaitable } from '@themisdb/base';
 import type { Message } from '@themisdb/raft';
 import type { Store } from '@themisdb/storage';
 
@@ -9,7 +10,10 @@ import type { Store } from '@themisdb/storage';
 export interface RaftTransport {
   /** Delivers incoming traffic to `receiver` from now on. Earlier traffic is dropped. */
   listen(receiver: RaftReceiver): void;
+  /** Sends a batch, at the next `flush` at the latest. */
   send(to: number, batch: RaftBatch): void;
+  /** Called once in each turn of the node's loop. */
+  flush?(): void;
   /**
    * Sends a node heartbeat. It should not overtake earlier batches, because the receiver would see a mismatch
    * and needlessly wake its idle (quiesced) Raft groups.
@@ -129,7 +133,7 @@ export interface Replica {
    * await replica.awaitReadable({ type: 'strong' }, { timeoutMs: 5000 });
    * const transaction = replica.store.begin({ readOnly: true });
    */
-  awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void>;
+  awaitReadable(mode: ReadMode, options: ReadOptions): Awaitable<void>;
   /**
    * Changes the group's membership and resolves when the change has taken effect.
    *

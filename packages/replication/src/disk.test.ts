@@ -126,7 +126,7 @@ test('a failed sync stops that replica alone; it comes back with all it had ackn
     });
     await group.until(() => leader.status().failure !== undefined);
     expect(leader.status().role).toBe('failed');
-    await expect(leader.awaitReadable(strong, soon)).rejects.toMatchObject({
+    await expect(async () => leader.awaitReadable(strong, soon)).rejects.toMatchObject({
       code: 'STORE_FAILED',
     });
     const others = [1, 2, 3].filter((other) => other !== id);

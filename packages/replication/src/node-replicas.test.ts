@@ -70,7 +70,7 @@ test('a failed replica does not stop the others on its node', () =>
 test('a stalled node transfers its leaderships one at a time', () =>
   withShards(144, async (group) => {
     const replicas = await leadAll(group, 3);
-    await Promise.all(replicas.map((replica) => replica.awaitReadable(strong, soon)));
+    await Promise.all(replicas.map(async (replica) => replica.awaitReadable(strong, soon)));
     const offers: number[] = [];
     group.onSend = (from, { messages }) => {
       if (from !== 3) return;

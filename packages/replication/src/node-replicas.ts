@@ -7,6 +7,7 @@ import { LogStall } from './log-stall.ts';
 import { NodeHeartbeats } from './node-heartbeats.ts';
 import type { Budgets, RaftReplica, Ticker } from './replica.ts';
 import { defaultTiming, type Timing } from './timing.ts';
+import { NodeLoop } from './node-loop.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
   /** A positive id that no other machine has ever used. Default 1. */
@@ -71,6 +72,7 @@ export class NodeReplicas {
     };
     this.#logStall = new LogStall(options.wal, options.env.log, this.#timing);
     this.#ticker = {
+      loop: new NodeLoop(options.env, this.#transport),
       heartbeats: new NodeHeartbeats({
         env: options.env,
         timing: this.#timing,

@@ -5,11 +5,7 @@ import type { ReplicaContext } from './context.ts';
 import { notLeader } from './errors.ts';
 import type { PendingBytes } from './pending-bytes.ts';
 import type { RetainedEntries } from './retained-entries.ts';
-
-interface Waiter {
-  readonly index: number;
-  readonly resolve: () => void;
-}
+import type { NodeLoop } from './node-loop.ts';
 
 /**
  * The store's interface to the Raft log. It accepts commands for replication while this replica is the
@@ -20,19 +16,23 @@ export class Proposals implements CommandLog {
   readonly #wal: Wal;
   readonly #retained: RetainedEntries;
   readonly #pending: PendingBytes;
-  /** Commits waiting for their entries to become durable on this node. */
-  #waiters: Waiter[] = [];
+  readonly #node: NodeLoop;
+  readonly #markUrgent: () => void;
 
   constructor(
     context: ReplicaContext,
     deps: {
       readonly wal: Wal;
+      readonly node: NodeLoop;
+      readonly markUrgent: () => void;
       readonly retained: RetainedEntries;
       readonly pending: PendingBytes;
     },
   ) {
     this.#context = context;
     this.#wal = deps.wal;
+    this.#node = deps.node;
+    this.#markUrgent = deps.markUrgent;
     this.#retained = deps.retained;
     this.#pending = deps.pending;
   }
@@ -41,7 +41,11 @@ export class Proposals implements CommandLog {
     return this.#context.state.lastIndex + 1;
   }
 
-  propose(datas: readonly Uint8Array[]): Proposed {
+  schedule(propose: () => void, isLazy: boolean): void {
+    this.#node.propose(propose, isLazy);
+  }
+
+  propose(datas: readonly Uint8Array[], isUrgent: boolean): Proposed {
     const context = this.#context;
     const { state } = context;
     if (!state.isLeading || context.isStopped)
@@ -52,10 +56,9 @@ export class Proposals implements CommandLog {
     if (!isAccepted) return { type: 'dropped', error: notLeader(context) };
     const { term, lastIndex } = state;
     this.#pending.add(lastIndex, datas);
-    const stored = new Promise<void>((resolve) =>
-      this.#waiters.push({ index: lastIndex, resolve }),
-    );
-    return { type: 'taken', term, stored };
+    if (isUrgent) this.#markUrgent();
+    this.#node.noteProposal(() => state.commitIndex >= lastIndex);
+    return { type: 'taken', term };
   }
 
   failed(cause: unknown): void {
@@ -77,26 +80,13 @@ export class Proposals implements CommandLog {
     await log.truncateBefore(Math.min(index, log.firstIndex() - 1));
   }
 
-  /** Wakes the commits whose entries have become durable on this node. */
-  stored(): void {
-    if (this.#waiters.length === 0) return;
-    const last = this.#context.log.lastIndex();
-    const waiting = this.#waiters;
-    this.#waiters = waiting.filter(({ index }) => index > last);
-    for (const { index, resolve } of waiting) if (index <= last) resolve();
-  }
-
   applied(): void {
     this.#pending.applied(this.#context.machine.applied.index);
   }
 
-  /**
-   * Releases all waiters after leadership is lost. The next leader decides the outcome of their
-   * proposals.
-   */
+  /** Forgets all proposals after leadership is lost. The next leader decides their outcome. */
   giveUp(): void {
     this.#pending.clear();
-    for (const { resolve } of this.#waiters.splice(0)) resolve();
   }
 }
 

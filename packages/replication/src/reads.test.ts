@@ -58,8 +58,10 @@ test('a wait ends when its signal aborts', () =>
 
 test('strong reads of one turn share one round', () =>
   withGroup(74, async (group, leader) => {
+    // This round also carries what the leader still has to send after its election.
+    await leader.awaitReadable(strong, soon);
     const before = group.messagesFrom(leader.nodeId);
-    await Promise.all(Array.from({ length: 100 }, () => leader.awaitReadable(strong, soon)));
+    await Promise.all(Array.from({ length: 100 }, async () => leader.awaitReadable(strong, soon)));
     // Expect one heartbeat to each of the two peers, plus two more if a regular tick falls in between.
     expect(group.messagesFrom(leader.nodeId) - before).toBeLessThanOrEqual(4);
     expect(group.messagesFrom(leader.nodeId) - before).toBeGreaterThanOrEqual(2);

@@ -1,4 +1,4 @@
-import { probe, type TimerHandle, ByteWriter } from '@themisdb/base';
+import { ByteWriter, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
@@ -19,6 +19,8 @@ interface Round {
 
 export interface ReadsDeps {
   readonly quiescence: Pick<Quiescence, 'freshMs'>;
+  /** Asks the node's loop to call `startRound`. */
+  readonly wake: () => void;
   /**
    * Starts a ReadIndex round without waking an idle (quiesced) replica. Such a replica checks `oldestRoundMs`
    * to notice when a round gets no response.
@@ -52,7 +54,8 @@ export class Reads {
   readonly #deps: ReadsDeps;
   readonly #rounds = new Map<string, Round>();
   #queued: Waiter[] = [];
-  #isStarting = false;
+  /** Whether a round should start even if no read waits for its result. */
+  #wantsRound = false;
   #counter = 0;
   #freshMs = Number.NEGATIVE_INFINITY;
   #leaseEndMs = Number.NEGATIVE_INFINITY;
@@ -73,11 +76,15 @@ export class Reads {
     return this.#rounds.values().next().value?.startMs;
   }
 
-  async await(mode: ReadMode, options: ReadOptions): Promise<void> {
+  await(mode: ReadMode, options: ReadOptions): Awaitable<void> {
     switch (mode.type) {
       case 'eventual':
         return;
       case 'atLeast':
+        if (this.#has(mode.timestamp)) return;
+        // The leader may be holding back the commit index, but sends it with its response to a round.
+        if (this.#context.state.leading === undefined) this.#wantsRound = true;
+        this.#deps.wake();
         return this.#waitWithTimeout(
           options,
           (waiter) => this.#whenApplied(() => this.#has(mode.timestamp), waiter),
@@ -149,20 +156,17 @@ export class Reads {
 
   #round(waiter: Waiter): void {
     this.#queued.push(waiter);
-    if (this.#isStarting) return;
-    this.#isStarting = true;
-    // Reads that arrive before this microtask runs join the same round.
-    void Promise.resolve().then(() => {
-      this.#isStarting = false;
-      this.#start();
-    });
+    this.#deps.wake();
   }
 
-  #start(): void {
+  /** Starts one round for all reads that have arrived since the last one. */
+  startRound(): void {
+    if (this.#queued.length === 0 && !this.#wantsRound) return;
     if (this.#isClosed || this.#rounds.size >= roundsMax) return;
     const waiters = this.#queued.filter(({ isAbandoned }) => !isAbandoned);
     this.#queued = [];
-    if (waiters.length === 0) return;
+    if (waiters.length === 0 && !this.#wantsRound) return;
+    this.#wantsRound = false;
     const { env, timing, log } = this.#context;
     const out = new ByteWriter(24);
     out.varint(log.state.incarnation);
@@ -173,7 +177,7 @@ export class Reads {
       probe('read round retried');
       this.#rounds.delete(key);
       this.#queued.push(...waiters);
-      this.#start();
+      this.startRound();
     });
     this.#rounds.set(key, { startMs: this.#now(), waiters, timer });
     this.#deps.readIndex(context);
@@ -195,7 +199,7 @@ export class Reads {
     const isReached = (): boolean => machine.applied.index >= index;
     if (isReached()) resolve();
     else this.#appliedWaiters.add({ isReached, resolve });
-    this.#start();
+    this.startRound();
   }
 
   #whenApplied(isReached: () => boolean, waiter: Waiter): void {
@@ -207,32 +211,31 @@ export class Reads {
   }
 
   /** Resolves when the waiter passed to `begin` is resolved. Rejects on timeout or abort. */
-  async #waitWithTimeout(
-    options: ReadOptions,
+  #waitWithTimeout(
+    { timeoutMs, signal }: ReadOptions,
     begin: (waiter: Waiter) => void,
     mode: ReadMode,
   ): Promise<void> {
-    const { timers } = this.#context.env;
-    const { timeoutMs, signal } = options;
-    signal?.throwIfAborted();
-    let stop = (): void => {};
-    const waiting = new Promise<void>((resolve, reject) => {
-      const waiter: Waiter = { resolve, isAbandoned: false };
-      const timer = timers.after(timeoutMs, () => reject(notReadable(mode, timeoutMs)));
-      const aborted = (): void => reject(signal?.reason as Error);
-      signal?.addEventListener('abort', aborted, { once: true });
-      stop = () => {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const end = (check: () => void): void => {
         waiter.isAbandoned = true;
         timer.cancel();
         signal?.removeEventListener('abort', aborted);
+        try {
+          resolve(check());
+        } catch (error) {
+          reject(error as Error);
+        }
       };
+      const waiter: Waiter = { resolve: () => end(this.#context.mustRun), isAbandoned: false };
+      const timer = this.#context.env.timers.after(timeoutMs, () =>
+        end(() => reject(notReadable(mode, timeoutMs))),
+      );
+      const aborted = (): void => end(() => signal!.throwIfAborted());
+      signal?.addEventListener('abort', aborted, { once: true });
       begin(waiter);
     });
-    try {
-      await waiting;
-    } finally {
-      stop();
-    }
   }
 }
 

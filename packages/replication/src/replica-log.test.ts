@@ -55,8 +55,8 @@ async function withFullDisk(
 test('old state records are kept while a newer one waits for space', async () => {
   const isFull = (index: number): boolean => index > 64;
   const { before, after } = await withFullDisk(isFull, async (log, env) => {
-    for (let term = 1; term <= 62; term++) await log.append([], { term, vote: 1 });
-    const last = log.append([], { term: 63, vote: 2 });
+    for (let term = 1; term <= 62; term++) await append(log, [], { term, vote: 1 });
+    const last = append(log, [], { term: 63, vote: 2 });
     void log.saveState({ peers: new Map([[2, peer]]) }).catch(() => undefined);
     await last;
     await env.timers.sleep(50);
@@ -69,7 +69,7 @@ test('a state record that waited for space is not written after a later vote', a
   const isFull = (index: number): boolean => index === 2 && refused++ === 0;
   const { after } = await withFullDisk(isFull, async (log) => {
     const waiting = log.saveState({ peers: new Map([[2, peer]]) });
-    await log.append([], { term: 7, vote: 3 });
+    await append(log, [], { term: 7, vote: 3 });
     await waiting;
   });
   expect(after.state).toMatchObject({ term: 7, vote: 3 });
@@ -91,10 +91,22 @@ test.each([
     const entries = [1, 2, 3, 4, 5].map((index) => {
       return { index, term: 1, type: undefined, data: undefined };
     });
-    await log.append([entries], { term: 1, vote: 1 });
+    await append(log, [entries], { term: 1, vote: 1 });
     await log.truncateBefore(3);
     const again = openLog(env, wal, wanted);
     if (wanted.code === undefined) expect((await again).lastIndex()).toBe(5);
     else await expect(again).rejects.toMatchObject({ code: wanted.code });
   });
 });
+
+function append(
+  log: ReplicaLog,
+  runs: Parameters<ReplicaLog['append']>[0],
+  hardState: { term: number; vote: number },
+): Promise<void> {
+  return new Promise((resolve, reject) =>
+    log.append(runs, hardState, (error) =>
+      error === undefined ? resolve() : reject(error as Error),
+    ),
+  );
+}

@@ -31,6 +31,15 @@ const retryMs = 200;
 /** The maximum payload of one WAL append. Larger writes are split. */
 const appendBytesMax: number = 128 * 1024 * 1024;
 
+/** Called once, with the error if the operation has failed. */
+export type Completion = (error?: unknown) => void;
+
+interface Write {
+  /** The records that are not durable yet. */
+  readonly records: WalRecord[];
+  readonly done: Completion;
+}
+
 export interface ReplicaLogOptions {
   readonly env: Env;
   readonly wal: Wal;
@@ -64,7 +73,8 @@ export class ReplicaLog implements Storage {
   /** The index of the newest durable state record. */
   #writtenState = 0;
   #stateRecords = 0;
-  #lastWrite: Promise<void> = Promise.resolve();
+  /** The first one is in flight. */
+  readonly #writes: Write[] = [];
   #isGivenUp = false;
 
   private constructor(
@@ -154,22 +164,30 @@ export class ReplicaLog implements Storage {
    * Persists the hard state and several sequences of consecutive entries, waiting if the disk is full. A
    * later sequence may overwrite the end of an earlier one.
    */
-  async append(
+  append(
     runs: readonly (readonly Entry[])[],
     hardState: { readonly term: number; readonly vote: number } | undefined,
-  ): Promise<void> {
+    done: Completion,
+  ): void {
     const records: WalRecord[] = [];
     // Write the hard state first, so that after a crash no entry has a term newer than the stored term.
     if (hardState !== undefined && this.#isNew(hardState))
       records.push(this.#stateRecord({ ...this.#state, ...hardState }));
     for (const run of runs) for (const entry of run) records.push(this.#entryRecord(entry));
-    if (records.length > 0) await this.#write(records);
-    for (const run of runs) this.cache.append(run);
-    await this.#trimState();
+    if (records.length === 0) return done();
+    this.#write(records, (error) => {
+      if (error !== undefined) return done(error);
+      for (const run of runs) this.cache.append(run);
+      if (this.#stateRecords < stateRecordsMax) done();
+      else this.#trimState().then(() => done(), done);
+    });
   }
 
-  async saveState(change: Partial<ReplicaState>): Promise<void> {
-    await this.#write([this.#stateRecord({ ...this.#state, ...change })]);
+  saveState(change: Partial<ReplicaState>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const record = this.#stateRecord({ ...this.#state, ...change });
+      this.#write([record], (error) => (error === undefined ? resolve() : reject(error as Error)));
+    });
   }
 
   /**
@@ -232,7 +250,6 @@ export class ReplicaLog implements Storage {
   }
 
   async #trimState(): Promise<void> {
-    if (this.#stateRecords < stateRecordsMax) return;
     this.#stateRecords = 0;
     // Newer records may be in flight and could fail, so truncate only up to the newest durable one.
     await this.#options.wal.truncateBefore(stateGroupOf(this.#options.shard), this.#writtenState);
@@ -242,34 +259,37 @@ export class ReplicaLog implements Storage {
    * Serializes writes, so that a state record waiting for disk space cannot be written after a newer
    * one.
    */
-  #write(records: readonly WalRecord[]): Promise<void> {
-    const written = this.#lastWrite.then(() => this.#writeNow(records));
-    this.#lastWrite = written.catch(() => undefined);
-    return written;
-  }
-
-  async #writeNow(records: readonly WalRecord[]): Promise<void> {
-    for (const part of portions(records)) await this.#writePortion(part);
-    const { shard } = this.#options;
-    const last = records.findLast(({ group }) => group === stateGroupOf(shard));
-    if (last !== undefined) this.#writtenState = last.index;
+  #write(records: WalRecord[], done: Completion): void {
+    const write = { records, done };
+    if (this.#writes.push(write) === 1) this.#writePortion(write);
   }
 
   /**
    * Retries while the disk is full, because entries that a leader has accepted can no longer be
    * rejected.
    */
-  async #writePortion(records: readonly WalRecord[]): Promise<void> {
-    const { env, wal } = this.#options;
-    for (let isFirst = true; ; isFirst = false) {
-      try {
-        return await wal.append(records);
-      } catch (error) {
-        if (!hasCode(error, 'DISK_FULL') || this.#isGivenUp) throw error;
-        if (isFirst) env.log.write('warn', 'the log has no space left; trying again', {});
-        await env.timers.sleep(retryMs);
-      }
-    }
+  #writePortion(write: Write, isRetry = false): void {
+    const { env, wal, shard } = this.#options;
+    const portion = firstPortion(write.records);
+    wal.append(portion).then(
+      () => {
+        if (portion[0]!.group === stateGroupOf(shard)) this.#writtenState = portion[0]!.index;
+        if (portion === write.records) return this.#endWrite(write, undefined);
+        write.records.splice(0, portion.length);
+        this.#writePortion(write);
+      },
+      (error: unknown) => {
+        if (!hasCode(error, 'DISK_FULL') || this.#isGivenUp) return this.#endWrite(write, error);
+        if (!isRetry) env.log.write('warn', 'the log has no space left; trying again', {});
+        env.timers.after(retryMs, () => this.#writePortion(write, true));
+      },
+    );
+  }
+
+  #endWrite({ done }: Write, error: unknown): void {
+    this.#writes.shift();
+    if (this.#writes.length > 0) this.#writePortion(this.#writes[0]!);
+    done(error);
   }
 }
 
@@ -329,16 +349,11 @@ function uncheckedCache(entries: readonly Entry[]): EntryCache {
   return cache;
 }
 
-function* portions(records: readonly WalRecord[]): Iterable<readonly WalRecord[]> {
-  let start = 0;
+/** Returns as many of the records as fit into one WAL append. */
+function firstPortion(records: readonly WalRecord[]): readonly WalRecord[] {
   let bytes = 0;
-  for (const [i, { payload }] of records.entries()) {
-    if (i > start && bytes + payload.length > appendBytesMax) {
-      yield records.slice(start, i);
-      start = i;
-      bytes = 0;
-    }
-    bytes += payload.length;
-  }
-  yield records.slice(start);
+  const end = records.findIndex(
+    ({ payload }, i) => (bytes += payload.length) > appendBytesMax && i > 0,
+  );
+  return end === -1 ? records : records.slice(0, end);
 }

@@ -1,4 +1,4 @@
-import { hasCode, InvariantError, type MemoryBudget } from '@themisdb/base';
+import { hasCode, InvariantError, type Awaitable, type MemoryBudget } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { ConfChangeTransition, RawNode, type RaftConfig } from '@themisdb/raft';
 import type { Store } from '@themisdb/storage';
@@ -36,6 +36,7 @@ import { Roles } from './roles.ts';
 import { SentSnapshots } from './sent-snapshots.ts';
 import { SnapshotFetch } from './snapshot-fetch.ts';
 import { statusOf } from './status.ts';
+import type { NodeLoop } from './node-loop.ts';
 
 /** Memory that the replicas of a node share. */
 export interface Budgets {
@@ -49,6 +50,7 @@ export interface Budgets {
 
 /** The node's side of ticking and quiescence. */
 export interface Ticker {
+  readonly loop: NodeLoop;
   readonly heartbeats: NodeHeartbeats;
   /** The replicas to tick. A replica adds itself when it wakes, and removes itself once it has quiesced. */
   readonly ticking: Set<RaftReplica>;
@@ -127,7 +129,7 @@ export class RaftReplica implements Replica {
     };
     this.#retained = retained;
     this.#pending = new PendingBytes(pending);
-    const { heartbeats, ticking, isLogStalled } = deps.ticker;
+    const { heartbeats, ticking, isLogStalled, loop: node } = deps.ticker;
     const step: ReplicaContext['step'] = (run) => this.#loop.step(run);
     const quiescence = (this.#quiescence = new Quiescence(context, {
       heartbeats,
@@ -137,12 +139,19 @@ export class RaftReplica implements Replica {
     }));
     this.#reads = new Reads(context, {
       quiescence,
+      wake: () => this.#loop.wake(),
       readIndex: (round) => {
         ticking.add(this);
         step((core) => core.readIndex(round));
       },
     });
-    this.proposals = new Proposals(context, { wal: deps.wal, retained, pending: this.#pending });
+    this.proposals = new Proposals(context, {
+      wal: deps.wal,
+      retained,
+      pending: this.#pending,
+      node,
+      markUrgent: () => this.#loop.markUrgent(),
+    });
     this.#roles = new Roles(context, { reads: this.#reads, proposals: this.proposals });
     context.group.onChange = () => {
       heartbeats.membersChanged();
@@ -165,6 +174,7 @@ export class RaftReplica implements Replica {
       becomeReplica: (id) => void this.#becomeReplica(id).catch(context.fail),
     });
     this.#loop = new CoreLoop(context, {
+      node,
       applier,
       fetching: this.#fetching,
       proposals: this.proposals,
@@ -201,12 +211,11 @@ export class RaftReplica implements Replica {
     return statusOf(this.#context, this.#quiescence.isQuiesced, this.#deps.ticker.heartbeats);
   }
 
-  async awaitReadable(mode: ReadMode, options: ReadOptions): Promise<void> {
+  awaitReadable(mode: ReadMode, options: ReadOptions): Awaitable<void> {
     this.#mustRun();
     // A sole member needs no leadership check, because no other replica can commit.
     if (mode.type === 'strong' && this.#context.state.isLeading && this.isAlone) return;
-    await this.#reads.await(mode, options);
-    this.#mustRun();
+    return this.#reads.await(mode, options);
   }
 
   changeMembers(change: MemberChange, options: { timeoutMs?: number } = {}): Promise<void> {

@@ -63,7 +63,7 @@ export {
   type VerifyReport,
 } from './verify.ts';
 export { entryForm } from './log/entries.ts';
-export { keyBytes, keyText, ownedPrefixBytes, regionBytesOf } from './format/keys.ts';
+export { keyBytes, keyText, ownedPrefixBytes, isRecordKey, regionBytesOf } from './format/keys.ts';
 export { determinesPrefix, prefixOfAttribute } from './catalog/shard-key.ts';
 
 export type * from './participant/shard.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, type Awaitable } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { lastChange, type ChangeLog } from './changes/change-log.ts';
 import type {
@@ -62,7 +62,7 @@ export class ShardMachine implements StateMachine {
     this.#participant.stepDown();
   }
 
-  apply(entries: readonly LogEntry[]): Promise<void> {
+  apply(entries: readonly LogEntry[]): Awaitable<void> {
     return this.#context.pipeline.apply(entries);
   }
 

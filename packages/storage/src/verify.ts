@@ -288,7 +288,7 @@ interface Wanted extends RawEntry {
 }
 
 /** Reads the wanted keys from a shard, in order. Each key is first given the prefix of that shard. */
-function read(
+async function read(
   { context, view }: Shard,
   wanted: readonly Wanted[],
 ): Promise<(Uint8Array | undefined)[]> {

@@ -1,4 +1,4 @@
-import { Prng, toHex, tryFromHex, utf8Decode, utf8Encode } from '@themisdb/base';
+import { Prng, toHex, tryFromHex, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { runKvAtomicityCheck } from './kv-atomicity.ts';
@@ -71,7 +71,7 @@ export function runKvContract(
     });
 
     test('writes of one turn take effect in call order', async () => {
-      const writes = Array.from({ length: 50 }, (_, i) =>
+      const writes = Array.from({ length: 50 }, async (_, i) =>
         engine.write([put('last', String(i)), put(`k${String(i).padStart(2, '0')}`, '')]),
       );
       await writes[10];
@@ -155,10 +155,10 @@ export function runKvContract(
 
     test('no multiGet and no scan sees part of a batch', async () => {
       const keys = Array.from({ length: 300 }, (_, i) => utf8Encode(number(i)));
-      const writeAll = (value: string): Promise<void> =>
+      const writeAll = async (value: string): Promise<void> =>
         engine.write(keys.map((key) => ({ type: 'put', key, value: utf8Encode(value) })));
       await writeAll('0');
-      const whole = async (values: Promise<(Uint8Array | undefined)[]>): Promise<void> => {
+      const whole = async (values: Awaitable<(Uint8Array | undefined)[]>): Promise<void> => {
         expect(new Set((await values).map(text)).size).toBe(1);
       };
       const valuesOf = async (options: ScanOptions): Promise<Uint8Array[]> =>
@@ -209,7 +209,7 @@ export function runKvContract(
       const scans = Array.from({ length: 30 }, (_, i) =>
         content(engine, { limit: 10 + i, batchEntries: 4, reverse: i % 2 === 0 }),
       );
-      const gets = Array.from({ length: 200 }, (_, i) => engine.get(utf8Encode(number(i))));
+      const gets = Array.from({ length: 200 }, async (_, i) => engine.get(utf8Encode(number(i))));
       expect((await Promise.all(gets)).map(text)).toEqual(Array(200).fill('v'));
       for (const [i, seen] of (await Promise.all(scans)).entries()) {
         expect(seen).toHaveLength(10 + i);
@@ -249,9 +249,9 @@ export function runKvContract(
       const unread = engine.scan({}, { snapshot });
       await engine.close();
       const failed = { code: 'STORE_FAILED' };
-      await expect(engine.get(utf8Encode('a'))).rejects.toMatchObject(failed);
-      await expect(engine.multiGet([utf8Encode('a')])).rejects.toMatchObject(failed);
-      await expect(engine.write([put('a', '')])).rejects.toMatchObject(failed);
+      await expect(async () => engine.get(utf8Encode('a'))).rejects.toMatchObject(failed);
+      await expect(async () => engine.multiGet([utf8Encode('a')])).rejects.toMatchObject(failed);
+      await expect(async () => engine.write([put('a', '')])).rejects.toMatchObject(failed);
       await expect(engine.flush()).rejects.toMatchObject(failed);
       await expect(engine.compact()).rejects.toMatchObject(failed);
       await expect(engine.approximateSize({})).rejects.toMatchObject(failed);

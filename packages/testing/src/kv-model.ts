@@ -107,7 +107,7 @@ class Run {
   async #write(): Promise<void> {
     const batch = Array.from({ length: this.#prng.below(7) }, () => this.#operation());
     const given = this.#prng.chance(0.5) ? batch : packed(batch);
-    this.#writes.push(this.#engine.write(given));
+    this.#writes.push(Promise.resolve(this.#engine.write(given)));
     for (const operation of batch) this.#model.apply(operation);
     if (this.#prng.chance(0.6)) await this.#settled(async () => {});
   }
@@ -119,7 +119,7 @@ class Run {
       const options = { snapshot: view.snapshot };
       const values = this.#prng.chance(0.5)
         ? await this.#engine.multiGet(keys, options)
-        : await Promise.all(keys.map((key) => this.#engine.get(key, options)));
+        : await Promise.all(keys.map(async (key) => this.#engine.get(key, options)));
       same(
         values.map(show),
         keys.map((key) => show(view.model.get(key))),

@@ -63,7 +63,7 @@ export interface QueueEvents {
  *
  * 1. Appends queue up while the previous batch is in flight.
  * 2. The queued frames are written as one batch at the end of the active segment.
- * 3. The segment is synced with `fdatasync`. This is the commit point.
+ * 3. The write returns when the batch is durable (`DiskFile.writeDurably`). This is the commit point.
  * 4. The index is updated and the appends are acknowledged.
  *
  * A crash before step 3 completes leaves a torn tail, of which recovery keeps a prefix of whole records
@@ -91,7 +91,8 @@ export class CommitQueue {
   readonly #writer: BatchWriter = new BatchWriter();
   #waiting: Waiting[] = [];
   #relocations: QueuedRelocation[] = [];
-  #running: Promise<void> | undefined;
+  #isRunning = false;
+  readonly #idlers: (() => void)[] = [];
   #failure: { readonly cause: unknown } | undefined;
 
   constructor(env: Env, segments: Segments, index: LogIndex, events: QueueEvents) {
@@ -142,41 +143,43 @@ export class CommitQueue {
 
   /** Waits until the queue is empty. */
   async drained(): Promise<void> {
-    while (this.#running !== undefined) await this.#running;
+    while (this.#isRunning) await new Promise<void>((resolve) => this.#idlers.push(resolve));
   }
 
   #start(): void {
-    this.#running ??= this.#run();
+    if (!this.#isRunning) this.#continue();
   }
 
-  async #run(): Promise<void> {
-    while (this.#waiting.length > 0 || this.#relocations.length > 0) {
-      // More appends may follow in the same turn of the event loop.
-      await this.#env.timers.yield();
-      await this.#commitOne();
-    }
-    // Clear this in the same event loop turn as the last check of the queue. Otherwise a new append could see
-    // the loop as running, and would never be written.
-    this.#running = undefined;
+  #continue(): void {
+    this.#isRunning = this.#waiting.length > 0 || this.#relocations.length > 0;
+    // More appends may follow in the same turn of the event loop.
+    if (this.#isRunning) return this.#env.timers.defer(this.#commitOne);
     this.#events.idle();
+    for (const wake of this.#idlers.splice(0)) wake();
   }
 
-  async #commitOne(): Promise<void> {
+  readonly #commitOne = (): void => {
     // Relocated records go first, because their locations are valid only until this batch is applied.
     const relocated = this.#relocations.splice(0, 1);
-    const moved = relocated.flatMap(({ records }) => this.#stillLive(records));
-    const { batch, rolls } = this.#take(sizeOf(moved));
-    try {
-      await this.#write([...moved, ...batch.flatMap(({ frames }) => frames)], rolls);
-    } catch (error) {
+    const frames = this.#stillLive(relocated[0]?.records ?? []);
+    const movedCount = frames.length;
+    const { batch, rolls } = this.#take(sizeOf(frames));
+    for (const waiting of batch) for (const frame of waiting.frames) frames.push(frame);
+    const done = (): void => {
+      this.counts.relocatedRecords += movedCount;
+      for (const { resolve } of relocated) resolve();
+      for (const waiting of batch) this.#acknowledge(waiting);
+      this.#events.committed();
+      this.#continue();
+    };
+    const failed = (error: unknown): void => {
       this.#fail(relocated, batch, error);
-      return;
-    }
-    this.counts.relocatedRecords += moved.length;
-    for (const { resolve } of relocated) resolve();
-    for (const waiting of batch) this.#acknowledge(waiting);
-    this.#events.committed();
-  }
+      this.#continue();
+    };
+    if (frames.length === 0) done();
+    else if (!rolls) this.#write(this.#segments.active, frames, done, failed);
+    else this.#roll(sizeOf(frames)).then((next) => this.#write(next, frames, done, failed), failed);
+  };
 
   #stillLive(records: readonly Relocation[]): FrameFields[] {
     const isThere = ({ frame, segment, offset }: Relocation): boolean =>
@@ -206,17 +209,30 @@ export class CommitQueue {
     return { batch: this.#waiting.splice(0, count), rolls };
   }
 
-  async #write(frames: readonly FrameFields[], rolls: boolean): Promise<void> {
-    if (frames.length === 0) return;
-    const segment = rolls ? await this.#roll(sizeOf(frames)) : this.#segments.active;
+  #write(
+    segment: Segment,
+    frames: readonly FrameFields[],
+    done: () => void,
+    failed: (error: unknown) => void,
+  ): void {
     const all = segment.isEmpty ? [...this.#rolledFrame(segment), ...frames] : frames;
     const bytes = this.#writer.encode(all, sizeOf(all), segment);
-    await this.#writeBytes(segment, bytes);
-    await fatalUnlessDone(segment.file.datasync());
-    this.counts.syncs++;
-    this.counts.writtenBytes += bytes.length;
-    for (const frame of all) this.#apply(frame, segment);
-    this.#segments.prepare();
+    segment.file.writeDurably(segment.end, bytes).then(
+      () => {
+        this.counts.syncs++;
+        this.counts.writtenBytes += bytes.length;
+        for (const frame of all) this.#apply(frame, segment);
+        this.#segments.prepare();
+        done();
+      },
+      (error: unknown) => {
+        if (!hasCode(error, 'DISK_FULL')) return failed(error);
+        truncateFailedWrite(segment).then(
+          () => failed(error),
+          (cause: unknown) => failed(new FatalFailure(cause)),
+        );
+      },
+    );
   }
 
   async #roll(bytes: number): Promise<Segment> {
@@ -230,16 +246,6 @@ export class CommitQueue {
     if (before === undefined) return [];
     const { number: group, end: index } = before;
     return [{ type: frameType.rolled, group, index, term: 0, kind: 0, payload: emptyBytes }];
-  }
-
-  async #writeBytes(segment: Segment, bytes: Uint8Array): Promise<void> {
-    try {
-      await segment.file.write(segment.end, bytes);
-    } catch (error) {
-      if (!hasCode(error, 'DISK_FULL')) throw new FatalFailure(error);
-      await fatalUnlessDone(truncateFailedWrite(segment));
-      throw error;
-    }
   }
 
   #apply(frame: FrameFields, segment: Segment): void {
@@ -309,14 +315,6 @@ export class CommitQueue {
 class FatalFailure extends Error {
   constructor(cause: unknown) {
     super('the log failed', { cause });
-  }
-}
-
-async function fatalUnlessDone(work: Promise<void>): Promise<void> {
-  try {
-    await work;
-  } catch (error) {
-    throw new FatalFailure(error);
   }
 }
 

@@ -7,7 +7,7 @@
  *   index on, as when a new Raft leader overwrites an uncommitted tail. An empty group may start at any
  *   index: after a snapshot, truncate the whole group and then append.
  * - **Durability**: `append` resolves when its records are on disk. All appends made in one event loop
- *   iteration or during a sync share one `fdatasync` (group commit). After a crash, any prefix of the
+ *   iteration or during a sync share one durable write (group commit). After a crash, any prefix of the
  *   unacknowledged records may exist.
  * - **Torn tail**: an incomplete or damaged batch at the end of the last segment is assumed to be
  *   unacknowledged. It is truncated on open, logged, and counted in `tornBytes`. Earlier damage fails with

@@ -84,16 +84,17 @@ class SegmentedWal implements Wal {
     this.#retention = new Retention(segments, index, this.#queue, env.log);
   }
 
-  async append(records: readonly WalRecord[]): Promise<void> {
-    this.#mustBeOpen();
-    let bytes = 0;
-    for (const record of records) bytes += checkedBytes(record);
-    if (bytes > appendBytesMax) throw tooLarge('append', bytes, appendBytesMax);
-    if (!this.#tails.tryAppend(records)) throw followsFailed();
-    await this.#queue.add(
-      records.map((record) => frameOf(record)),
-      true,
-    );
+  append(records: readonly WalRecord[]): Promise<void> {
+    try {
+      this.#mustBeOpen();
+      let bytes = 0;
+      for (const record of records) bytes += checkedBytes(record);
+      if (bytes > appendBytesMax) throw tooLarge('append', bytes, appendBytesMax);
+      if (!this.#tails.tryAppend(records)) throw followsFailed();
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+    return this.#queue.add(records.map(frameOf), true);
   }
 
   reserve(bytes: number): Promise<void> | undefined {

@@ -1,13 +1,14 @@
 // An LD_PRELOAD shim that makes disk writes and syncs fail, or makes syncs falsely report success. It is
 // controlled by the file that FAULT_SHIM_CONTROL names, which holds three bytes:
-//   [0] The errno for fdatasync and fsync on regular files. 0 disables the fault, and 255 reports success
-//       without syncing.
+//   [0] The errno for fdatasync, fsync and O_DSYNC writes on regular files. 0 disables the fault, and 255
+//       reports success without syncing.
 //   [1] The errno for writes to regular files. 0 disables the fault.
 //   [2] The percentage of those calls that fail.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -50,12 +51,27 @@ static int wanted(int which, int file) {
 SYNC(fdatasync)
 SYNC(fsync)
 
-#define WRITE(name, parameters, arguments) \
-  ssize_t name parameters {                \
-    int error = wanted(1, file);           \
-    if (error == 0) return NEXT(name) arguments; \
-    errno = error;                         \
-    return -1;                             \
+// A write with O_DSYNC includes a sync. If that sync is to fail or to lie, the bytes go to the page cache
+// through another descriptor.
+static int unsynced(int file) {
+  char path[32];
+  snprintf(path, sizeof path, "/proc/self/fd/%d", file);
+  return open(path, O_WRONLY | O_CLOEXEC);
+}
+
+#define WRITE(name, parameters, arguments)                                         \
+  ssize_t name parameters {                                                        \
+    int error = wanted(1, file);                                                   \
+    if (error == 0) {                                                              \
+      error = wanted(0, file);                                                     \
+      if (error == 0 || !(fcntl(file, F_GETFL) & O_DSYNC)) return NEXT(name) arguments; \
+      file = unsynced(file);                                                       \
+      ssize_t written = NEXT(name) arguments;                                      \
+      close(file);                                                                 \
+      if (error == 255) return written;                                            \
+    }                                                                              \
+    errno = error;                                                                 \
+    return -1;                                                                     \
   }
 
 WRITE(write, (int file, const void *bytes, size_t count), (file, bytes, count))

@@ -10,6 +10,7 @@ const env = {
     after: () => ({ cancel: () => undefined }),
     sleep: () => Promise.resolve(),
     yield: () => Promise.resolve(),
+    defer: queueMicrotask,
   },
   log: silentLog,
 };

@@ -18,6 +18,10 @@ export class MemoryFile implements DiskFile {
     this.#bytes = all;
   }
 
+  writeDurably(position: number, bytes: Uint8Array): Promise<void> {
+    return this.write(position, bytes);
+  }
+
   async truncate(length: number): Promise<void> {
     this.#bytes = this.#bytes.slice(0, length);
   }

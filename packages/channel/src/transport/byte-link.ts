@@ -54,9 +54,7 @@ export class ByteLink implements FrameLink {
     const { env, limits } = options;
     this.#connection = connection;
     this.#options = options;
-    this.#writer = new FrameWriter(connection, helloBytesMax, (flush) => {
-      void env.timers.yield().then(flush);
-    });
+    this.#writer = new FrameWriter(connection, helloBytesMax, (flush) => env.timers.defer(flush));
     this.#decoder = new FrameDecoder(helloBytesMax, (type, flags, callId, body) =>
       this.#frame(type, flags, callId, body),
     );

@@ -138,6 +138,7 @@ const env: Parameters<typeof openChannel>[1]['env'] = {
     },
     sleep: (delayMs) => new Promise((resolve) => setTimeout(resolve, delayMs).unref()),
     yield: () => new Promise((resolve) => setImmediate(resolve)),
+    defer: (run) => void setImmediate(run),
   },
   // Errors surface through the affected requests, so nothing is logged.
   log: { write: () => undefined },

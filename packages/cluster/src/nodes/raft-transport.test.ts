@@ -13,7 +13,7 @@ test('a request for a snapshot travels whole, or is refused', () => {
   expect(() => decodeRequest(new Uint8Array([0, 0, 0, 1, 5, 1]))).toThrow(/truncated/);
 });
 
-test('the batches of all shards for one peer share a frame, which a node heartbeat ends', async () => {
+test('the batches of all shards for one peer share a frame, which a node heartbeat ends', () => {
   const frames: RaftFrame[] = [];
   const send = (_operation: string, body: Uint8Array): number => frames.push(decodeFrame(body));
   const peer = { channel: {}, send } as unknown as Peer;
@@ -24,7 +24,7 @@ test('the batches of all shards for one peer share a frame, which a node heartbe
   for (const shard of [1, 2, 3]) transport.send(2, { ...batch, shard, messages: [] });
   transport.sendHeartbeat(2, heartbeat);
   for (const shard of [4, 5]) transport.send(2, { ...batch, shard, messages: [] });
-  await Promise.resolve();
+  transport.flush();
   expect(frames).toMatchObject([
     { batches: [{ shard: 1 }, { shard: 2 }, { shard: 3 }], heartbeat },
     { batches: [{ shard: 4 }, { shard: 5 }], heartbeat: undefined },

@@ -33,7 +33,7 @@ export interface TransportOptions {
 
 /**
  * Carries Raft traffic between nodes: one-way messages, and snapshots as streams. The messages that all shards send
- * to one peer before the next microtask are batched into one frame.
+ * to one peer in one turn of the node's loop are batched into one frame.
  */
 export class ChannelTransport implements RaftTransport {
   readonly #options: TransportOptions;
@@ -69,12 +69,19 @@ export class ChannelTransport implements RaftTransport {
 
   send(to: number, batch: RaftBatch): void {
     if (this.#options.peerOf(to)?.channel === undefined) return;
-    for (const [piece, bytes] of pieces(batch)) {
-      const outbox = this.#outboxTo(to);
-      outbox.batches.push(piece);
-      outbox.bytes += bytes;
-      if (outbox.bytes >= sharedBytesMax) this.#flush(to);
+    const bytes = batch.messages.reduce((sum, message) => sum + sizeOf(message), 0);
+    if (bytes > pieceBytesMax && batch.messages.length > 1) {
+      for (const message of batch.messages) this.send(to, { ...batch, messages: [message] });
+      return;
     }
+    const outbox = this.#outboxTo(to);
+    outbox.batches.push(batch);
+    outbox.bytes += bytes;
+    if (outbox.bytes >= sharedBytesMax) this.#flush(to);
+  }
+
+  flush(): void {
+    for (const to of this.#outboxes.keys()) this.#flush(to);
   }
 
   sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void {
@@ -98,15 +105,15 @@ export class ChannelTransport implements RaftTransport {
     let outbox = this.#outboxes.get(to);
     if (outbox !== undefined) return outbox;
     this.#outboxes.set(to, (outbox = { batches: [], bytes: 0 }));
-    void Promise.resolve().then(() => this.#flush(to));
     return outbox;
   }
 
   #flush(to: number, heartbeat?: NodeHeartbeat): void {
-    const batches = this.#outboxes.get(to)?.batches ?? [];
-    this.#outboxes.delete(to);
-    if (batches.length > 0 || heartbeat !== undefined)
-      this.#options.peerOf(to)?.send('raft', encodeFrame({ batches, heartbeat }));
+    const outbox = this.#outboxTo(to);
+    if (outbox.batches.length === 0 && heartbeat === undefined) return;
+    outbox.bytes = 0;
+    const batches = outbox.batches.splice(0);
+    this.#options.peerOf(to)?.send('raft', encodeFrame({ batches, heartbeat }));
   }
 
   #received(from: number, body: Uint8Array): void {
@@ -132,21 +139,10 @@ export class ChannelTransport implements RaftTransport {
   }
 }
 
-/** Splits the batch into parts that fit in a frame, with their sizes; there is almost always only one. */
-function* pieces(batch: RaftBatch): Generator<[RaftBatch, number]> {
-  let messages: RaftBatch['messages'][number][] = [];
-  let bytes = 0;
-  for (const message of batch.messages) {
-    let size = 64;
-    for (const { data } of message.entries) size += 16 + (data?.length ?? 0);
-    if (bytes + size > pieceBytesMax && messages.length > 0) {
-      yield [{ ...batch, messages }, bytes];
-      [messages, bytes] = [[], 0];
-    }
-    messages.push(message);
-    bytes += size;
-  }
-  yield [messages.length === batch.messages.length ? batch : { ...batch, messages }, bytes];
+function sizeOf({ entries }: RaftBatch['messages'][number]): number {
+  let size = 64;
+  for (const { data } of entries) size += 16 + (data?.length ?? 0);
+  return size;
 }
 
 const shardBytes = 4;

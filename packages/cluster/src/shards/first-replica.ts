@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, orElse } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Replica } from '@themisdb/replication';
 import type { Timestamp } from '@themisdb/storage';
@@ -12,19 +12,21 @@ export function firstReplicaOf(
     get isAlone() {
       return replica.isAlone;
     },
-    catchUp: (timestamp) =>
-      replica
-        .awaitReadable(
-          timestamp === undefined ? { type: 'strong' } : { type: 'atLeast', timestamp },
-          { timeoutMs },
-        )
-        .catch((error: unknown) => {
+    catchUp: async (timestamp) =>
+      orElse(
+        () =>
+          replica.awaitReadable(
+            timestamp === undefined ? { type: 'strong' } : { type: 'atLeast', timestamp },
+            { timeoutMs },
+          ),
+        (error: unknown) => {
           if (!hasCode(error, 'NO_LEADER')) throw error;
           throw themisError('NO_LEADER', {
             message: `the catalog is on shard 1, where ${error.message}; see themisdb topology. Over HTTP, the consistency eventual reads this node's copy`,
             details: { shard: 1 },
             cause: error,
           });
-        }),
+        },
+      ),
   };
 }

@@ -51,8 +51,7 @@ export class Resolver {
   #round(): void {
     const seen = new Set<string>();
     for (const [shard, { context }] of this.#options.stores) {
-      const { pipeline, prepared, views } = context;
-      views.dropIdleSnapshot();
+      const { pipeline, prepared } = context;
       if (prepared.isEmpty && prepared.decisions.size === 0) continue;
       const visit = (name: string, resolve: () => Promise<void>): void => {
         seen.add(name);

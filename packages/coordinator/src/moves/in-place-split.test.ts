@@ -104,7 +104,8 @@ test.each([1, 2, 3, 4])('the copy follows writes and schema changes, seed %i', (
       // A batch reaches the engine some time before the replica learns that it was written.
       const { engine } = contextOf(stores, 1);
       const writeNow = engine.write.bind(engine);
-      engine.write = (batch) => writeNow(batch).then(() => env.timers.sleep(2 * prng.float()));
+      engine.write = (batch) =>
+        Promise.resolve(writeNow(batch)).then(() => env.timers.sleep(2 * prng.float()));
       const ids = new Set(Array.from({ length: 900 }, (_, id) => id));
       const change = async (): Promise<void> => {
         const id = prng.below(1000);

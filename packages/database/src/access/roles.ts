@@ -1,3 +1,4 @@
+import { systemNamespace } from '@themisdb/protocol';
 import { everyCollection, type AccessRequest, type Permission } from './permission.ts';
 
 export type RoleName = 'viewer' | 'editor' | 'owner' | 'monitor' | 'operator' | 'admin';
@@ -47,10 +48,7 @@ export interface Grant {
   readonly collections?: readonly string[] | undefined;
 }
 
-/**
- * The namespace that stores users and API keys. No grant applies to it, not even one for all namespaces.
- */
-export const systemNamespace = '_system';
+export { systemNamespace };
 
 /** Permissions that affect every namespace, and therefore require a grant for all namespaces. */
 const serverWide: ReadonlySet<Permission> = new Set([

@@ -118,6 +118,7 @@ describe.each([1, 3])('a TTL index on %i shards', (shards) => {
       const timers = {
         after: env.timers.after.bind(env.timers),
         yield: () => env.timers.sleep(1000),
+        defer: (run: () => void) => env.timers.defer(run),
       } as typeof env.timers;
       const slow = { clock: env.clock, timers, log: { write: () => {} } };
       const expiry = new Expiry({ store: world.open.store, env: slow, isLeading: () => true });

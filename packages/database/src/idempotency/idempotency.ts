@@ -88,44 +88,65 @@ export class Idempotency {
    * @throws IDEMPOTENCY_MISMATCH if the key was used for a different request.
    * @throws UNKNOWN_OUTCOME if the deadline passes while the original request is still in flight.
    */
-  async once<Result>(
+  once<Result>(
     caller: Caller,
     work: (key: IdempotentWrite | undefined) => Promise<Result>,
     replay: (stored: StoredResponse) => Result,
   ): Promise<Result> {
     const { idempotency } = caller;
-    if (idempotency === undefined) return await work(undefined);
+    if (idempotency === undefined) return work(undefined);
     const name = idempotencyRecordKey(caller, idempotency.key);
-    for (
-      let other = this.#inFlight.get(name);
-      other !== undefined;
-      other = this.#inFlight.get(name)
-    ) {
-      await caller.wait(other.catch(() => undefined)).catch((error: unknown) => {
-        throw firstRequestInFlight(error);
-      });
-    }
-    const execution = work(
-      new IdempotentWrite(this.#store, this.#cipher, {
-        owner: caller,
-        authorizer: this.#authorizer,
-        name,
-        fingerprint: idempotency.fingerprint,
-      }),
+    const parts = {
+      owner: caller,
+      authorizer: this.#authorizer,
+      name,
+      fingerprint: idempotency.fingerprint,
+    };
+    return this.#alone(
+      caller,
+      name,
+      () => work(new IdempotentWrite(this.#store, this.#cipher, parts)),
+      replay,
     );
+  }
+
+  /** Runs `work`, which keeps its own records, once no other request with the caller's key is in flight (I2). */
+  exclusively<Result>(caller: Caller, work: () => Promise<Result>): Promise<Result> {
+    const { idempotency } = caller;
+    return idempotency === undefined
+      ? work()
+      : this.#alone(caller, idempotencyRecordKey(caller, idempotency.key), work);
+  }
+
+  #alone<Result>(
+    caller: Caller,
+    name: string,
+    work: () => Promise<Result>,
+    replay?: (stored: StoredResponse) => Result,
+  ): Promise<Result> {
+    const other = this.#inFlight.get(name);
+    if (other !== undefined)
+      return caller.wait(other.catch(() => undefined)).then(
+        () => this.#alone(caller, name, work, replay),
+        (error: unknown) => Promise.reject(firstRequestInFlight(error)),
+      );
+    const execution = work();
     this.#inFlight.set(name, execution);
-    try {
-      return await execution;
-    } catch (error) {
-      if (error instanceof AlreadyExecuted) return replay(error.stored);
-      throw error;
-    } finally {
+    const end = (): void => {
       assert(
         this.#inFlight.get(name) === execution,
         'I2: two requests with one key ran concurrently',
       );
       this.#inFlight.delete(name);
-    }
+    };
+    return execution.then(
+      (result) => (end(), result),
+      (error: unknown) => {
+        end();
+        if (replay !== undefined && error instanceof AlreadyExecuted) return replay(error.stored);
+        throw error;
+      },
+    );
   }
 }
 

@@ -73,6 +73,11 @@ export class PointMap {
     return isSecond;
   }
 
+  /** Whether a key can be added without evicting another. Half of the memory is kept for keys that were read. */
+  hasRoom(hash: number): boolean {
+    return 2 * this.#bytes < this.#bytesMax && this.#points[hash & this.#mask] === undefined;
+  }
+
   add(key: Uint8Array, hash: number, value: Uint8Array | undefined, validFrom: number): void {
     const bytes = key.length + (value?.length ?? 0) + bookkeepingBytes;
     if (bytes > this.#bytesMax / 16) return;

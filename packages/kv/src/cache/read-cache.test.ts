@@ -1,4 +1,4 @@
-import { Prng, utf8Decode, utf8Encode } from '@themisdb/base';
+import { Prng, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import { runKvContract } from '@themisdb/testing/kv-contract';
 import { describe, expect, test } from 'vitest';
 import type { KvBatch, KvEngine, KvSnapshot, ScanOptions } from '../engine.ts';
@@ -8,7 +8,10 @@ import { withReadCache } from './read-cache.ts';
 // Capacities range from a cache that holds almost nothing to one that holds everything.
 describe.each([1_000, 4_000, 20_000, 10_000_000])('%i bytes', (bytesMax) => {
   runKvContract('a read cache', async () => {
-    const engine = withReadCache(slow(makeMemoryEngine()), { bytesMax });
+    const engine = withReadCache(slow(makeMemoryEngine()), {
+      bytesMax,
+      isRow: (key) => key.length % 2 === 0,
+    });
     return { engine, dispose: () => engine.close() };
   });
 });
@@ -20,7 +23,7 @@ function slow(engine: KvEngine): KvEngine {
   const pass = async (): Promise<void> => {
     for (let turns = prng.below(8); turns > 0; turns--) await Promise.resolve();
   };
-  const later = async <T>(result: Promise<T>): Promise<T> => {
+  const later = async <T>(result: Awaitable<T>): Promise<T> => {
     const value = await result;
     await pass();
     return value;

@@ -1,4 +1,4 @@
-import { assert, compareBytes, hasCode, merge } from '@themisdb/base';
+import { andThen, assert, compareBytes, hasCode, merge, type Awaitable } from '@themisdb/base';
 import type {
   KvBatch,
   KvEngine,
@@ -30,6 +30,8 @@ export interface ReadCacheOptions {
   readonly pause?: (() => Promise<void>) | undefined;
   /** The length of the key prefix that defines a region for `Prewarmer` and `Gaps`. Default: neither is used. */
   readonly regionPrefixBytes?: number | undefined;
+  /** Whether a key is likely to be read after it was written, so that a write should cache it. Default: none is. */
+  readonly isRow?: ((key: Uint8Array) => boolean) | undefined;
 }
 
 /**
@@ -38,7 +40,8 @@ export interface ReadCacheOptions {
  * engine.
  *
  * Writes are numbered in call order. These rules keep the cache coherent:
- * 1. A write invalidates every run that it touches when it is called, before the engine sees it.
+ * 1. A write invalidates every run that it touches when it is called, before the engine sees it. Once it
+ *    has completed, its rows are cached, unless a later write has been called.
  * 2. The result of a read is cached only if no write that was pending when the read began, and no later
  *    write, touched its keys. Each run is therefore valid from the write numbered `validFrom` until now.
  * 3. A snapshot may use a run if the snapshot includes write `validFrom`. An older snapshot may use the run
@@ -124,7 +127,7 @@ class CachedEngine implements KvEngine {
     this.#prewarmer = new Prewarmer({ engine: this, prefixBytes, freeBytes, pause });
   }
 
-  async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
     this.#gets++;
     const view = this.#view(options);
     const known = this.#lookUp(key, view);
@@ -134,15 +137,16 @@ class CachedEngine implements KvEngine {
       return known;
     }
     this.#misses++;
-    const value = await this.#engine.get(key, view);
-    this.#admitKey(key, value, view.since);
-    return value;
+    return andThen(this.#engine.get(key, view), (value) => {
+      this.#admitKey(key, value, view.since);
+      return value;
+    });
   }
 
-  async multiGet(
+  multiGet(
     keys: readonly Uint8Array[],
     options?: ReadOptions,
-  ): Promise<(Uint8Array | undefined)[]> {
+  ): Awaitable<(Uint8Array | undefined)[]> {
     this.#gets += keys.length;
     const view = this.#view(options);
     const values: (Uint8Array | undefined)[] = [];
@@ -160,13 +164,14 @@ class CachedEngine implements KvEngine {
     this.#hits += keys.length - wanted.length;
     this.#misses += wanted.length;
     if (wanted.length === 0 && !this.#isOff) return values;
-    const found = await this.#readMissing(wanted, view, wanted.length < keys.length);
-    for (let i = 0; i < wanted.length; i++) {
-      const key = wanted[i]!;
-      values[places[i]!] = found[i];
-      this.#admitKey(key, found[i], view.since);
-    }
-    return values;
+    return andThen(this.#readMissing(wanted, view, wanted.length < keys.length), (found) => {
+      for (let i = 0; i < wanted.length; i++) {
+        const key = wanted[i]!;
+        values[places[i]!] = found[i];
+        this.#admitKey(key, found[i], view.since);
+      }
+      return values;
+    });
   }
 
   async *scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
@@ -208,9 +213,12 @@ class CachedEngine implements KvEngine {
   async write(batch: KvBatch): Promise<void> {
     const number = ++this.#writesCalled;
     this.#log.add(number, batch);
+    const wasCached = batch.map((write) => write.type === 'put' && this.#isCachedRow(write.key));
     this.#drop(batch, number);
     try {
       await this.#engine.write(batch);
+      if (number === this.#writesCalled && !this.#isOff)
+        this.#admitWritten(batch, number, wasCached);
     } catch (error) {
       if (!hasCode(error, 'DISK_FULL')) this.#switchOff();
       throw error;
@@ -327,15 +335,15 @@ class CachedEngine implements KvEngine {
     return this.#log.touchedSince(view.since, run.from, run.to) ? undefined : run;
   }
 
-  async #readMissing(
+  #readMissing(
     keys: readonly Uint8Array[],
     view: View,
     isMixed: boolean,
-  ): Promise<(Uint8Array | undefined)[]> {
+  ): Awaitable<(Uint8Array | undefined)[]> {
     if (!isMixed || view.snapshot !== undefined) return this.#engine.multiGet(keys, view);
     const snapshot = this.#engine.snapshot();
     try {
-      return await this.#engine.multiGet(keys, { snapshot });
+      return this.#engine.multiGet(keys, { snapshot });
     } finally {
       snapshot.release();
     }
@@ -423,6 +431,27 @@ class CachedEngine implements KvEngine {
     this.#prewarmer?.written(key);
     if (!this.#runs.isEmpty) this.#runs.dropKey(key);
     if (this.#points.bytes > 0) this.#points.drop(key, hashKey(key));
+  }
+
+  #isCachedRow(key: Uint8Array): boolean {
+    return (
+      this.#options.isRow?.(key) === true && this.#points.find(key, hashKey(key)) !== undefined
+    );
+  }
+
+  /** Caches the rows of a batch that were cached before, or that displace nothing. */
+  #admitWritten(batch: KvBatch, number: number, wasCached: readonly boolean[]): void {
+    const { isRow } = this.#options;
+    if (isRow === undefined || batch.some(({ type }) => type === 'puts' || type === 'deleteRange'))
+      return;
+    batch.forEach((write, i) => {
+      if (!('key' in write) || !isRow(write.key)) return;
+      const hash = hashKey(write.key);
+      // A batch may write a key twice.
+      this.#points.drop(write.key, hash);
+      if (write.type === 'put' && (wasCached[i] === true || this.#points.hasRoom(hash)))
+        this.#points.add(write.key, hash, write.value, number);
+    });
   }
 
   #admitKey(key: Uint8Array, value: Uint8Array | undefined, since: number): void {

@@ -229,7 +229,9 @@ export class SimGroup {
         if (replica === undefined || among?.includes(id) === false) continue;
         if (replica.status().role === 'leader') {
           const mode = { type: 'strong' } as const;
-          const isLeading = await replica.awaitReadable(mode, { timeoutMs: 500 }).then(
+          const isLeading = await Promise.resolve(
+            replica.awaitReadable(mode, { timeoutMs: 500 }),
+          ).then(
             () => replica.status().role === 'leader',
             () => false,
           );

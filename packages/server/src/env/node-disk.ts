@@ -1,4 +1,4 @@
-import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, statSync, write } from 'node:fs';
 import {
   access,
   mkdir,
@@ -10,7 +10,14 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { assert, assertDiskPath, type Disk, type DiskFile, type OpenOptions } from '@themisdb/base';
+import {
+  assert,
+  assertDiskPath,
+  type Awaitable,
+  type Disk,
+  type DiskFile,
+  type OpenOptions,
+} from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 
 /** A disk with its files under `root`, which is created if missing. Throws CONFIG_INVALID if that fails. */
@@ -113,6 +120,9 @@ class NodeFile implements DiskFile {
   readonly path: string;
   readonly #native: string;
   #handle: FileHandle | undefined;
+  /** A second handle with O_DSYNC, which the first durable write opens. */
+  #synchronous: Awaitable<FileHandle> | undefined;
+  readonly #durableWrites = new Set<Promise<void>>();
 
   constructor(path: string, native: string, handle: FileHandle) {
     this.path = path;
@@ -141,6 +151,35 @@ class NodeFile implements DiskFile {
 
   async datasync(): Promise<void> {
     await this.#attempt('datasync', this.#open().datasync());
+  }
+
+  /** With O_DSYNC, the write and the sync need only one hand-off to the thread pool. */
+  writeDurably(position: number, bytes: Uint8Array): Promise<void> {
+    // On macOS, O_DSYNC does not flush the drive's cache, and Windows lacks the flag.
+    if (process.platform !== 'linux')
+      return this.write(position, bytes).then(() => this.datasync());
+    const written = new Promise<void>((resolve, reject) => {
+      this.#open();
+      const end = (error: unknown): void => {
+        this.#durableWrites.delete(written);
+        if (error === null) resolve();
+        else reject(diskError('write', this.path, error));
+      };
+      const writeFrom = (fd: number, done: number): void =>
+        write(fd, bytes, done, bytes.length - done, position + done, (error, count) => {
+          if (error === null && done + count < bytes.length) writeFrom(fd, done + count);
+          else end(error);
+        });
+      const handle = (this.#synchronous ??= this.#openSynchronous());
+      if (handle instanceof Promise) handle.then(({ fd }) => writeFrom(fd, 0), end);
+      else writeFrom(handle.fd, 0);
+    });
+    this.#durableWrites.add(written);
+    return written;
+  }
+
+  async #openSynchronous(): Promise<FileHandle> {
+    return (this.#synchronous = await open(this.#native, constants.O_WRONLY | constants.O_DSYNC));
   }
 
   async truncate(length: number): Promise<void> {
@@ -193,7 +232,9 @@ class NodeFile implements DiskFile {
   async close(): Promise<void> {
     const handle = this.#open();
     this.#handle = undefined;
-    await this.#attempt('close', handle.close());
+    await Promise.allSettled(this.#durableWrites);
+    const second = this.#synchronous instanceof Promise ? undefined : this.#synchronous;
+    await this.#attempt('close', Promise.all([handle.close(), second?.close()]));
   }
 
   async #writeAll(handle: FileHandle, position: number, bytes: Uint8Array): Promise<void> {

@@ -23,6 +23,7 @@ export const nodeTimers: Timers = {
     });
   },
   yield: () => new Promise((resolve) => void setImmediate(resolve)),
+  defer: (run) => void setImmediate(run),
 };
 
 function after(delayMs: number, run: () => void): TimerHandle {

@@ -39,11 +39,14 @@ export class StuckDisk {
       allocate: (length) => file.allocate(length),
       size: () => file.size(),
       close: () => file.close(),
-      datasync: async () => {
-        if (this.#isStuck) for (const tell of this.#onHeld.splice(0)) tell();
-        await this.#free;
-        await file.datasync();
-      },
+      datasync: () => this.#whenFree().then(() => file.datasync()),
+      writeDurably: (position, bytes) =>
+        this.#whenFree().then(() => file.writeDurably(position, bytes)),
     };
+  }
+
+  #whenFree(): Promise<void> {
+    if (this.#isStuck) for (const tell of this.#onHeld.splice(0)) tell();
+    return this.#free;
   }
 }

@@ -43,8 +43,8 @@ const groupBugs: readonly PlantedBug[] = [
   ]),
   bug('the log acknowledges before the sync', [
     'wal/src/commit-queue.ts',
-    'await fatalUnlessDone(segment.file.datasync());',
-    'await fatalUnlessDone(Promise.resolve());',
+    'segment.file.writeDurably(',
+    'segment.file.write(',
   ]),
   bug(
     'the log does not check payloads',
@@ -78,8 +78,8 @@ const groupBugs: readonly PlantedBug[] = [
     'the hard state is lost when its records are trimmed',
     [
       replicaLog,
-      'if (this.#stateRecords < stateRecordsMax) return;',
-      'if (this.#stateRecords < 6) return;',
+      'if (this.#stateRecords < stateRecordsMax) done();',
+      'if (this.#stateRecords < 6) done();',
     ],
     [
       replicaLog,
@@ -107,23 +107,15 @@ const groupBugs: readonly PlantedBug[] = [
     'return reached[count - quorumOf(count)]!;',
     'return reached[count - 1]!;',
   ]),
-  bug(
-    'followers acknowledge before the log has written',
-    [
-      loop,
-      'run: (batch) => this.#persist(batch),',
-      'run: (batch) => (this.#deliverResponses(batch), this.#persist(batch)),',
-    ],
-    [
-      loop,
-      'this.#deliverResponses(batch);\n    this.#deps.proposals.stored();',
-      'this.#deps.proposals.stored();',
-    ],
-  ),
-  bug('commits are acknowledged when this replica has stored them', [
+  bug('followers acknowledge before the log has written', [
+    loop,
+    'this.#isPersisting = true;',
+    'this.#isPersisting = true;\n    for (const { responses } of batch) for (const each of responses) if (each.to !== this.#context.log.state.replicaId) this.send(each.to, [each]);',
+  ]),
+  bug('commits are acknowledged when they are proposed', [
     pipeline,
-    'await outcome.stored;',
-    'await outcome.stored;\n    for (const each of batch) each.resolve({ index: each.index, timestamp: each.timestamp });',
+    'this.#proposals.add(batch);',
+    'this.#proposals.add(batch);\n    for (const each of batch) each.resolve({ index: each.index, timestamp: each.timestamp });',
   ]),
   {
     ...bug('the lease is longer than an election', [
@@ -190,6 +182,11 @@ const groupBugs: readonly PlantedBug[] = [
     reads,
     'if (this.#now() - this.#freshMs <= mode.maxLagMs) return;',
     'if (this.#now() - this.#freshMs <= 20 * mode.maxLagMs) return;',
+  ]),
+  bug('a checkpoint does not drain the apply buffer', [
+    'kv/src/buffer/apply-buffer.ts',
+    'await this.#drained();\n    await this.#engine.flush();',
+    'await this.#engine.flush();',
   ]),
   bug('the log is cut before the engine has flushed', [
     'storage/src/log/checkpoint.ts',
@@ -365,8 +362,8 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('a state record that waits for disk space is written after newer ones', [
       replicaLog,
-      'const written = this.#lastWrite.then(() => this.#writeNow(records));',
-      'const written = this.#writeNow(records);',
+      'if (this.#writes.push(write) === 1) this.#writePortion(write);',
+      'this.#writePortion(write);',
     ]),
     fixed: { fullStatePercent: 30 },
   },
@@ -375,8 +372,8 @@ const groupBugs: readonly PlantedBug[] = [
       'state records are trimmed before the newest is durable',
       [
         replicaLog,
-        'if (this.#stateRecords < stateRecordsMax) return;',
-        'if (this.#stateRecords < 1) return;',
+        'if (this.#stateRecords < stateRecordsMax) done();',
+        'if (this.#stateRecords < 1) done();',
       ],
       [
         replicaLog,

@@ -72,6 +72,7 @@ export class SimServer {
       network: network.host(this.host),
       openEngine: () => Promise.resolve(this.#engine),
       diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
+      drainOperations: [1000, 4, 60][this.id % 3],
       openLog: () => this.#openLog(),
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
       onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),

@@ -13,8 +13,8 @@ export async function giveUpReads(world: World): Promise<void> {
     for (const node of world.running()) {
       const ms = longestMs * prng.float();
       const read = prng.chance(0.5)
-        ? (replica: Replica) => replica.awaitReadable({ type: 'strong' }, { timeoutMs: ms })
-        : (replica: Replica) => {
+        ? async (replica: Replica) => replica.awaitReadable({ type: 'strong' }, { timeoutMs: ms })
+        : async (replica: Replica) => {
             const stop = new AbortController();
             node.env.timers.after(ms, () => stop.abort());
             const options = { timeoutMs: 10_000, signal: stop.signal };

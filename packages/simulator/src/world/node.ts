@@ -1,3 +1,4 @@
+import { withApplyBuffer, type KvEngine } from '@themisdb/kv';
 import { hasCode, InvariantError, type Prng } from '@themisdb/base';
 import { firstReplicaOf, ShardAccess } from '@themisdb/cluster';
 import { NodeReplicas, type Replica } from '@themisdb/replication';
@@ -45,6 +46,8 @@ export class SimNode {
   readonly id: number;
   readonly env: NodeEnv;
   readonly #parts: NodeDeps;
+  /** The engine as the running process sees it. */
+  buffered: KvEngine | undefined;
   #engine: SlowEngine;
   readonly #engineFactor: number;
   #replicas: ReadonlyMap<number, Replica> = new Map();
@@ -194,9 +197,11 @@ export class SimNode {
     });
     const end = network.connect(id, env.scheduler);
     this.#end = end;
+    const drainOperations = this.#parts.enginePrng.pick([1, 8, 60, 1000]);
+    this.buffered = withApplyBuffer(this.#engine, { timers: env.timers, drainOperations });
     const opening = new NodeReplicas({
       env,
-      engine: this.#engine,
+      engine: this.buffered,
       wal,
       nodeId: id,
       transport: end.transport,

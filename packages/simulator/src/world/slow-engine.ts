@@ -1,4 +1,4 @@
-import type { Prng } from '@themisdb/base';
+import type { Awaitable, Prng } from '@themisdb/base';
 import {
   makeMemoryEngine,
   type KvBatch,
@@ -50,22 +50,22 @@ export class SlowEngine implements KvEngine {
     this.#inner = inner;
   }
 
-  get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#inner.get(key, options);
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
+    return this.#hitOrMiss(this.#inner.get(key, options));
   }
 
   multiGet(
     keys: readonly Uint8Array[],
     options?: ReadOptions,
-  ): Promise<(Uint8Array | undefined)[]> {
-    return this.#inner.multiGet(keys, options);
+  ): Awaitable<(Uint8Array | undefined)[]> {
+    return this.#hitOrMiss(this.#inner.multiGet(keys, options));
   }
 
   scan(range: KvRange, options?: ScanOptions): AsyncIterableIterator<KvEntry[]> {
     return this.#inner.scan(range, options);
   }
 
-  write(batch: KvBatch): Promise<void> {
+  write(batch: KvBatch): Awaitable<void> {
     if (this.#parts.isFull()) return Promise.reject(noSpace());
     if (this.#isInstant) return this.#inner.write(batch);
     this.#inFlight.add(batch);
@@ -138,11 +138,20 @@ export class SlowEngine implements KvEngine {
     return this.crash(prng);
   }
 
+  /** Turns half of the reads into cache misses, so that both outcomes of every `Awaitable` are exercised. */
+  #hitOrMiss<Result>(result: Awaitable<Result>): Awaitable<Result> {
+    const draw = this.#parts.prng.float();
+    if (draw < 0.5) return result;
+    return draw < 0.9 || this.#isInstant
+      ? Promise.resolve(result)
+      : this.#pass(0.05).then(() => result);
+  }
+
   get #isInstant(): boolean {
     return this.#parts.writeMs === 0 && this.#stall === undefined && this.#inFlight.size === 0;
   }
 
-  async #change(isLong: boolean, run: () => Promise<void>): Promise<void> {
+  async #change(isLong: boolean, run: () => Awaitable<void>): Promise<void> {
     const { prng, writeMs } = this.#parts;
     const ms = writeMs * prng.float() * (isLong ? longFactor : 1);
     const effectMs = ms * prng.pick([0, 1, 1, prng.float()]);

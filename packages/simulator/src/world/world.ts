@@ -165,7 +165,7 @@ export class World {
   async compareStates(): Promise<void> {
     for (const node of this.running())
       for (const [shard, watch] of this.watches.byShard) {
-        const { index, hash } = await stateOf(node.engine, shard);
+        const { index, hash } = await stateOf(node.buffered!, shard);
         // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
         // log index.
         const isWhole = index > 0 && node.replicas.get(shard)?.status().appliedIndex === index;

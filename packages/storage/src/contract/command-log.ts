@@ -1,3 +1,4 @@
+import type { Awaitable } from '@themisdb/base';
 import type { PackedEntries } from '@themisdb/kv';
 import type { Timestamp } from './transaction.ts';
 
@@ -15,8 +16,14 @@ export interface CommandLog {
    * Appends entries starting at `nextIndex`. The call is synchronous, so `nextIndex` cannot change
    * between reading it and proposing. Accepted entries are not yet committed; `StateMachine.apply`
    * reports that.
+   * @param isUrgent Whether followers must learn of the commit at once, instead of with the next message.
    */
-  propose(entries: readonly Uint8Array[]): Proposed;
+  propose(entries: readonly Uint8Array[], isUrgent: boolean): Proposed;
+  /**
+   * Calls `propose` when the log is ready for the next round of proposals, and never synchronously.
+   * @param isLazy Whether to wait a little for a round that starts anyway.
+   */
+  schedule(propose: () => void, isLazy: boolean): void;
   /**
    * Reserves disk space, returning undefined if it is available. Called before commands are built,
    * because a proposed command cannot be withdrawn.
@@ -30,12 +37,7 @@ export interface CommandLog {
 }
 
 export type Proposed =
-  | {
-      readonly type: 'taken';
-      readonly term: number;
-      /** Resolves when the local copy is durable or no longer needed. Never rejects. */
-      readonly stored: Promise<void>;
-    }
+  | { readonly type: 'taken'; readonly term: number }
   /** No entry was appended. */
   | { readonly type: 'dropped'; readonly error: Error };
 
@@ -73,11 +75,11 @@ export interface StateMachine {
    */
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void;
   /**
-   * Applies the next committed entries, and resolves when they are visible.
+   * Applies the next committed entries, which are visible when the call completes. It rarely has to wait.
    * @throws SHUTTING_DOWN if the store closes while the disk is full, in which case the entries must be
    * applied again at the next start; STORE_FAILED.
    */
-  apply(entries: readonly LogEntry[]): Promise<void>;
+  apply(entries: readonly LogEntry[]): Awaitable<void>;
   /**
    * Runs `work`, which makes SQL transactions lose their locks, once the present holders have ended. New holders are
    * held back until the work is done. If locks are still held after two seconds, optional work is left out, and other

@@ -39,6 +39,8 @@ export interface Command {
   /** All operations except the change log entry, whose key depends on the log index. */
   readonly operations: readonly KvWrite[];
   readonly changes: Uint8Array | undefined;
+  /** Whether followers act on the command, as they do on permissions, and so must learn of its commit at once. */
+  readonly isUrgent: boolean;
 }
 
 /** The size of the header before the first operation. */
@@ -62,6 +64,8 @@ export function startPut(out: ByteWriter, keyBytes: number): number {
 
 /** Builds a command in two forms at once: its encoded bytes, and the equivalent engine operations. */
 export class CommandWriter {
+  /** See `Command.isUrgent`. */
+  isUrgent = false;
   readonly #out: ByteWriter;
   readonly #start: number;
   /**
@@ -148,7 +152,12 @@ export class CommandWriter {
     }
     if (this.#block !== undefined)
       this.#operations[0] = { type: 'puts', bytes: payload, places: this.#block.places };
-    return { payload, operations: this.#operations, changes: this.#changes };
+    return {
+      payload,
+      operations: this.#operations,
+      changes: this.#changes,
+      isUrgent: this.isUrgent,
+    };
   }
 
   #bytes(bytes: Uint8Array): void {

@@ -308,6 +308,11 @@ export function regionBytesOf(key: Uint8Array): number {
   return isOwned ? ownedPrefixBytes : prefixBytes;
 }
 
+/** Whether a key holds the current version of an entity. */
+export function isRecordKey(key: Uint8Array): boolean {
+  return key[4] === space.record && key.length === recordKeyBytes;
+}
+
 /** The space byte of a key. */
 export function spaceOf(key: Uint8Array): number {
   return key[4]!;

@@ -6,7 +6,7 @@ import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
 import { versionOfChanges } from '../format/change-codec.ts';
 import { operationsOf, timestampOfCommand } from '../format/command.ts';
-import { idAtEnd, isMeta, metaName } from '../format/keys.ts';
+import { isMeta, metaName } from '../format/keys.ts';
 import { encodeApplied } from './applied.ts';
 import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
@@ -58,7 +58,6 @@ export class ApplyStep {
   /** Completes the batch with the applied position, so that both are written atomically. */
   finish(): void {
     const { keys } = this.#context;
-    this.#dropOverwrittenCounts();
     if (this.membership !== undefined)
       this.operations.push({
         type: 'put',
@@ -73,25 +72,6 @@ export class ApplyStep {
   publish(): void {
     this.#replicated.publish();
     for (const each of this.own) each.built.applied?.(each);
-  }
-
-  /**
-   * Keeps only the last write of each collection's count. Every insert writes the count, but the engine
-   * needs only the final value in a batch.
-   */
-  #dropOverwrittenCounts(): void {
-    const { operations } = this;
-    const counted = new Set<number>();
-    let first = operations.length;
-    for (let i = first - 1; i >= 0; i--) {
-      const operation = operations[i]!;
-      if (operation.type === 'put' && isMeta(operation.key, metaName.count)) {
-        if (counted.has(idAtEnd(operation.key))) continue;
-        counted.add(idAtEnd(operation.key));
-      }
-      operations[--first] = operation;
-    }
-    operations.splice(0, first);
   }
 
   #addOwn(own: Proposed, parts: PartCollector): void {

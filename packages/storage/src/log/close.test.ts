@@ -73,7 +73,7 @@ test('a store that gives up rejects all queued commits', async () => {
     const waiting = insert(3);
     await env.timers.sleep(10);
     fail('DISK_FULL');
-    const applied = codeOf(machine.apply([first!]));
+    const applied = codeOf(Promise.resolve(machine.apply([first!])));
     const closed = soon(env, store.close());
     expect(await applied).toBe('SHUTTING_DOWN');
     makeRoom();
@@ -83,7 +83,9 @@ test('a store that gives up rejects all queued commits', async () => {
     expect(await waiting).toBe('SHUTTING_DOWN');
     // No later entry may be applied after a gap, even if there is disk space again.
     fail(undefined);
-    expect(await codeOf(machine.apply(log.held))).toBe('SHUTTING_DOWN');
+    expect(await codeOf(Promise.resolve().then(() => machine.apply(log.held)))).toBe(
+      'SHUTTING_DOWN',
+    );
     expect(machine.applied.index).toBe(first!.index - 1);
   });
 });
@@ -98,7 +100,7 @@ test('a follower closes although it has no space for received entries', async ()
     void leader.store.createCollection('default', { name: 'c' });
     await env.timers.sleep(10);
     fail('DISK_FULL');
-    const applied = soon(env, machine.apply(leader.log.held));
+    const applied = soon(env, Promise.resolve(machine.apply(leader.log.held)));
     await env.timers.sleep(500);
     expect(await soon(env, store.close())).toBe('done');
     expect(await applied).toBe('SHUTTING_DOWN');

@@ -48,9 +48,12 @@ export class LocalLog implements CommandLog {
 
   propose(datas: readonly Uint8Array[]): Proposed {
     const entries = datas.map((data) => ({ index: this.nextIndex++, term, data }));
-    const stored = this.#appending.then(() => this.#append(entries));
-    this.#appending = stored;
-    return { type: 'taken', term, stored };
+    this.#appending = this.#appending.then(() => this.#append(entries));
+    return { type: 'taken', term };
+  }
+
+  schedule(propose: () => void): void {
+    void this.#appending.then(propose);
   }
 
   reserve(bytes: number): Promise<void> | undefined {

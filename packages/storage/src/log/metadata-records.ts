@@ -40,6 +40,7 @@ export class MetadataRecords {
       const command = new CommandWriter(timestamp, sizeHint);
       command.put(key, concatBytes(timestampBytes(timestamp), bytes));
       command.put(this.#keyOf(''), timestampBytes(timestamp));
+      command.isUrgent = true;
       return { command: command.finish(), written: [] };
     };
     return (await this.#context.pipeline.submit({ build, sizeHint })).timestamp;

@@ -85,7 +85,7 @@ test('an engine that fails stops the store; the log has what was acknowledged, a
     });
     await expect(late.commit()).rejects.toMatchObject(failed);
     expect(() => store.begin()).toThrow(expect.objectContaining(failed));
-    await expect(open.get(c, idOf(c, 'a'))).rejects.toMatchObject(failed);
+    await expect(async () => open.get(c, idOf(c, 'a'))).rejects.toMatchObject(failed);
     await expect(store.createCollection('default', { name: 'd' })).rejects.toMatchObject(failed);
     await expect(store.checkpoint()).rejects.toMatchObject(failed);
 
@@ -137,7 +137,9 @@ test('an unreadable entry leaves no other commit hanging', async () => {
     await env.timers.sleep(10);
     const [own] = log.held;
     const strange = { index: own!.index + 1, term: own!.term, data: Uint8Array.of(99) };
-    await expect(machine.apply([own!, strange])).rejects.toMatchObject({ code: 'STORE_FAILED' });
+    await expect(async () => machine.apply([own!, strange])).rejects.toMatchObject({
+      code: 'STORE_FAILED',
+    });
     await ended;
     expect(log.failure).toMatchObject({ code: 'FORMAT_UNKNOWN' });
   });

@@ -1,4 +1,12 @@
-import { assert, hasCode, type Env, type Log } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  hasCode,
+  orElse,
+  type Awaitable,
+  type Env,
+  type Log,
+} from '@themisdb/base';
 import type { KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -16,6 +24,7 @@ import type { StoreContext } from './context.ts';
 import { entriesNeeded, entriesOf, partBytesDefault, PartCollector } from './entries.ts';
 import { Proposals, type Proposed } from './proposals.ts';
 import { VisibilityWaits } from './visibility-waits.ts';
+import type { SearchIndexes } from '../index/segments/search-indexes.ts';
 
 export interface Waiting {
   readonly proposal: Proposal;
@@ -36,8 +45,8 @@ const applyRetryMs = 200;
  * 1. Submit. The commit is queued, provided that this replica leads.
  * 2. Build. Queued commits are timestamped, validated and encoded as commands, one at a time. Memory is
  * updated at once, so that later commits are validated against earlier ones that are still in flight.
- * 3. Propose. The batch is appended to the log. The next batch is built when this one is durable
- * locally, so commits accumulate during the sync.
+ * 3. Propose. The batch is appended to the log. The log decides when the next batch is built, so
+ * commits accumulate during a round of replication.
  * 4. Commit. The log commits the entries on a majority. This is the commit point.
  * 5. Apply. Committed entries are written to the engine in one atomic batch with the applied index, and
  * published as a new `ReadView`. Followers perform only this step, decoding the commands from their
@@ -67,7 +76,9 @@ export class CommitPipeline implements Proposer {
   #commandLog: CommandLog | undefined;
   #waiting: Waiting[] = [];
   #idlers: (() => void)[] = [];
-  #appendInFlight: Promise<void> | undefined;
+  /** How the next batch has been requested from the log, if it has. */
+  #scheduled: 'lazily' | 'now' | undefined;
+  #isReserving = false;
   #applyStalled: unknown;
   #failure: unknown;
   #closing = false;
@@ -144,8 +155,12 @@ export class CommitPipeline implements Proposer {
         return;
       }
       this.#waiting.push({ proposal, resolve, reject });
-      this.#appendInFlight ??= this.#appendLoop();
+      this.#schedule(proposal.isLazy === true);
     });
+  }
+
+  hurry(): void {
+    if (this.#waiting.length > 0) this.#schedule(false);
   }
 
   mustBeAlive(): void {
@@ -213,11 +228,8 @@ export class CommitPipeline implements Proposer {
 
   /** Resolves when every submitted commit has been applied or rejected. */
   async idle(): Promise<void> {
-    while (
-      this.#appendInFlight !== undefined ||
-      this.#ownInFlight.length > 0 ||
-      !this.#proposals.isEmpty
-    ) {
+    this.hurry();
+    while (this.#waiting.length > 0 || this.#ownInFlight.length > 0 || !this.#proposals.isEmpty) {
       if (this.#failure !== undefined) return;
       await new Promise<void>((resolve) => this.#idlers.push(resolve));
     }
@@ -229,23 +241,29 @@ export class CommitPipeline implements Proposer {
     await this.idle();
   }
 
-  async apply(entries: readonly LogEntry[]): Promise<void> {
+  apply(entries: readonly LogEntry[]): Awaitable<void> {
     this.mustBeAlive();
     if (this.#hasGivenUp) throw closingError();
     const step = new ApplyStep(this.#context, this.#applied);
-    let rest: readonly LogEntry[];
-    try {
-      rest = await this.#apply(step, entries);
-    } catch (error) {
-      this.fail(error);
-      const reason = this.#hasGivenUp ? closedBefore() : stoppedBefore();
-      for (const each of step.own) each.reject(reason);
-      throw this.#hasGivenUp ? error : this.#failedError();
-    } finally {
-      this.#ownInFlight = [];
-      this.#wakeIdlers();
-    }
-    if (rest.length > 0) await this.apply(rest);
+    const applying = orElse(
+      () => this.#apply(step, entries),
+      (error) => {
+        this.fail(error);
+        const reason = this.#hasGivenUp ? closedBefore() : stoppedBefore();
+        for (const each of step.own) each.reject(reason);
+        this.#endStep();
+        throw this.#hasGivenUp ? error : this.#failedError();
+      },
+    );
+    return andThen(applying, (count) => {
+      this.#endStep();
+      return count < entries.length ? this.apply(entries.slice(count)) : undefined;
+    });
+  }
+
+  #endStep(): void {
+    this.#ownInFlight = [];
+    this.#wakeIdlers();
   }
 
   /**
@@ -285,27 +303,37 @@ export class CommitPipeline implements Proposer {
     });
   }
 
-  async #appendLoop(): Promise<void> {
-    // Wait one microtask, so that commits submitted together share a batch.
-    await Promise.resolve();
-    while (this.#waiting.length > 0 && this.#failure === undefined) await this.#appendBatch();
-    this.#appendInFlight = undefined;
-    this.#wakeIdlers();
+  #schedule(isLazy: boolean): void {
+    if (this.#scheduled === 'now' || (isLazy && this.#scheduled === 'lazily')) return;
+    this.#scheduled = isLazy ? 'lazily' : 'now';
+    this.#commandLog!.schedule(this.#proposeQueued, isLazy);
   }
 
-  async #appendBatch(): Promise<void> {
+  readonly #proposeQueued = (): void => {
+    this.#scheduled = undefined;
+    if (this.#waiting.length === 0 || this.#isReserving) return;
     const log = this.#commandLog!;
-    try {
-      await log.reserve(this.#bytesWaiting());
-    } catch (error) {
-      if (!hasCode(error, 'DISK_FULL')) this.fail(error);
-      for (const each of this.#waiting.splice(0)) each.reject(error);
-      return;
-    }
+    this.#isReserving = true;
+    const reserving = orElse<void>(
+      () => log.reserve(this.#bytesWaiting()),
+      (error) => {
+        if (!hasCode(error, 'DISK_FULL')) this.fail(error);
+        for (const each of this.#waiting.splice(0)) each.reject(error);
+      },
+    );
+    void andThen(reserving, () => {
+      this.#isReserving = false;
+      this.#proposeBatch(log);
+      this.hurry();
+      this.#wakeIdlers();
+    });
+  };
+
+  #proposeBatch(log: CommandLog): void {
     const firstIndex = log.nextIndex;
     const { batch, entries } = this.#buildBatch(firstIndex);
     if (batch.length === 0) return;
-    const outcome = log.propose(entries);
+    const outcome = log.propose(entries, batch.some(isUrgent));
     if (outcome.type === 'dropped') {
       this.#undo(batch);
       for (const each of batch) each.reject(outcome.error);
@@ -315,7 +343,6 @@ export class CommitPipeline implements Proposer {
     assert(log.nextIndex === firstIndex + entries.length, 'the log appends exactly what it took');
     for (const each of batch) each.term = term;
     this.#proposals.add(batch);
-    await outcome.stored;
   }
 
   #bytesWaiting(): number {
@@ -394,23 +421,38 @@ export class CommitPipeline implements Proposer {
     recent.forget(Math.min(oldest, this.#marks.older));
   }
 
-  /** Applies entries up to the first change of ownership, and returns the remaining ones. */
-  async #apply(step: ApplyStep, entries: readonly LogEntry[]): Promise<readonly LogEntry[]> {
-    const { views, engine, searchIndexes, collectionVersions, catalogs, splits } = this.#context;
+  /** Applies entries up to the first change of ownership, and returns their number. */
+  #apply(step: ApplyStep, entries: readonly LogEntry[]): Awaitable<number> {
+    const { views, searchIndexes, splits } = this.#context;
     let count = 0;
     while (count < entries.length && step.ownership === undefined)
       step.add(entries[count++]!, this.#proposals, this.#parts);
     step.finish();
     this.#ownInFlight = step.own;
+    const splitting = step.ownership && splits.beforeOwnership(step.ownership);
+    return andThen(
+      andThen<void, void>(splitting, () => searchIndexes.throttle()),
+      () => {
+        const indexed = searchIndexes.journal(step.operations, step.applied.index, step.catalog);
+        views.freeze();
+        const { operations } = indexed;
+        const writing = orElse(
+          () => this.#context.engine.write(operations),
+          (error) => this.#retryWrite(operations, error),
+        );
+        return andThen(writing, () => {
+          this.#publish(step, indexed);
+          return count;
+        });
+      },
+    );
+  }
+
+  #publish(step: ApplyStep, indexed: ReturnType<SearchIndexes['journal']>): void {
+    const { views, engine, searchIndexes, collectionVersions, catalogs, splits } = this.#context;
     const { ownership } = step;
-    const owned = ownedIn(this.#context, views.current.catalog);
-    if (ownership !== undefined) await splits.beforeOwnership(ownership);
-    const throttle = searchIndexes.throttle();
-    if (throttle !== undefined) await throttle;
     const { index, timestamp } = step.applied;
-    const indexed = searchIndexes.journal(step.operations, index, step.catalog);
-    views.freeze();
-    await this.#write(indexed);
+    const owned = ownedIn(this.#context, views.current.catalog);
     splits.note(step.operations);
     searchIndexes.note(indexed, index);
     collectionVersions.note(step.operations, index);
@@ -428,30 +470,30 @@ export class CommitPipeline implements Proposer {
     for (const each of step.own) each.resolve({ index: each.index, timestamp: each.timestamp });
     this.#forgetOldWrites(index);
     for (const listener of this.#listeners) listener(step.lastChange);
-    return entries.slice(count);
   }
 
   /**
-   * Writes a batch to the engine. Committed entries must be applied, so a full disk is retried until the
+   * Handles a failed engine write. Committed entries must be applied, so a full disk is retried until the
    * store closes, and new commits are rejected in the meantime. Any other error is fatal. In both cases,
    * reopening the store replays the log.
    */
-  async #write({ operations }: { readonly operations: KvBatch }): Promise<void> {
-    for (;;) {
+  async #retryWrite(operations: KvBatch, firstError: unknown): Promise<void> {
+    for (let error = firstError; ;) {
+      if (!hasCode(error, 'DISK_FULL')) throw error;
+      if (this.#closing) {
+        this.#giveUp();
+        throw closingError();
+      }
+      this.#applyStalled = error;
+      this.#log.write('warn', 'the storage engine is out of disk space; retrying', {});
+      await this.#env.timers.sleep(applyRetryMs);
+      if (this.#failure !== undefined) throw error;
       try {
         await this.#context.engine.write(operations);
         this.#applyStalled = undefined;
         return;
-      } catch (error) {
-        if (!hasCode(error, 'DISK_FULL')) throw error;
-        if (this.#closing) {
-          this.#giveUp();
-          throw closingError();
-        }
-        this.#applyStalled = error;
-        this.#log.write('warn', 'the storage engine is out of disk space; retrying', {});
-        await this.#env.timers.sleep(applyRetryMs);
-        if (this.#failure !== undefined) throw error;
+      } catch (next) {
+        error = next;
       }
     }
   }
@@ -469,6 +511,10 @@ export class CommitPipeline implements Proposer {
     for (const each of this.#proposals.cutAfter(0)) each.reject(closedBefore());
     this.#wakeIdlers();
   }
+}
+
+function isUrgent({ built }: Proposed): boolean {
+  return built.catalog !== undefined || built.command.isUrgent;
 }
 
 function closedBefore(): Error {

@@ -111,6 +111,8 @@ export class ReadViews {
   release(view: ReadView): void {
     this.#openCount--;
     view.release();
+    // The shards of a node share the engine, so the snapshot of an idle shard would retain old data of all others.
+    if (view === this.#current && !this.#isFrozen && !this.#isClosed) view.dropIfIdle();
   }
 
   /** Call this right before writing to the engine, so that the current view does not see the write. */
@@ -137,7 +139,7 @@ export class ReadViews {
       next.hold();
       previous.release();
     }
-    this.#older = [...this.#older, previous].filter((view) => view.isHeld);
+    if (previous.isHeld) this.#older.push(previous);
   }
 
   /**
@@ -151,21 +153,13 @@ export class ReadViews {
 
   /** The log index of the oldest view against which a transaction may still be validated. */
   oldestIndex(): number {
-    this.#older = this.#older.filter((view) => view.isHeld);
+    if (this.#older.length > 0) this.#older = this.#older.filter((view) => view.isHeld);
     return this.#older[0]?.index ?? this.#current.index;
   }
 
   /** Whether an earlier view with a log index in [from, to) is still held. */
   isHeldBetween(from: number, to: number): boolean {
     return this.#older.some(({ isHeld, index }) => isHeld && from <= index && index < to);
-  }
-
-  /**
-   * Releases an unused engine snapshot. The shards of a node share the engine, so the snapshot of an idle
-   * shard would keep the deleted data of all others from being compacted.
-   */
-  dropIdleSnapshot(): void {
-    if (!this.#isFrozen && !this.#isClosed) this.#current.dropIfIdle();
   }
 }
 

@@ -20,6 +20,8 @@ export interface Proposal {
   build(timestamp: Timestamp): BuiltCommand;
   /** The approximate size of the command in bytes. */
   readonly sizeHint: number;
+  /** Set if no client waits for the command, so that it need not start a round of replication. */
+  readonly isLazy?: boolean | undefined;
 }
 
 export interface BuiltCommand {
@@ -51,6 +53,8 @@ export interface Proposer {
   readonly catalog: CatalogView;
   /** Resolves when the command is committed and applied. */
   submit(proposal: Proposal): Promise<CommitPosition>;
+  /** Proposes the queued lazy commands without further delay. */
+  hurry(): void;
   /** Resolves when all commands up to `timestamp` are applied; undefined if they already are. */
   visibleUpTo(timestamp: Timestamp): Promise<void> | undefined;
   /** @throws STORE_FAILED */

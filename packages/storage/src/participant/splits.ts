@@ -353,7 +353,7 @@ export class ShardSplits {
       type: 'deleteRange',
       ...rangeOf(each),
     }));
-    return engine.write([...deletes, ...more]);
+    return Promise.resolve(engine.write([...deletes, ...more]));
   }
 
   /** Marks the replica as holding a copy, which is incomplete if `seal` is undefined. */

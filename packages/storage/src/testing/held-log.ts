@@ -27,7 +27,11 @@ export class HeldLog implements CommandLog {
       const entries = this.held.splice(0);
       void Promise.resolve().then(() => this.#machine.apply(entries));
     }
-    return { type: 'taken', term, stored: Promise.resolve() };
+    return { type: 'taken', term };
+  }
+
+  schedule(propose: () => void): void {
+    void Promise.resolve().then(propose);
   }
 
   /** Commits the entries that were held back, and stops holding new ones. */

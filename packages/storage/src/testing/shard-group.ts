@@ -211,7 +211,11 @@ export class ShardReplica implements CommandLog {
     const term = this.term!;
     const entries = datas.map((data) => ({ index: this.nextIndex++, term, data }));
     this.#group.append(this, entries);
-    return { type: 'taken', term, stored: this.#env.timers.sleep(this.#env.random.float()) };
+    return { type: 'taken', term };
+  }
+
+  schedule(propose: () => void): void {
+    this.#env.timers.after(this.#env.random.float() / 2, propose);
   }
 
   reserve(): undefined {

@@ -1,3 +1,4 @@
+import { systemNamespace } from '@themisdb/protocol';
 import { assert, emptyBytes } from '@themisdb/base';
 import { idempotencySuffix, encodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -85,6 +86,7 @@ export class EffectsWriter {
       const { body, collection, uuid } = pending.parts;
       if (committed === undefined && body === undefined) return;
       written.push(pending);
+      if (collection.namespace === systemNamespace) command.isUrgent = true;
       pages.invalidate(collection.id, key);
       if (committed === undefined) keyFilters.add(key);
       if (body === undefined) command.delete(key);

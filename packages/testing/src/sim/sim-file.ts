@@ -1,4 +1,4 @@
-import { assert, crc32c, type DiskFile } from '@themisdb/base';
+import { assert, crc32c, hasCode, type DiskFile } from '@themisdb/base';
 import { simError, type DiskOperation } from './sim-faults.ts';
 import type { SimInode } from './sim-inode.ts';
 
@@ -65,6 +65,13 @@ export class SimFile implements DiskFile {
       () => () => this.#inode.synced(mark),
       () => this.#inode.syncFailed(mark),
     );
+  }
+
+  async writeDurably(position: number, bytes: Uint8Array): Promise<void> {
+    await this.write(position, bytes);
+    await this.datasync().catch((error: unknown) => {
+      throw hasCode(error, 'DISK_FULL') ? simError('DISK_IO', 'datasync', this.path) : error;
+    });
   }
 
   truncate(length: number): Promise<void> {

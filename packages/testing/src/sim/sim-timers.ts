@@ -47,6 +47,10 @@ export class SimTimers implements Timers {
     return this.sleep(turnMs);
   }
 
+  defer(run: () => void): void {
+    this.after(turnMs, run);
+  }
+
   /** Simulates the death of the process by cancelling all timers set so far. */
   crash(): void {
     this.#life++;

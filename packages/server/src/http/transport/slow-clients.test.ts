@@ -34,8 +34,10 @@ test('an import that stops in the middle keeps what came before', async () => {
   await server.send('POST', '/collections', { json: { name: 'c' } });
   const request = head('/collections/c/import', 1000).replace('/json', '/x-ndjson');
   expect(await send(`${request}{"_key":"a"}\n{"_key":"b"`).closed).toBe('');
-  const { json } = await server.aql('FOR x IN c RETURN x._key');
-  expect(json.results).toEqual(['a']);
+  // The connection closes before the last batch has committed.
+  let keys: string[] = [];
+  while (keys.length === 0) keys = (await server.aql('FOR x IN c RETURN x._key')).json.results;
+  expect(keys).toEqual(['a']);
 });
 
 test('a response that is not read', async () => {

@@ -114,6 +114,7 @@ test('every node reports the lag of a stalled follower', async () => {
     await sleep(5);
     newest = await put(`missed${n}`);
   }
+  while ((await topologyAt(other)).get(other.id)!.token !== newest) await sleep(10);
   const millisOf = (token: string): number => Number(BigInt(`0x${token}`) >> 16n);
   for (const node of cluster.nodes) {
     const topology = await topologyAt(node);

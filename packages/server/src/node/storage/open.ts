@@ -12,7 +12,7 @@ import {
   type DatabaseLimits,
 } from '@themisdb/database';
 import { defaultNamespace } from '@themisdb/protocol';
-import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import { makeMemoryEngine, withApplyBuffer, type KvEngine } from '@themisdb/kv';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { checkCollectionSpec } from '@themisdb/models';
 import {
@@ -34,6 +34,7 @@ import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
 import { runEmbeddedSql } from '@themisdb/sql-session';
 import {
+  isRecordKey,
   ownedPrefixBytes,
   participantOf,
   regionBytesOf,
@@ -105,6 +106,7 @@ export interface OpenDataOptions extends OpenOptions {
   /** Tests reduce these sizes, so that little data fills the caches and the segments of search indexes. */
   readonly memoryPlan?: Partial<MemoryPlan> | undefined;
   readonly segmentLimits?: ReplicaOptions['segmentLimits'];
+  readonly drainOperations?: number | undefined;
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
   readonly onFinish?: QueryEngineOptions['onFinish'];
@@ -168,8 +170,14 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const env = { ...machine, clock, clusterVersion: version };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
-  const { openEngine = async () => (isMemory ? makeMemoryEngine() : openRocks(env, memory)) } =
-    options;
+  const openEngine = async (): Promise<KvEngine> => {
+    const engine =
+      options.openEngine?.() ?? (isMemory ? makeMemoryEngine() : openRocks(env, memory));
+    return withApplyBuffer(await engine, {
+      timers: env.timers,
+      drainOperations: options.drainOperations,
+    });
+  };
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
     openReplicasOn(env, engine, { ...options, rebuild, memory });
   // `members` cannot be used here, because it is empty on a node that joined later.
@@ -326,5 +334,6 @@ function openRocks(env: Env, memory: MemoryPlan): Promise<KvEngine> {
     writeBufferBytes: memory.memtableBytes,
     regionPrefixBytes: ownedPrefixBytes,
     regionBytes: regionBytesOf,
+    isRow: isRecordKey,
   });
 }

@@ -176,7 +176,7 @@ export class DiskSegment implements Segment, SegmentBlocks {
   *#fetch(of: number, numbers: readonly number[]): Reads<(Uint8Array | undefined)[]> {
     let values: (Uint8Array | undefined)[] = [];
     const keys = numbers.map((number) => blockKey(this.prefix, of, number));
-    yield this.#deps.engine.multiGet(keys).then(
+    yield Promise.resolve(this.#deps.engine.multiGet(keys)).then(
       (found) => (values = found),
       (error: unknown) => {
         if (!hasCode(error, 'DATA_CORRUPT')) throw error;

@@ -212,8 +212,9 @@ export class SearchIndexes implements MemoryHolder {
   }
 
   async #untilWritable(index: IndexInfo): Promise<void> {
-    // This key is only a prefix of other keys, so deleting it has no effect.
-    const probe = [{ type: 'delete', key: this.#local.index(index.id) }] as const;
+    // This key is only a prefix of other keys, so deleting it has no effect. A range deletion is never buffered.
+    const gte = this.#local.index(index.id);
+    const probe = [{ type: 'deleteRange', gte, lt: Uint8Array.of(...gte, 0) }] as const;
     while (this.#waitsForSpace) {
       try {
         return await this.#deps.engine.write(probe);

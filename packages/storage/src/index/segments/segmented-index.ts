@@ -269,14 +269,13 @@ export class SegmentedIndex {
   }
 
   /** Reads the records of some entities. */
-  readRecords(
+  async readRecords(
     owners: readonly Uint8Array[],
     snapshot: KvSnapshot,
   ): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array | undefined }[]> {
     const keys = owners.map((owner) => this.recordKey(owner));
-    return this.#deps.engine
-      .multiGet(keys, { snapshot })
-      .then((values) => keys.map((key, i) => ({ key, value: values[i] })));
+    const values = await this.#deps.engine.multiGet(keys, { snapshot });
+    return keys.map((key, i) => ({ key, value: values[i] }));
   }
 
   dropColumns(): void {

@@ -58,37 +58,39 @@ export const importRoutes: readonly Route[] = [
       'DISK_FULL',
       'IDEMPOTENCY_SHARD_DOWN',
     ],
-    async handle(ctx, input) {
-      const { config, jsonLimits: limits } = ctx.services;
-      const { on_duplicate: onDuplicate = 'error', key: keyFrom } = input.query;
-      const errorsMax = input.query.errors_max ?? errorsDefault;
-      const options = { onDuplicate, keyFrom, limits, errorsMax, memory: ctx.memory };
-      const importer = await beginImport(ctx.session, input.params['name']!, options);
-      const describe = (error: Error): Error => importer.failure(error);
-      const lineBytesMax = config.limits.bodyBytesMax;
-      const reader = new NdjsonReader({ lineBytesMax, limits });
-      let isInterrupted = true;
-      try {
+    // A retry must not read the progress of an interrupted import while its last batches are still committing.
+    handle: (ctx, input) =>
+      ctx.services.database.idempotency.exclusively(ctx, async () => {
+        const { config, jsonLimits: limits } = ctx.services;
+        const { on_duplicate: onDuplicate = 'error', key: keyFrom } = input.query;
+        const errorsMax = input.query.errors_max ?? errorsDefault;
+        const options = { onDuplicate, keyFrom, limits, errorsMax, memory: ctx.memory };
+        const importer = await beginImport(ctx.session, input.params['name']!, options);
+        const describe = (error: Error): Error => importer.failure(error);
+        const lineBytesMax = config.limits.bodyBytesMax;
+        const reader = new NdjsonReader({ lineBytesMax, limits });
+        let isInterrupted = true;
         try {
-          for await (const chunk of ctx.stream([ndjsonType, 'application/jsonl'])) {
-            ctx.checkProgress(describe);
-            reader.pushTo(importer, chunk);
-            await importer.ready();
-            ctx.awaitClient();
+          try {
+            for await (const chunk of ctx.stream([ndjsonType, 'application/jsonl'])) {
+              ctx.checkProgress(describe);
+              reader.pushTo(importer, chunk);
+              await importer.ready();
+              ctx.awaitClient();
+            }
+            reader.finishTo(importer);
+            isInterrupted = false;
+          } finally {
+            ctx.awaitCommits(describe);
+            await importer.finish({ isInterrupted });
           }
-          reader.finishTo(importer);
-          isInterrupted = false;
-        } finally {
-          ctx.awaitCommits(describe);
-          await importer.finish({ isInterrupted });
+        } catch (error) {
+          throw importer.failure(error);
         }
-      } catch (error) {
-        throw importer.failure(error);
-      }
-      const { counts, errors } = importer;
-      const response = json(200, { ...counts, errors } satisfies ImportResponse);
-      return { ...response, isLeadershipConfirmed: hasOnlyWritten(counts) };
-    },
+        const { counts, errors } = importer;
+        const response = json(200, { ...counts, errors } satisfies ImportResponse);
+        return { ...response, isLeadershipConfirmed: hasOnlyWritten(counts) };
+      }),
   }),
 ];
 

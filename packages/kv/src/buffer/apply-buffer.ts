@@ -1,0 +1,376 @@
+import {
+  andThen,
+  assert,
+  hasCode,
+  merge,
+  type Awaitable,
+  type TimerHandle,
+  type Timers,
+} from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type {
+  KvBatch,
+  KvEngine,
+  KvEntry,
+  KvExport,
+  KvRange,
+  KvSnapshot,
+  KvStats,
+  ReadOptions,
+  ScanOptions,
+} from '../engine.ts';
+import { overlayScan } from './overlay-scan.ts';
+import { mergeWrites, sizeOf, WriteTable, type PointWrite } from './write-table.ts';
+
+export interface ApplyBufferOptions {
+  readonly timers: Pick<Timers, 'after'>;
+  /** The buffer is drained when it holds this many operations. Default 1000. */
+  readonly drainOperations?: number | undefined;
+  /** The buffer is drained this long after its first write at the latest. Default 250. */
+  readonly drainMs?: number | undefined;
+}
+
+/**
+ * Puts an apply buffer in front of an engine, so that small writes complete without waiting. All reads and writes
+ * must go through the returned engine.
+ *
+ * 1. A batch is added to the active table under the next sequence number, and is visible at once.
+ * 2. When the table is large or old enough, it is sealed, and the newest value of each key is written to the engine
+ *    in one batch. Further batches go to a new table.
+ * 3. When the engine has that batch, the sealed table is dropped.
+ *
+ * A range deletion or a large batch is not buffered. It waits until all earlier writes have been drained, and later
+ * writes wait behind it. Writes also wait while the active table is full, and fail if the disk is full too.
+ *
+ * A crash loses the tables. The engine then recovers a prefix of the batches, as it does without a buffer.
+ *
+ * Invariants:
+ * 1. The engine receives whole batches in call order, one write at a time.
+ * 2. A snapshot reads an engine snapshot that has no write of its tables, and no later one.
+ * 3. `flush`, `export`, `compact` and `close` reach the engine after all earlier writes.
+ *
+ * @example
+ * const engine = withApplyBuffer(await openRocksDB({ path }), { timers: env.timers });
+ */
+export function withApplyBuffer(engine: KvEngine, options: ApplyBufferOptions): KvEngine {
+  return new ApplyBuffer(engine, options);
+}
+
+const drainBytes = 1024 * 1024;
+/** The active table is full at this multiple of the size at which it is drained. */
+const fullFactor = 4;
+
+/** One state of the engine, and the tables on top of it. */
+class Layers {
+  active: WriteTable;
+  sealed: WriteTable | undefined;
+  /** Taken at the first read that needs it, or else before the engine changes. */
+  stored: ReadOptions | undefined;
+  holders = 1;
+
+  constructor(active: WriteTable) {
+    this.active = active;
+  }
+
+  find(key: Uint8Array, sequence: number): PointWrite | undefined {
+    return this.active.find(key, sequence) ?? this.sealed?.find(key, sequence);
+  }
+
+  release(): void {
+    if (--this.holders === 0) this.stored?.snapshot!.release();
+  }
+}
+
+class Snapshot implements KvSnapshot {
+  readonly owner: ApplyBuffer;
+  readonly layers: Layers;
+  readonly sequence: number;
+  isReleased = false;
+
+  constructor(owner: ApplyBuffer) {
+    this.owner = owner;
+    this.layers = owner.layers;
+    this.sequence = owner.sequence;
+    this.layers.holders++;
+    owner.snapshotsOpen++;
+  }
+
+  release(): void {
+    if (this.isReleased) return;
+    this.isReleased = true;
+    this.owner.snapshotsOpen--;
+    this.layers.release();
+  }
+}
+
+/** A write that has to wait. Without a batch, it is a barrier that completes when the buffer is empty. */
+interface Queued {
+  readonly batch: KvBatch | undefined;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+type Values = (Uint8Array | undefined)[];
+
+class ApplyBuffer implements KvEngine {
+  layers = new Layers(new WriteTable());
+  sequence = 0;
+  snapshotsOpen = 0;
+  readonly export?: () => KvExport;
+  readonly #engine: KvEngine;
+  readonly #timers: ApplyBufferOptions['timers'];
+  readonly #drainOperations: number;
+  readonly #drainMs: number;
+  readonly #queue: Queued[] = [];
+  #timer: TimerHandle | undefined;
+  #isDraining = false;
+  #isClosed = false;
+  #failure: unknown;
+  #hits = 0;
+
+  constructor(
+    engine: KvEngine,
+    { timers, drainOperations = 1000, drainMs = 250 }: ApplyBufferOptions,
+  ) {
+    this.#engine = engine;
+    this.#timers = timers;
+    this.#drainOperations = drainOperations;
+    this.#drainMs = drainMs;
+    if (engine.export !== undefined) this.export = () => this.#export();
+  }
+
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
+    const { layers, sequence } = this.#view(options);
+    const write = layers.find(key, sequence);
+    if (write === undefined) return this.#engine.get(key, this.#stored(layers));
+    this.#hits++;
+    return write.type === 'put' ? write.value : undefined;
+  }
+
+  multiGet(keys: readonly Uint8Array[], options?: ReadOptions): Awaitable<Values> {
+    const { layers, sequence } = this.#view(options);
+    const writes = keys.map((key) => layers.find(key, sequence));
+    if (writes.every((write) => write === undefined))
+      return this.#engine.multiGet(keys, this.#stored(layers));
+    const missing = keys.filter((_, i) => writes[i] === undefined);
+    this.#hits += keys.length - missing.length;
+    const reading =
+      missing.length === 0 ? [] : this.#engine.multiGet(missing, this.#stored(layers));
+    return andThen(reading, (found) => {
+      let next = 0;
+      return writes.map((write) =>
+        write === undefined ? found[next++] : write.type === 'put' ? write.value : undefined,
+      );
+    });
+  }
+
+  scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
+    if (options.snapshot === undefined) return this.#scanNewest(range, options);
+    const { layers, sequence } = this.#view(options);
+    const older = layers.sealed?.slice(range, sequence) ?? [];
+    const writes = mergeWrites(older, layers.active.slice(range, sequence));
+    const below = merge(options, this.#stored(layers));
+    return writes.length === 0
+      ? this.#engine.scan(range, below)
+      : overlayScan(this.#engine, range, below, writes);
+  }
+
+  write(batch: KvBatch): Awaitable<void> {
+    this.#mustBeOpen();
+    if (this.#queue.length > 0 || this.#holds(fullFactor) || !this.#isSmall(batch))
+      return new Promise((resolve, reject) => this.#enqueue({ batch, resolve, reject }));
+    this.#add(batch);
+    // A table that is still sealed is either being written, or waits for disk space and the timer.
+    if (this.#holds(1) && this.layers.sealed === undefined) void this.#drain();
+  }
+
+  snapshot(): KvSnapshot {
+    this.#mustBeOpen();
+    return new Snapshot(this);
+  }
+
+  async flush(): Promise<void> {
+    await this.#drained();
+    await this.#engine.flush();
+  }
+
+  async compact(range?: KvRange): Promise<void> {
+    await this.#drained();
+    await this.#engine.compact(range);
+  }
+
+  async approximateSize(range: KvRange): Promise<number> {
+    const buffered = this.layers.active
+      .slice(range, this.sequence)
+      .filter(({ type }) => type === 'put');
+    return buffered.reduce(
+      (sum, put) => sum + sizeOf(put),
+      await this.#engine.approximateSize(range),
+    );
+  }
+
+  async isCompactionPending(): Promise<boolean> {
+    return (await this.#engine.isCompactionPending?.()) ?? false;
+  }
+
+  stats(): KvStats {
+    const stats = this.#engine.stats();
+    return { ...stats, gets: stats.gets + this.#hits, snapshotsOpen: this.snapshotsOpen };
+  }
+
+  async close(): Promise<void> {
+    const drained = this.#drained();
+    this.#isClosed = true;
+    // Writes that cannot be drained are lost as in a crash.
+    await drained.catch(() => undefined);
+    this.#timer?.cancel();
+    await this.#engine.close();
+  }
+
+  async *#scanNewest(range: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {
+    const snapshot = this.snapshot();
+    try {
+      for await (const batch of this.scan(range, merge(options, { snapshot }))) {
+        yield batch;
+        this.#mustBeOpen();
+      }
+    } finally {
+      snapshot.release();
+    }
+  }
+
+  #export(): KvExport {
+    this.#mustBeOpen();
+    const taking = new Promise<KvExport | undefined>((settle) => {
+      const resolve = (): void => settle(this.#engine.export!());
+      this.#enqueue({ batch: undefined, resolve, reject: () => settle(undefined) });
+    });
+    return {
+      async *read(range, chunkBytes) {
+        const taken = await taking;
+        if (taken === undefined)
+          throw themisError('DISK_IO', { message: 'the files of the engine could not be pinned' });
+        yield* taken.read(range, chunkBytes);
+      },
+      release: () => void taking.then((taken) => taken?.release()),
+    };
+  }
+
+  #view(options: ReadOptions | undefined): Pick<Snapshot, 'layers' | 'sequence'> {
+    this.#mustBeOpen();
+    const snapshot = options?.snapshot;
+    if (snapshot === undefined) return this;
+    assert(snapshot instanceof Snapshot && snapshot.owner === this, 'a foreign snapshot was read');
+    assert(!snapshot.isReleased, 'a released snapshot was read');
+    return snapshot;
+  }
+
+  #stored(layers: Layers): ReadOptions {
+    if (layers.stored !== undefined) return layers.stored;
+    assert(
+      layers === this.layers && layers.sealed === undefined,
+      'invariant 2: the engine is unchanged',
+    );
+    // The timer also gives up an idle engine snapshot, which would hold back compactions.
+    this.#drainLater();
+    return (layers.stored = { snapshot: this.#engine.snapshot() });
+  }
+
+  #holds(factor: number): boolean {
+    const { operations, bytes } = this.layers.active;
+    return operations >= factor * this.#drainOperations || bytes >= factor * drainBytes;
+  }
+
+  #isSmall(batch: KvBatch | undefined): batch is readonly PointWrite[] {
+    if (batch === undefined || batch.length > fullFactor * this.#drainOperations) return false;
+    let bytes = 0;
+    for (const write of batch) {
+      if (write.type === 'puts' || write.type === 'deleteRange') return false;
+      bytes += sizeOf(write);
+    }
+    return bytes <= drainBytes;
+  }
+
+  #add(batch: readonly PointWrite[]): void {
+    const sequence = ++this.sequence;
+    for (const write of batch) this.layers.active.add(write, sequence);
+    this.#drainLater();
+  }
+
+  #drained(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#mustBeOpen();
+      this.#enqueue({ batch: undefined, resolve, reject });
+    });
+  }
+
+  #enqueue(queued: Queued): void {
+    this.#queue.push(queued);
+    void this.#drain();
+  }
+
+  #drainLater(): void {
+    this.#timer ??= this.#timers.after(this.#drainMs, () => {
+      this.#timer = undefined;
+      void this.#drain();
+    });
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    try {
+      do await this.#drainOne();
+      while (this.#queue.length > 0 || this.#holds(1));
+    } catch (error) {
+      if (!hasCode(error, 'DISK_FULL')) this.#failure ??= error;
+      for (const { reject } of this.#queue.splice(0)) reject(error);
+    }
+    this.#isDraining = false;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    const { active, stored } = this.layers;
+    if (this.#failure === undefined && (active.operations > 0 || stored !== undefined))
+      this.#drainLater();
+  }
+
+  /** Writes the oldest table to the engine, together with the unbuffered batch that follows it, if any. */
+  async #drainOne(): Promise<void> {
+    const { layers } = this;
+    this.#stored(layers);
+    if (layers.sealed === undefined)
+      [layers.sealed, layers.active] = [layers.active, new WriteTable()];
+    this.#admitQueued();
+    const next = layers.active.operations === 0 ? this.#queue[0] : undefined;
+    const batch = [...layers.sealed.newest(), ...(next?.batch ?? [])];
+    if (batch.length > 0) await this.#engine.write(batch);
+    this.layers = new Layers(layers.active);
+    layers.release();
+    if (next === undefined) return;
+    assert(layers.active.operations === 0, 'invariant 1: no write overtakes a queued one');
+    next.resolve();
+    this.#queue.shift();
+    this.#admitQueued();
+  }
+
+  #admitQueued(): void {
+    while (!this.#holds(fullFactor)) {
+      const batch = this.#queue[0]?.batch;
+      if (!this.#isSmall(batch)) return;
+      this.#add(batch);
+      this.#queue.shift()!.resolve();
+    }
+  }
+
+  #mustBeOpen(): void {
+    const cause = this.#failure;
+    if (cause === undefined && !this.#isClosed) return;
+    // No caller may have seen the error of the drain, and corruption has a remedy of its own.
+    if (hasCode(cause, 'DATA_CORRUPT')) throw cause;
+    const why = cause === undefined ? 'it is closed' : String(cause);
+    throw themisError('STORE_FAILED', {
+      message: `The key-value engine cannot be used: ${why}`,
+      cause,
+    });
+  }
+}

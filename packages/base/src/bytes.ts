@@ -114,6 +114,12 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
 const hexDigits = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, '0'));
 
 export function toHex(bytes: Uint8Array): string {
+  // Each concatenation allocates a rope node of 32 bytes, which adds up for a long value.
+  if (bytes.length > 64) {
+    const codes = new Uint8Array(2 * bytes.length);
+    for (let i = 0; i < codes.length; i++) codes[i] = hexDigits[bytes[i >> 1]!]!.charCodeAt(i & 1);
+    return utf8Decode(codes);
+  }
   let out = '';
   for (const byte of bytes) out += hexDigits[byte]!;
   return out;
@@ -123,7 +129,9 @@ export function toHex(bytes: Uint8Array): string {
 export function tryFromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
   const out = new Uint8Array(text.length / 2);
-  for (let i = 0; i < out.length; i++) out[i] = Number.parseInt(text.slice(2 * i, 2 * i + 2), 16);
+  const digitAt = (at: number): number =>
+    (text.charCodeAt(at) & 15) + 9 * (text.charCodeAt(at) >> 6);
+  for (let i = 0; i < out.length; i++) out[i] = 16 * digitAt(2 * i) + digitAt(2 * i + 1);
   return out;
 }
 

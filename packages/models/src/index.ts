@@ -80,12 +80,17 @@ export {
   temporaryOwnerOf,
   temporarySchemaName,
 } from './relational/sql-names.ts';
-export { shownValues, sqlColumnType, sqlViolation, utcContext } from './relational/sql-rules.ts';
+export {
+  shownValues,
+  sqlColumnType,
+  sqlViolation,
+  storedFromText,
+} from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
 export { schemaRules } from './document/schema-rules.ts';
 export type * from './contract/row-expressions.ts';
-export { tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
+export { tryStored, tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
 export { Decimal, decimalDigitsMax, decimalSortKey, type Rounding } from './relational/decimal.ts';

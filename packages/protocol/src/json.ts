@@ -1,12 +1,11 @@
 import {
   assert,
   fromDouble,
+  indexBytes,
   makeObject,
   tryParseInteger,
   utf8Decode,
-  indexBytes,
   type MutableObject,
-  type Numeric,
   type TextPosition,
   type Value,
 } from '@themisdb/base';
@@ -24,6 +23,12 @@ export interface JsonLimits {
 
 /** Receives the estimated heap bytes of parsed values, in pieces. It may throw to stop the parser. */
 export type ChargeBytes = (bytes: number) => void;
+
+/**
+ * Selects the rules of PostgreSQL's JSON types, in which a repeated name replaces the earlier one, and numbers have any
+ * precision. It converts each number, except integers of at most 15 digits.
+ */
+export type ReadNumber = (literal: string) => Value;
 
 export const jsonLimits: JsonLimits = { depthMax: 128, attributesMax: 10_000 };
 const depthCeiling = 1000;
@@ -47,10 +52,11 @@ export function parseJson(
   input: string | Uint8Array,
   limits?: Partial<JsonLimits>,
   charge?: ChargeBytes,
+  readNumber?: ReadNumber,
 ): Value {
   const text = typeof input === 'string' ? input : decodeUtf8(input);
   if (typeof input === 'string') checkSurrogates(input);
-  return parserFor(limits).parse(text, 0, text.length, charge);
+  return parserFor(limits).parse(text, 0, text.length, charge, readNumber);
 }
 
 /** Below this length, in UTF-16 units, a text is parsed in a few milliseconds. */
@@ -134,6 +140,7 @@ export class JsonParser {
   #end = 0;
   #at = 0;
   #charge: ChargeBytes | undefined;
+  #readNumber: ReadNumber | undefined;
   #uncharged = 0;
   /**
    * Whether parsed strings are copied. Otherwise V8 represents them as slices of the input, and a single
@@ -150,7 +157,14 @@ export class JsonParser {
   }
 
   /** Parses exactly `text[start, end)`. Error positions are relative to `start`. */
-  parse(text: string, start: number, end: number, charge?: ChargeBytes): Value {
+  parse(
+    text: string,
+    start: number,
+    end: number,
+    charge?: ChargeBytes,
+    readNumber?: ReadNumber,
+  ): Value {
+    this.#readNumber = readNumber;
     this.#begin(text, start, end, charge);
     try {
       const value = this.#value(this.#next(), 1);
@@ -159,7 +173,7 @@ export class JsonParser {
       return value;
     } finally {
       this.#text = '';
-      this.#charge = undefined;
+      this.#charge = this.#readNumber = undefined;
     }
   }
 
@@ -360,8 +374,10 @@ export class JsonParser {
       if (known !== undefined) {
         name = known.name;
         this.#node = known;
+      } else if (object[name] !== undefined) {
+        if (this.#readNumber === undefined) this.#duplicate(nameAt);
+        this.#node = undefined;
       } else {
-        if (object[name] !== undefined) this.#duplicate(nameAt);
         this.#count(newNameBytes);
         this.#node = this.#names.grow(node, name);
       }
@@ -489,7 +505,7 @@ export class JsonParser {
     return out;
   }
 
-  #number(first: number): Numeric {
+  #number(first: number): Value {
     const text = this.#text;
     const end = this.#end;
     const start = this.#at;
@@ -519,7 +535,8 @@ export class JsonParser {
     return this.#longInteger(text.slice(start, at), start);
   }
 
-  #longInteger(literal: string, start: number): Numeric {
+  #longInteger(literal: string, start: number): Value {
+    if (this.#readNumber !== undefined) return this.#readNumber(literal);
     const value = tryParseInteger(literal);
     if (value !== undefined) return value;
     if (!Number.isFinite(Number(literal))) this.#raise('NUMBER_OUT_OF_RANGE', tooLarge, start);
@@ -529,7 +546,7 @@ export class JsonParser {
   }
 
   /** Parses the fraction and exponent of a number. The parser is positioned at the "." or "e". */
-  #fraction(start: number): Numeric {
+  #fraction(start: number): Value {
     const text = this.#text;
     if (text.charCodeAt(this.#at) === 0x2e) {
       this.#at++;
@@ -543,6 +560,7 @@ export class JsonParser {
       this.#digits('expected the digits of the exponent');
     }
     const literal = text.slice(start, this.#at);
+    if (this.#readNumber !== undefined) return this.#readNumber(literal);
     const value = Number(literal);
     if (!Number.isFinite(value)) this.#raise('NUMBER_OUT_OF_RANGE', tooLarge, start);
     if (value === 0 && /^[^eE]*[1-9]/.test(literal)) {

@@ -11,7 +11,13 @@ import {
   type RowExpenses,
 } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import { isPersistent, persistentIndexWith, type RulesFactory } from '@themisdb/storage';
+import { callUnitsMax } from '@themisdb/sql';
+import {
+  isPersistent,
+  persistentIndexWith,
+  type RulesFactory,
+  type WriteOrigin,
+} from '@themisdb/storage';
 import { bindRowExpression } from './aql/row-expression.ts';
 import { compileExpression, type EvaluationContext } from './expression/index.ts';
 import { QueryLocalCache } from './runtime/query-local-cache.ts';
@@ -20,7 +26,8 @@ type Sources = Pick<Env, 'clock' | 'random'>;
 
 const rowVariable = '#row';
 // A write cannot yield to the event loop, so evaluation is limited to about 20 ms. The limit applies to
-// all computed columns of a row together, and to each indexed expression separately.
+// all computed columns of a row together, and to each indexed expression separately. Expressions of SQL have the
+// budget of one call instead, so that a check or a change of type can read a value of any size that can be stored.
 const workUnitsMax = 1_000_000;
 const bytesMax = 16 * 1024 * 1024;
 
@@ -45,11 +52,15 @@ export function rowExpressionCompiler(env: Sources): CompileRowExpression {
     evaluator(text, bindRowExpression(text, rowVariable, columns).value, env);
 }
 
+function isCompiledSql(text: string): boolean {
+  return /\bPG\w*\(/.test(text);
+}
+
 function evaluator(
   text: string,
   node: Expression,
   env?: Sources,
-): (row: Value, spent?: RowExpenses) => Value {
+): (row: Value, spent?: RowExpenses, origin?: WriteOrigin) => Value {
   let registers = 1;
   const run = compileExpression(node, {
     register: (name) => (name === rowVariable ? 0 : undefined),
@@ -58,12 +69,12 @@ function evaluator(
     allocate: () => registers++,
     bind: () => undefined,
   });
-  return (row, spent = { units: 0, bytes: 0 }) => {
+  return (row, spent = { units: 0, bytes: 0 }, origin = {}) => {
     try {
-      return run([row], new RowContext(text, env, spent));
+      return run([row], new RowContext(text, env, spent, origin));
     } catch (error) {
       // A routine of SQL trusts the types of its operands, which a hand-written expression can get wrong.
-      if (isThemisError(error) || !text.includes('PG')) throw error;
+      if (isThemisError(error) || !isCompiledSql(text)) throw error;
       throw themisError('SCHEMA_VIOLATION', {
         message: `the expression ${text.slice(0, 200)} received a value of the wrong type`,
         cause: error,
@@ -84,14 +95,22 @@ class RowContext implements EvaluationContext {
   /** Absent for indexes, whose expressions are deterministic. */
   readonly #env: Sources | undefined;
   readonly #spent: RowExpenses;
+  readonly #origin: WriteOrigin;
 
-  constructor(text: string, env: Sources | undefined, spent: RowExpenses) {
+  constructor(text: string, env: Sources | undefined, spent: RowExpenses, origin: WriteOrigin) {
+    this.#origin = origin;
     this.#spent = spent;
     this.#text = text;
     this.#env = env;
   }
   get nowMs(): number {
-    return this.#env!.clock.nowMs();
+    return this.#origin.clock?.nowMs ?? this.#env!.clock.nowMs();
+  }
+  get timeZone(): string | undefined {
+    return this.#origin.clock?.timeZone;
+  }
+  get user(): string | undefined {
+    return this.#origin.user;
   }
   get listIndexes(): EvaluationContext['listIndexes'] {
     return new QueryLocalCache(this);
@@ -112,8 +131,9 @@ class RowContext implements EvaluationContext {
     if ((this.#spent.bytes += bytes) > bytesMax) throw this.#tooExpensive();
   }
   work(units: number): boolean {
-    if ((this.#spent.units += units) > workUnitsMax) throw this.#tooExpensive();
-    return false;
+    const spent = (this.#spent.units += units);
+    if (spent <= workUnitsMax || (spent <= callUnitsMax && isCompiledSql(this.#text))) return false;
+    throw this.#tooExpensive();
   }
 
   #tooExpensive(): Error {

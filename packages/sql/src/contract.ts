@@ -16,7 +16,7 @@
  * | timestamp, timestamptz | `2026-01-31T12:00:00.000000Z`, `infinity` or `-infinity` |
  * | time | `12:00:00.000000` |
  * | interval | `[months, days, microseconds]` |
- * | jsonb | the value itself; a lone JSON null is `{"$null": true}` |
+ * | jsonb | the value itself; see types/json.ts for a lone JSON null and for exact numbers |
  * | arrays, int2vector, oidvector, vector | an array of the elements |
  * | record | an array of the fields |
  */
@@ -54,7 +54,7 @@ export interface SqlContext {
   /** The value of the setting `TimeZone`. */
   readonly timeZone: string;
   /** Present only where values are formatted for a client. Casts to text always use the default formats. */
-  readonly formats?: OutputFormats;
+  readonly formats?: OutputFormats | undefined;
   /** The start of the transaction. */
   readonly nowMs: number;
   /** The current time, for `clock_timestamp()`. */
@@ -63,6 +63,8 @@ export interface SqlContext {
   random(): number;
   /** Called before a large result is built. It throws if the memory is not available. */
   charge(bytes: number): void;
+  /** Is told the work of each call, so that the caller can yield between calls. See budget.ts. */
+  work?(units: number): void;
   readonly catalog: SqlCatalog;
 }
 
@@ -178,6 +180,9 @@ export type ScalarRoutine = (args: readonly Value[], context: SqlContext) => Val
 /** With several result columns, each row is an array. */
 export type SetRoutine = (args: readonly Value[], context: SqlContext) => Iterable<Value>;
 
+/** The part of a context that is told about work. */
+export type WorkCounter = Pick<SqlContext, 'work'>;
+
 /** The state of an aggregate for one group. */
 export interface Accumulator {
   /**
@@ -186,7 +191,7 @@ export interface Accumulator {
    */
   expect?(count: number): void;
   /** Receives every row, also those with null arguments. It does not keep `args`. */
-  add(args: readonly Value[]): void;
+  add(args: readonly Value[], context?: WorkCounter): void;
   /** May be called repeatedly, also between calls of `add`. */
   result(context: SqlContext): Value;
   /** The state as a value, for `merge` on another accumulator of the same aggregate. */
@@ -216,10 +221,15 @@ export interface RoutineFlags {
   readonly volatility?: Volatility;
   /** Whether some arguments cause an error. True by default. */
   readonly canFail?: boolean;
+  /**
+   * The factor by which the size of the arguments counts against the budget of a call; see budget.ts. It is 1 by
+   * default, and 0 for a routine that reads only a bounded part of its arguments or counts all its work itself.
+   */
+  readonly passes?: number;
 }
 
 /** The outcome of overload resolution. */
-export interface ResolvedRoutine extends Required<RoutineFlags> {
+export interface ResolvedRoutine extends Required<Omit<RoutineFlags, 'passes'>> {
   /** Identifies the implementation in every process; see `routineById`. */
   readonly id: string;
   readonly kind: RoutineKind;

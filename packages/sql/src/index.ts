@@ -1,4 +1,5 @@
 export type * as pg from '@pgsql/types';
+export { callUnitsMax, mustFitBudget, utcContext } from './budget.ts';
 export type * from './contract.ts';
 export { sqlError, sqlstateOf, toSqlError, unsupported } from './errors.ts';
 export { packedRowsOf, slotOf, typeOfNumber, type PackedRows, type Slot } from './packed-rows.ts';
@@ -26,7 +27,7 @@ export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';
-export { fromJsonb, jsonbNull, toJsonb } from './types/json.ts';
+export { isJsonObject, plainDocument } from './types/json.ts';
 export { formatType, typeModifier } from './types/modifiers.ts';
 export {
   allTypes,

@@ -6,8 +6,13 @@ export interface SqlToken {
   readonly start: number;
 }
 
+/** Two strings with a line break between them are one, so the second has the escapes of the first. */
+const continuation = String.raw`'[ \t\f\v]*(?:--[^\n\r]*)?[\n\r](?:[ \t\n\r\f\v]|--[^\n\r]*[\n\r])*'`;
+const escapeString = String.raw`[eE]'(?:[^'\\]+|\\[^]|''|${continuation})*'?`;
+const plainString = String.raw`(?:[bBxXnN]|[uU]&)?'(?:[^']+|''|${continuation})*'?`;
+
 const patterns = [
-  ['string', /[eE]'(?:[^'\\]+|\\[^]|'')*'?|(?:[bBxXnN]|[uU]&)?'(?:[^']+|'')*'?/],
+  ['string', new RegExp(`${escapeString}|${plainString}`)],
   ['quoted', /(?:[uU]&)?"(?:[^"]+|"")*"?/],
   ['word', /[A-Za-z_\x80-\uffff][\w$\x80-\uffff]*/],
   ['number', /(?:\d\w*(?:\.(?!\.)\w*)?|\.\d\w*)(?:(?<=[eE])[+-]\d+)?/],
@@ -15,7 +20,7 @@ const patterns = [
   ['symbol', /[^]/],
 ] as const;
 const anyToken = new RegExp(patterns.map(([, pattern]) => `(${pattern.source})`).join('|'), 'y');
-const blank = /\s+|--[^\n\r]*/y;
+const blank = /[ \t\n\r\f\v]+|--[^\n\r]*/y;
 const dollarQuote = /\$(?:[A-Za-z_\x80-\uffff][\w\x80-\uffff]*)?\$/y;
 
 function matchAt(pattern: RegExp, text: string, start: number): RegExpExecArray | null {

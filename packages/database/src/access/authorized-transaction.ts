@@ -6,26 +6,27 @@ import type {
   EdgeLists,
   EdgeRequest,
   EncodedRows,
+  FragmentReads,
+  IdempotencyRecord,
   IndexEntry,
   IndexInfo,
   IndexRange,
   InsertOptions,
   LockMode,
+  NodeRows,
   PointRange,
   Points,
   PointsOrTotals,
   PointTotals,
   PutOptions,
   RefusedRow,
-  IdempotencyRecord,
   Savepoint,
   ScanRequest,
   SearchHit,
   SearchRequest,
   SeriesWrite,
   SeriesWritten,
-  FragmentReads,
-  NodeRows,
+  StatementClock,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -213,9 +214,9 @@ export class AuthorizedTransaction implements Transaction {
     return this.#eachRedacted(collection, this.inner.insertMany(collection, documents));
   }
 
-  beginStatement(collection: CollectionInfo): WriteStatement {
+  beginStatement(collection: CollectionInfo, clock?: StatementClock): WriteStatement {
     this.#checkWrite(collection);
-    const { finish, close } = this.inner.beginStatement(collection);
+    const { finish, close } = this.inner.beginStatement(collection, clock);
     return { finish: () => this.#redacted(collection, finish()), close };
   }
 

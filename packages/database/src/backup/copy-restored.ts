@@ -12,6 +12,7 @@
 // Invariants:
 // C1. A reader sees a restored collection either empty or complete.
 // C2. A restore never replaces or deletes a document that it has not written itself.
+// C3. Documents are copied as they are. A hidden collection has no rules, so no default or check applies to them.
 
 import { ByteWriter, hasCode, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -232,8 +233,7 @@ class CollectionCopy {
 
   async #fill(target: CollectionInfo): Promise<void> {
     const { scratch, live, source, request } = this.#deps;
-    const isVerbatim = source.columns === undefined && !hasServerKeys(source);
-    const encoder = isVerbatim ? live.store.rowEncoder(target) : undefined;
+    const encoder = hasServerKeys(source) ? undefined : live.store.rowEncoder(target);
     const snapshot = await scratch.store.beginSnapshot({ readOnly: true });
     try {
       for await (const rows of inSmallBatches(snapshot.scan(source, { batchRows }))) {
@@ -293,12 +293,11 @@ class CollectionCopy {
     }
   }
 
-  /** Returns a document as a client would write it: decrypted, and without generated values. */
+  /** Returns a document as it is stored, but decrypted. */
   #writable(row: StoredRecord): ValueObject {
     const { scratch, source } = this.#deps;
     const stored = withoutDerived(row.document());
-    for (const { name, generated } of source.columns ?? [])
-      if (generated !== undefined) stored[name] = null;
+
     return hasServerKeys(source) ? scratch.cipher.decrypt(source, row.uuid, stored) : stored;
   }
 }

@@ -204,3 +204,26 @@ test.each([
     expect(live.database.collections()).toEqual([]);
   }),
 );
+
+test('a copy gets no default and passes no check that applies to new rows', () =>
+  withDatabase({}, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows(
+      'CREATE TABLE t (due timestamptz CHECK (due > clock_timestamp()))',
+      "INSERT INTO t VALUES (now() + interval '5 seconds')",
+      'ALTER TABLE t ADD consent boolean',
+      'ALTER TABLE t ALTER consent SET DEFAULT true',
+    );
+    await live.env.timers.sleep(6000);
+    const scratch = await replayed(live, 't');
+    await copyRestored(scratch.open, live.open, {
+      from: 'default',
+      to: 'default',
+      collection: { from: 't', to: 'restored' },
+      ledger: { get: () => undefined, set: () => Promise.resolve() },
+      signal: new AbortController().signal,
+      onCopied() {},
+    });
+    await scratch.open.close();
+    expect(await sql.rows('SELECT * FROM restored')).toEqual(await sql.rows('SELECT * FROM t'));
+  }));

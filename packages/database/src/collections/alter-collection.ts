@@ -7,16 +7,20 @@ import {
 } from '@themisdb/base';
 import { checkReferences, columnRules, convertValue, schemaRules } from '@themisdb/models';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
-import { rowExpressionCompiler } from '@themisdb/query';
+import { checkRowExpression, renameAttributes, rowExpressionCompiler } from '@themisdb/query';
 import {
   hasServerKeys,
   isKnownToHold,
   oldestKept,
   runTransaction,
   type CollectionInfo,
+  type CollectionRules,
+  type SqlDefinition,
   type StoredRecord,
   type Transaction,
+  type WriteOrigin,
 } from '@themisdb/storage';
+import { mustBeAllowed } from '../access/permission.ts';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
@@ -29,17 +33,20 @@ export class Alteration {
   readonly #session: Session;
   readonly #old: CollectionInfo;
   readonly #plan: ChangePlan;
+  readonly #origin: WriteOrigin;
 
   /** @throws UNKNOWN_COLUMN, INVALID_FIELD */
   constructor(session: Session, old: CollectionInfo, change: CollectionChange) {
     this.#session = session;
     this.#old = old;
     this.#plan = planChange(old, change);
+    const { principal } = session.caller;
+    this.#origin = change.sql?.origin ?? { user: 'name' in principal ? principal.name : undefined };
   }
 
   /** Returns the new definition. After an error, nothing has changed. */
   async run(): Promise<CollectionInfo> {
-    const { database, namespace, schema, schemaTransaction } = this.#session;
+    const { database, caller, namespace, schema, schemaTransaction } = this.#session;
     const { spec: declared, indexes, kept, changed, rewrites } = this.#plan;
     database.checkSpec(namespace, declared);
     // Data keys are bound to the name of their collection, so the rewritten copy needs a new keyring.
@@ -52,10 +59,16 @@ export class Alteration {
       : declared;
     if (!rewrites) await this.#removeExpiredPoints();
     const needsCheck = this.#needsCheck();
+    // Whether a constraint or a conversion accepts a value reveals something about that value.
+    if ((rewrites || needsCheck) && hasServerKeys(this.#old))
+      mustBeAllowed(caller, 'encrypted:read', database.isAllowed, this.#old.name);
     const prepare = async (target: CollectionInfo): Promise<void> => {
+      const rules = this.#columnRules(target);
       if (rewrites)
-        await this.#scan(this.#old, (transaction, rows) => this.#copy(transaction, rows, target));
-      if (needsCheck) await this.#check(target);
+        await this.#scan(this.#old, (transaction, rows) =>
+          this.#copy(transaction, rows, target, rules),
+        );
+      if (needsCheck) await this.#check(target, rules);
       if (rewrites && schemaTransaction === undefined) await database.beforeErasure?.();
     };
     return schema.migrateCollection(this.#old, {
@@ -81,10 +94,7 @@ export class Alteration {
     const wasNotNull = (name: string): boolean =>
       old.columns?.find((column) => column.name === name)?.notNull === true;
     return (
-      (!rewrites &&
-        spec.sql?.checks?.some(
-          (check) => !old.sql?.checks?.some(({ expression }) => expression === check.expression),
-        )) ||
+      (!rewrites && this.#unprovenChecks().length > 0) ||
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
       foreignKeys.some(
         (key) =>
@@ -93,6 +103,26 @@ export class Alteration {
       ) ||
       (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))
     );
+  }
+
+  /**
+   * The CHECK constraints that are new or read a changed column. The others are not evaluated again, because one that
+   * depends on the time may no longer accept an old row.
+   */
+  #unprovenChecks(): NonNullable<SqlDefinition['checks']> {
+    const { spec, kept, changed, conversions } = this.#plan;
+    const isChanged = (name: string): boolean =>
+      changed.has(name) || conversions?.has(name) === true;
+    const proven = (this.#old.sql?.checks ?? [])
+      .filter(({ expression }) => !checkRowExpression(expression, 'default').some(isChanged))
+      .map(({ expression }) => renameAttributes(expression, (name) => kept.get(name) ?? name));
+    return (spec.sql?.checks ?? []).filter(({ expression }) => !proven.includes(expression));
+  }
+
+  #columnRules(target: CollectionInfo): CollectionRules | undefined {
+    const sql = target.sql && { ...target.sql, checks: this.#unprovenChecks() };
+    const compile = rowExpressionCompiler(this.#session.database.env);
+    return target.columns && columnRules({ ...target, sql }, target.columns, compile);
   }
 
   /** Visits all entities in batches. The caller's deadline cancels the change. */
@@ -122,6 +152,7 @@ export class Alteration {
     snapshot: Transaction,
     rows: readonly StoredRecord[],
     target: CollectionInfo,
+    rules: CollectionRules | undefined,
   ): Promise<void> {
     if (target.model === 'timeseries') {
       for (const series of rows)
@@ -138,7 +169,13 @@ export class Alteration {
       const document = Object.assign(makeObject(), this.#converted(old));
       for (const [name, convert] of this.#plan.conversions ?? [])
         document[name] = await convert(old);
-      documents.push(document);
+      try {
+        documents.push(
+          rules?.prepare!(document, { operation: 'insert', origin: this.#origin }) ?? document,
+        );
+      } catch (error) {
+        throw this.#refusal(error, row);
+      }
     }
     await runTransaction(this.#session.database.store, {}, async (transaction) => {
       const results = await transaction.insertMany(target, documents);
@@ -162,7 +199,7 @@ export class Alteration {
       kept,
       spec: { columns, sql },
     } = this.#plan;
-    // When a collection gets columns for the first time, no attribute is dropped. The insert rejects
+    // When a collection gets columns for the first time, no attribute is dropped. The rules reject
     // any attribute that the columns do not declare.
     if (columns === undefined || this.#old.columns === undefined) return document;
     const row = makeObject();
@@ -183,16 +220,15 @@ export class Alteration {
     return row;
   }
 
-  async #check(target: CollectionInfo): Promise<void> {
-    const { columns, schema } = target;
-    const rules = [
-      columns && columnRules(target, columns, rowExpressionCompiler(this.#session.database.env)),
-      schema?.level === 'strict' ? schemaRules(target, schema) : undefined,
-    ];
+  async #check(target: CollectionInfo, ofColumns: CollectionRules | undefined): Promise<void> {
+    const { schema } = target;
+    const origin = this.#origin;
+    const rules = [ofColumns, schema?.level === 'strict' ? schemaRules(target, schema) : undefined];
     const checkRow = async (transaction: Transaction, row: StoredRecord): Promise<void> => {
       const before = this.#plaintext(target, row);
       rules.reduce(
-        (document, each) => each?.prepare!(document, { operation: 'update', before }) ?? document,
+        (document, each) =>
+          each?.prepare!(document, { operation: 'update', before, origin }) ?? document,
         before,
       );
       await checkReferences(transaction, target, row);

@@ -14,6 +14,7 @@ import {
   type IndexSpec,
   type SchemaSpec,
   type SqlDefinition,
+  type WriteOrigin,
 } from '@themisdb/storage';
 import { attributesOfField } from '../lookup/check-expressions.ts';
 import { indexSpecOf, specOf } from './declarations.ts';
@@ -48,6 +49,8 @@ export interface SqlChange {
   readonly changedColumns?: readonly string[];
   /** For some columns, the function that computes the new value from the old row. */
   readonly conversions?: ReadonlyMap<string, (row: ValueObject) => Awaitable<Value>>;
+  /** The session for which the checks are evaluated. */
+  readonly origin?: WriteOrigin;
 }
 
 type Removable = 'precision' | 'scale' | 'defaultExpression' | 'generated';

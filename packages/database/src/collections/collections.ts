@@ -9,6 +9,7 @@ import {
   type IndexSpec,
   type Store,
 } from '@themisdb/storage';
+import { mustBeAllowed } from '../access/permission.ts';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
@@ -185,6 +186,9 @@ export class Collections {
     const collection = this.get(name);
     checkIndexFields(collection, spec);
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
+    // A unique index reveals whether two encrypted values are equal.
+    if (spec.unique && hasServerKeys(collection) && stored.fields.join() !== spec.fields.join())
+      mustBeAllowed(this.#session.caller, 'encrypted:read', database.isAllowed, name);
     // An index on an encrypted attribute stores search tokens, which depend on the encryption key. A
     // unique index can detect duplicates only if all entities use the same key, so finish any key
     // rotation first.

@@ -4,8 +4,10 @@ import {
   type ScriptTarget,
 } from '@themisdb/testing/encrypted-copies';
 import { expect, test } from 'vitest';
+import { Collections } from '../collections/collections.ts';
 import type { Database } from '../embedded/types.ts';
 import { openTestDatabase, testRootKeys, withDatabase } from '../testing/test-database.ts';
+import { sessionWithout, testAuthorizer } from '../testing/test-users.ts';
 import { KeyManager } from './key-rotation.ts';
 
 const options = { rootKeys: () => testRootKeys(7) };
@@ -35,6 +37,29 @@ test('decrypted results are not stored in the result cache', () =>
       uses.push(run.stats.resultCache);
     }
     expect(uses).toEqual(['miss', 'hit', 'bypass', 'bypass']);
+  }));
+
+test('a schema change that evaluates encrypted values needs the permission to read them', () =>
+  withDatabase({ ...options, isAllowed: testAuthorizer }, async ({ open, database }) => {
+    const encryption = { fields: { pin: ['equality'] as const } };
+    const columns = [{ name: 'pin', type: 'string' }] as const;
+    await (
+      await database.createCollection({ name: 'secret', model: 'relational', columns, encryption })
+    ).insert({ pin: '7' });
+    const changes: ((collections: Collections) => Promise<unknown>)[] = [
+      (all) =>
+        all.alter('secret', {
+          schema: { level: 'strict', rule: { properties: { pin: { pattern: '^7' } } } },
+        }),
+      (all) => all.alter('secret', { alterColumns: [{ name: 'pin', type: 'int' }] }),
+      (all) => all.createIndex('secret', { type: 'persistent', fields: ['pin'], unique: true }),
+    ];
+    for (const change of changes) {
+      await expect(
+        change(new Collections(sessionWithout(open, 'encrypted:read'))),
+      ).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+      await change(new Collections(sessionWithout(open, 'nothing')));
+    }
   }));
 
 function targetOf(database: Database): ScriptTarget {

@@ -1,6 +1,8 @@
 import { isArray, isNumber, isObject, type Value, type ValueObject } from '@themisdb/base';
+import { sqlColumnType } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, ColumnType } from '@themisdb/storage';
+import { utcContext } from '@themisdb/sql';
+import type { CollectionInfo, ColumnSpec, ColumnType } from '@themisdb/storage';
 
 /**
  * Generates an AQL condition that is true if the attribute, or one of its elements, satisfies the
@@ -75,7 +77,9 @@ export function filterText(collection: CollectionInfo, filter?: ValueObject | nu
     const attribute = `d.${param('name', first!)}`;
     // The path is written as a literal, so that the optimizer can push the condition into a vector index.
     const path = rest.length === 0 ? '' : `, ${JSON.stringify(rest)}`;
-    const compare: Compare = (operator, operand) => {
+    const column = collection.columns?.find((each) => each.name === first);
+    const compare: Compare = (...given) => {
+      const [operator, operand] = column?.sql ? onStoredValues(column, ...given) : given;
       const value = param('value', operand);
       if (!isPlain(collection, name, operator, operand))
         return `HAS_VALUE(${attribute}, "${operator}", ${value}${path})`;
@@ -86,6 +90,35 @@ export function filterText(collection: CollectionInfo, filter?: ValueObject | nu
       lines.push(`  FILTER ${operators[operator]!.text(compare, operand)}\n`);
   }
   return { text: lines.join(''), params };
+}
+
+/** Translates a comparison for an SQL type whose stored values do not have its order or its equality. */
+function onStoredValues(
+  column: ColumnSpec,
+  operator: string,
+  operand: Value,
+): readonly [operator: string, operand: Value] {
+  const { type, typmod } = sqlColumnType(column);
+  const { name, enum: { labels } = {} } = type.element ?? type;
+  const refuse = (why: string): Error =>
+    themisError('INVALID_FIELD', { message: `the filter on "${column.name}" ${why}` });
+  if (operand === null) return [operator, operand];
+  if (name === 'interval' || name === 'json' || (type.name === '_numeric' && typmod < 0))
+    throw refuse(`cannot compare values of type ${type.displayName}; write the search in SQL`);
+  if (labels !== undefined && /^[<>]/.test(operator)) {
+    const at = labels.indexOf(operand as string);
+    if (at < 0) throw refuse(`needs one of the labels ${labels.join(', ')}`);
+    const bound = at + Number(operator === '>' || operator === '<=');
+    return ['IN', operator.startsWith('<') ? labels.slice(0, bound) : labels.slice(bound)];
+  }
+  if (name !== 'bpchar' && name !== 'time' && type.element?.category !== 'D')
+    return [operator, operand];
+  const canonical = (value: Value): Value => {
+    if (typeof value !== 'string') return value;
+    if (name !== 'bpchar') return (type.element ?? type).input(value, utcContext);
+    return value + ' '.repeat(Math.max(0, typmod - 4 - [...value].length));
+  };
+  return [operator, isArray(operand) ? operand.map(canonical) : canonical(operand)];
 }
 
 const systemAttributes: ReadonlySet<string> = new Set(['_key', '_id', '_urn']);
@@ -103,11 +136,10 @@ function isPlain(
 ): boolean {
   // A shard key is a string or an integer, and only a plain comparison routes the search to its shard.
   if (name === shardKey && !name.includes('.') && !/^[<>]/.test(operator)) return true;
-  const type = systemAttributes.has(name)
-    ? 'string'
-    : columns?.find((each) => each.name === name)?.type;
+  const column = columns?.find((each) => each.name === name);
+  const type = systemAttributes.has(name) ? 'string' : column?.type;
   if (type === undefined || nested.has(type)) return false;
-  if (type === 'decimal' || !/^[<>]/.test(operator)) return true;
+  if (type === 'decimal' || column?.sql?.type === 'numeric' || !/^[<>]/.test(operator)) return true;
   const isText = ['string', 'timestamp', 'date', 'uuid', 'bytes'].includes(type);
   return type !== 'bool' && isText === (typeof operand === 'string');
 }

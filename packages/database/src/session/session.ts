@@ -110,6 +110,7 @@ export class Session implements TransactionSource {
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
+    if ('name' in caller.principal) transaction.writeAs?.(caller.principal.name);
     if (encryptedNamespaces(transaction.catalog).size > 0) {
       // The server reads its system namespace as the unrestricted principal, even when it has users.
       return new DecryptingTransaction(transaction, {

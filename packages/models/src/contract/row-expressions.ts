@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { ColumnSpec } from '@themisdb/storage';
+import type { ColumnSpec, WriteOrigin } from '@themisdb/storage';
 
 /** The work and memory that the expressions of one write have used. They share one limit. */
 export interface RowExpenses {
@@ -11,4 +11,4 @@ export interface RowExpenses {
 export type CompileRowExpression = (
   text: string,
   columns: readonly ColumnSpec[],
-) => (row: Value, spent: RowExpenses) => Value;
+) => (row: Value, spent: RowExpenses, origin?: WriteOrigin) => Value;

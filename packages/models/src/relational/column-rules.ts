@@ -39,14 +39,14 @@ export function columnRules(
     if (evaluate !== undefined)
       computed.set(
         column,
-        column.sql ? evaluate : (row, spent) => convertValue(evaluate(row, spent), column),
+        column.sql ? evaluate : (...args) => convertValue(evaluate(...args), column),
       );
   }
   const generated = columns.filter((column) => column.generated !== undefined);
   const more = collection.sql && sqlRules(collection, compile);
   return {
     prepare(document, context) {
-      const { operation, before } = context;
+      const { operation, before, origin } = context;
       const unknown = Object.keys(document).find((name) => !known.has(name));
       if (unknown !== undefined) throw unknownColumn(collection, columns, unknown);
       // The row has all declared columns, in declared order after the system attributes.
@@ -63,11 +63,12 @@ export function columnRules(
         if (column.generated !== undefined) row[name] = null;
         else if (Object.hasOwn(document, name) || isOlder)
           row[name] = stored(collection, column, attribute(document, name));
+        else if (needsSession(column)) throw sessionDefault(collection, column);
         else
           row[name] = stored(
             collection,
             column,
-            column.default ?? computed.get(column)?.(null, spent) ?? null,
+            column.default ?? computed.get(column)?.(null, spent, origin) ?? null,
           );
       }
       for (const column of generated) {
@@ -79,13 +80,28 @@ export function columnRules(
   };
 }
 
+/** Whether only an SQL session can compute the default of a column. A statement has then supplied the value. */
+function needsSession({ sql }: ColumnSpec): boolean {
+  return sql?.needsSession === true || sql?.identity !== undefined;
+}
+
+function sessionDefault(collection: CollectionInfo, column: ColumnSpec): Error {
+  const source = column.sql!.expression ?? 'an identity';
+  return columnError(
+    collection,
+    column,
+    `needs a value: only SQL can compute its default, ${source}`,
+  );
+}
+
 function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): Value {
   // `sqlRules` checks NOT NULL in the tables of SQL.
   if (value === null && column.notNull && collection.sql === undefined)
     throw columnError(collection, column, 'must not be null');
   const form = tryStored(value, column);
   if (form !== undefined) return form;
-  const requirement = `must be ${columnTypes[column.type].requirement(column)}`;
+  const type = column.sql?.type === 'numeric' ? 'decimal' : column.type;
+  const requirement = `must be ${columnTypes[type].requirement(column)}`;
   // The value of an encrypted column must not reach a caller who may not decrypt it.
   const given = encryptionOf(collection, column.name) ? '' : `; the value was ${shownValue(value)}`;
   throw columnError(collection, column, requirement + given);

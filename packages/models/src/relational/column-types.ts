@@ -72,7 +72,7 @@ const distantYears: Readonly<Partial<Record<ColumnType, RegExp>>> = {
 export function tryStored(value: Value, column: DeclaredType): Value | undefined {
   // SQL's numeric without a precision is stored as text, which the rules of SQL then validate.
   if (column.type === 'string' && column.sql?.type === 'numeric' && isNumber(value))
-    return String(value);
+    return tryStoredDecimal(value, column);
   if (column.sql !== undefined && nonFinite[column.type]?.includes(value) === true) return value;
   if (value === null) return null;
   const stored = columnTypes[column.type].store(value, column);

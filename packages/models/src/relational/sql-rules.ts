@@ -6,8 +6,8 @@ import {
   sqlTypeOfColumn,
   typeByName,
   types,
+  utcContext,
   type ColumnType,
-  type SqlContext,
   type SqlErrorFacts,
   type SqlType,
 } from '@themisdb/sql';
@@ -100,7 +100,7 @@ export function sqlRules(
     return `Failing row contains (${shownValues(collection, names, row)}).`;
   };
   return {
-    prepare(given, { before, isStatement }) {
+    prepare(given, { before, isStatement, origin }) {
       if (kind !== 'table')
         throw themisError('SCHEMA_VIOLATION', {
           message: `${collection.name} is a ${kind}, and cannot be written`,
@@ -117,7 +117,7 @@ export function sqlRules(
       }
       const spent = { units: 0, bytes: 0 };
       for (const { name: constraint, test } of tests) {
-        if (test(row, spent) !== false) continue;
+        if (test(row, spent, origin) !== false) continue;
         const message = `new row for relation "${table}" violates check constraint "${constraint}"`;
         const facts = { sqlstate: '23514', constraint, detail: failing(row) };
         throw sqlViolation('SCHEMA_VIOLATION', collection, message, facts);
@@ -167,7 +167,7 @@ function isNarrowerInSql(column: ColumnSpec): boolean {
 /** Passes a value through its text form, which validates it and makes it canonical. */
 function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Value): Value {
   if (stored === null) return null;
-  const { type, typmod, load, store } = sqlColumnType(column);
+  const { type, load } = sqlColumnType(column);
   try {
     if (
       isArray(stored) &&
@@ -178,9 +178,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
         message: 'its elements cannot be arrays or objects',
       });
     const text = type.output(load === undefined ? stored : load(stored), utcContext);
-    const value = type.input(text, utcContext);
-    const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
-    return store === undefined ? fitted : store(fitted);
+    return storedFromText(text, column);
   } catch (error) {
     const isShown = isThemisError(error) && encryptionOf(collection, column.name) === undefined;
     throw themisError('SCHEMA_VIOLATION', {
@@ -190,12 +188,14 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
   }
 }
 
-/** A context for text forms that do not depend on a session. */
-export const utcContext: SqlContext = {
-  timeZone: 'UTC',
-  nowMs: 0,
-  clockMs: () => 0,
-  random: () => 0,
-  charge() {},
-  catalog: { oidOf: () => undefined, nameOf: () => undefined },
-};
+/**
+ * Reads the text form of a column's value, as COPY does in the time zone UTC.
+ *
+ * @throws A ThemisError with a SQLSTATE if the text is not a value of the column's type.
+ */
+export function storedFromText(text: string, column: ColumnSpec): Value {
+  const { type, typmod, store } = sqlColumnType(column);
+  const value = type.input(text, utcContext);
+  const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
+  return store === undefined ? fitted : store(fitted);
+}

@@ -14,12 +14,13 @@ export function collectionRules(
   catalog: Catalog,
   compile: CompileRowExpression = refuseExpression,
 ): CollectionRules | undefined {
+  // A hidden collection receives existing rows, which must not be treated as new ones. Its migration converts and
+  // checks them itself.
+  if (collection.state === 'hidden') return undefined;
   const parts: CollectionRules[] = [];
   if (collection.columns !== undefined)
     parts.push(columnRules(collection, collection.columns, compile));
-  // A hidden collection is the target of a migration, which copies rows in any order. The other rules
-  // are checked once all rows have been copied.
-  if (collection.state === 'hidden') return parts[0];
+
   if (collection.schema !== undefined) parts.push(schemaRules(collection, collection.schema));
   const edges = edgeRules(collection, catalog);
   if (edges !== undefined) parts.push(edges);

@@ -25,6 +25,7 @@ const compiledLengthMax = 50_000;
 const functionsAllowedInDefaults: ReadonlySet<string> = new Set([
   'NOW',
   'DATE_NOW',
+  'CURRENT_USER',
   'UUID',
   'RAND',
   'RANDOM',
@@ -59,7 +60,7 @@ function transform(
 }
 
 /**
- * Validates an expression, and returns the attributes that it reads. Only a default may use the time or random numbers.
+ * Validates an expression, and returns the attributes that it reads. Only a default may use the time, the user or random numbers.
  *
  * @throws INVALID_INDEX for an index, and otherwise INVALID_FIELD.
  */

@@ -200,7 +200,7 @@ function aggregated(
     covered = only;
     for (const [start, end] of ranges)
       for (let i = start; i < end; i++) {
-        accumulator.add(inputsOf(reader.at(i) ?? (await reader.load(i)))[argument]!);
+        accumulator.add(inputsOf(reader.at(i) ?? (await reader.load(i)))[argument]!, pausable);
         if (pausable.work(4)) await run.pause();
       }
     result = accumulator.result(pausable);

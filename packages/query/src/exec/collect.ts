@@ -66,7 +66,7 @@ async function* hashGroups(input: Batches, deps: CollectDeps, run: Run, origin: 
               bytes += groupBytes(group);
             }
           }
-          if (overflow === undefined) bytes += addRow(inputs, group!, deps);
+          if (overflow === undefined) bytes += addRow(inputs, group!, deps, pausable);
           else bytes += overflow.add(values, inputs, group);
           if (bytes >= blockBytes) charge();
         } catch (error) {
@@ -166,7 +166,8 @@ async function* sortedGroups(input: Batches, deps: CollectDeps, run: Run, origin
             held.release();
             current = startGroup(values, deps);
           }
-          if (overflow === undefined || done.length > 0) held.charge(addRow(inputs, current, deps));
+          if (overflow === undefined || done.length > 0)
+            held.charge(addRow(inputs, current, deps, run.pausable));
           else held.charge(overflow.add(values, inputs, current));
         } catch (error) {
           run.interrupted(error);

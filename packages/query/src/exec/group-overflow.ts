@@ -100,7 +100,7 @@ export class GroupOverflow {
   #addRow(inputs: readonly Value[], group: Group): number {
     for (const index of this.#sorting)
       (group.accumulators[index] as SortingAccumulator).expect(inputs[index] as number);
-    return addRow(inputs, group, this.#deps, true);
+    return addRow(inputs, group, this.#deps, this.#run.pausable, true);
   }
 
   /** Must be called after each batch. */

@@ -76,6 +76,7 @@ export function addRow(
   inputs: readonly Value[],
   group: Group,
   { aggregates, into, stage, count }: CollectDeps,
+  context: EvaluationContext,
   skipsKept = false,
 ): number {
   let bytes = 0;
@@ -87,7 +88,7 @@ export function addRow(
     const accumulator = group.accumulators[i]!;
     if (grows) bytes -= accumulator.bytes;
     if (isWhole) accumulator.merge(inputs[i]!);
-    else accumulator.add(inputs[i]!);
+    else accumulator.add(inputs[i]!, context);
     if (grows) bytes += accumulator.bytes;
   }
   if (into === undefined) return bytes;

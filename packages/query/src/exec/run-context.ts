@@ -19,6 +19,7 @@ export interface RunServices extends Pick<
 
 /** The work in one expression time slice, in units of `EvaluationContext.work`: about a millisecond. */
 export const sliceUnits = 30_000;
+const overdueUnits = 100 * sliceUnits;
 
 /** Expressions allocate many small values, so their bytes are charged in chunks of this size. */
 const chargedTogether = 16 * 1024;
@@ -55,6 +56,10 @@ export class RunContext implements EvaluationContext {
     if (this.#unitsLeft > 0) return false;
     this.mustPause = true;
     return true;
+  }
+
+  get isOverdue(): boolean {
+    return this.#unitsLeft < -overdueUnits;
   }
 
   nextTimeSlice(): void {

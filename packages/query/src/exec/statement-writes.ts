@@ -7,7 +7,7 @@ import type { Batches, Run } from './operator.ts';
 
 /** Runs the writes of an SQL statement, and then its deferred checks. See `Transaction.beginStatement`. */
 export async function* asStatement(writes: Batches, collection: CollectionInfo, run: Run): Batches {
-  const statement = run.transaction.beginStatement(collection);
+  const statement = run.transaction.beginStatement(collection, run.context.session);
   try {
     yield* writes;
     await statement.finish();

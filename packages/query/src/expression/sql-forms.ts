@@ -12,7 +12,7 @@ import {
 } from '@themisdb/base';
 import { keyOfPrimaryKey } from '@themisdb/models';
 import { parseJson, stringifyJson, tryFormatIso } from '@themisdb/protocol';
-import { sqlError, unsupported } from '@themisdb/sql';
+import { isJsonObject, sqlError, unsupported } from '@themisdb/sql';
 import { pointTime } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
@@ -265,7 +265,7 @@ export const sqlForms: ReadonlyMap<string, Form> = new Map<string, Form>([
   [
     'attributes',
     eager(([value]) => {
-      if (value === null || isObject(value)) return value ?? makeObject();
+      if (value === null || isJsonObject(value)) return value ?? makeObject();
       throw sqlError('22023', 'the attributes of an entity must be a JSON object');
     }),
   ],

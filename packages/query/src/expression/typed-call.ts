@@ -4,17 +4,17 @@
 
 import type { Expression, FunctionCall } from '@themisdb/aql';
 import { isArray, type Value } from '@themisdb/base';
-import { utcContext } from '@themisdb/models';
 import {
   routineById,
   sqlError,
+  utcContext,
   type ScalarRoutine,
   type SetRoutine,
   type SqlCatalog,
   type SqlContext,
 } from '@themisdb/sql';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
-import { once } from '../runtime/steps.ts';
+import { once, pauseIfDue, settle } from '../runtime/steps.ts';
 import { dynamicCode, foldedCode, type Code, type Compiler } from './code.ts';
 import { sqlForms } from './sql-forms.ts';
 
@@ -80,25 +80,34 @@ function invocation<Result>(
   const clock = node.name === typedCallNames.immutable ? undefined : all[0]!;
   const operands = clock === undefined ? all : all.slice(1);
   const [first, second] = operands;
+  const call = (values: readonly Value[], context: EvaluationContext, time: Value): Result => {
+    const inner = new CallContext(context, time);
+    if (context.replayLog === undefined && context.isOverdue !== true)
+      return routine(values, inner);
+    return afterPause(routine.bind(undefined, values, inner), context);
+  };
   if (clock === undefined && isStrict && operands.length === 1)
     return (row, context) => {
       const a = first!(row, context);
-      return a === null ? null : routine([a], new CallContext(context, null));
+      return a === null ? null : call([a], context, null);
     };
   if (clock === undefined && isStrict && operands.length === 2)
     return (row, context) => {
       const a = first!(row, context);
       const b = second!(row, context);
-      return a === null || b === null ? null : routine([a, b], new CallContext(context, null));
+      return a === null || b === null ? null : call([a, b], context, null);
     };
-  const isVolatile = node.name === typedCallNames.volatile;
   return (row, context) => {
     const values = operands.map((operand) => operand(row, context));
     if (isStrict && values.includes(null)) return null;
-    const inner = new CallContext(context, clock?.(row, context) ?? null);
-    if (!isVolatile) return routine(values, inner);
-    return once(context, () => routine(values, inner) as Value) as Result;
+    return call(values, context, clock?.(row, context) ?? null);
   };
+}
+
+/** Yields before a call, so that the long calls of one expression do not add up. A replay does not repeat the call. */
+function afterPause<Result>(call: () => Result, context: EvaluationContext): Result {
+  settle(pauseIfDue(context), context);
+  return once(context, call);
 }
 
 function mustRoutine(id: string): ScalarRoutine | SetRoutine {
@@ -121,7 +130,8 @@ export class CallContext implements SqlContext {
     this.#clock = clock;
   }
   get timeZone(): string {
-    return isArray(this.#clock) ? (this.#clock[0] as string) : 'UTC';
+    if (!isArray(this.#clock)) return 'UTC';
+    return (this.#clock[0] as string | null) ?? this.#context.timeZone ?? 'UTC';
   }
   get nowMs(): number {
     return isArray(this.#clock) ? (this.#clock[1] as number) : this.#context.nowMs;
@@ -137,6 +147,10 @@ export class CallContext implements SqlContext {
   }
   charge(bytes: number): void {
     this.#context.charge(bytes);
+  }
+  /** Routines count their worst case, and most calls take a fraction of it. */
+  work(units: number): void {
+    this.#context.work(Math.ceil(units / 2));
   }
 }
 

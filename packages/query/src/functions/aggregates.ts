@@ -24,7 +24,7 @@ export interface AggregateFunction {
 
 /** The running state of one aggregate in one group. */
 export interface Accumulator {
-  add(value: Value): void;
+  add(value: Value, context?: EvaluationContext): void;
   /** The current result. More values may be added afterwards. */
   result(context: EvaluationContext): Value;
   /** The partial state, as a value that another accumulator of the same function can merge. */

@@ -4,7 +4,7 @@ import { truthy } from '../runtime/convert.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { sortInSteps } from '../runtime/merge-sort.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
-import { keysOf, type ValueKey } from '../runtime/value-key.ts';
+import { hashUnits, keysOf, type ValueKey } from '../runtime/value-key.ts';
 import type { AqlFunction } from './contract.ts';
 import {
   alias,
@@ -27,16 +27,13 @@ export function* unique(list: List, context: Context): Steps<Value[]> {
   const seen = new KeySet();
   const out: Value[] = [];
   for (let i = 0; i < list.length; i++) {
-    if (context.work(hashUnits)) yield;
+    if (context.work(hashUnits(keys[i]!))) yield;
     if (seen.has(keys[i]!)) continue;
     seen.add(keys[i]!);
     out.push(list[i]!);
   }
   return out;
 }
-
-// The cost of one access to a large set, in units of work.
-const hashUnits = 15;
 
 /** Concatenates the lists. */
 function* joined(lists: readonly List[], context: Context): Steps<Value[]> {
@@ -53,7 +50,7 @@ function* joined(lists: readonly List[], context: Context): Steps<Value[]> {
 function* setOf(list: List, context: Context): Steps<KeySet> {
   const set = new KeySet();
   for (const key of yield* keysOf(list, context)) {
-    if (context.work(hashUnits)) yield;
+    if (context.work(hashUnits(key))) yield;
     set.add(key);
   }
   return set;
@@ -64,7 +61,7 @@ function* select(list: List, test: (key: ValueKey) => boolean, context: Context)
   const keys = yield* keysOf(list, context);
   const out: Value[] = [];
   for (let i = 0; i < list.length; i++) {
-    if (context.work(hashUnits)) yield;
+    if (context.work(hashUnits(keys[i]!))) yield;
     if (test(keys[i]!)) out.push(list[i]!);
   }
   return out;
@@ -107,7 +104,7 @@ function* outersection(lists: readonly List[], context: Context): Steps {
   const seen = new KeySet();
   const repeated = new KeySet();
   for (const key of yield* keysOf(all, context)) {
-    if (context.work(hashUnits)) yield;
+    if (context.work(hashUnits(key))) yield;
     if (seen.has(key)) repeated.add(key);
     else seen.add(key);
   }

@@ -75,3 +75,15 @@ test('every function charges the memory of a large result', () => {
   const entries = [...functionTable.values()].filter(({ summary }) => !summary.startsWith('Alias'));
   expect(entries.flatMap((entry) => unchargedCall(entry) ?? [])).toEqual([]);
 });
+
+test.each(['SORTED', 'UNIQUE'])(
+  '%s counts the size of the values that it compares or hashes',
+  (name) => {
+    const lists = Array.from({ length: 20 }, (_, n) => ['a'.repeat(10_000), n]);
+    let units = 0;
+    functionTable
+      .get(name)!
+      .call([lists], { ...testContext(), work: (more) => ((units += more), false) });
+    expect(units).toBeGreaterThan(name === 'SORTED' ? 10_000 : 200_000);
+  },
+);

@@ -1,6 +1,11 @@
 import { compareValues, type Value } from '@themisdb/base';
-import { utcContext } from '@themisdb/models';
-import { routineById, type AggregateRoutine, type SqlContext } from '@themisdb/sql';
+import {
+  mustFitBudget,
+  routineById,
+  utcContext,
+  type AggregateRoutine,
+  type SqlContext,
+} from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { KeySet } from '../runtime/key-table.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
@@ -41,7 +46,12 @@ export function sqlAggregate(name: string): AggregateFunction | undefined {
 }
 
 function contextOf(context: EvaluationContext, { timeZone = 'UTC' }: SqlAggregate): SqlContext {
-  return { ...utcContext, timeZone, charge: (bytes) => context.charge(bytes) };
+  return {
+    ...utcContext,
+    timeZone,
+    charge: (bytes) => context.charge(bytes),
+    work: (units) => void context.work(units),
+  };
 }
 
 /** Accumulators do not keep their arguments, so all share this array. */
@@ -58,11 +68,11 @@ class Streaming implements Accumulator {
   get bytes(): number {
     return this.#inner.bytes;
   }
-  add(value: Value): void {
+  add(value: Value, context?: EvaluationContext): void {
     if (value === null) return;
-    if (this.#spec.isPlain !== true) return this.#inner.add(value as readonly Value[]);
+    if (this.#spec.isPlain !== true) return this.#inner.add(value as readonly Value[], context);
     single[0] = value;
-    this.#inner.add(single);
+    this.#inner.add(single, context);
   }
   result(context: EvaluationContext): Value {
     return this.#inner.result(contextOf(context, this.#spec));
@@ -154,7 +164,10 @@ export class SortingAccumulator implements Accumulator {
     context.work(20 * this.#inputs.length);
     this.#inputs.sort((a, b) => compareOrder(a[2], b[2], descending));
     const inner = this.#inner ?? this.#start(countValues(this.#inputs));
-    for (const [values] of this.#inputs) inner.add(values);
+    // All rows are added in one step. Collecting them is cheap, and the memory limit bounds it.
+    let units = 0;
+    const counter = { work: (more: number) => mustFitBudget((units += more) - inner.bytes) };
+    for (const [values] of this.#inputs) inner.add(values, counter);
     return inner.result(contextOf(context, this.#spec));
   }
   partial(): Value {

@@ -36,6 +36,8 @@ export interface EvaluationContext {
    * when the time slice is used up. `Steps` must then yield; other callers ignore the result.
    */
   work(units: number): boolean;
+  /** Whether the time slice has been exceeded so far that even a short expression should pause. */
+  readonly isOverdue?: boolean;
   /** Starts a new time slice. Throws if the query was killed or has timed out. */
   nextTimeSlice(): void;
   /** Whether the caller handles `EvaluationSuspended`. If not, long computations run to completion without yielding. */
@@ -48,6 +50,8 @@ export interface EvaluationContext {
   readonly namespace: string;
   /** The caller's user name, if authentication is enabled. */
   readonly user?: string | null | undefined;
+  /** For a row expression: the time zone of the SQL session that writes the row. */
+  readonly timeZone?: string | undefined;
   /** Set while an SQL statement runs on the node of its session. */
   readonly session?: SqlContext | undefined;
 }

@@ -3,7 +3,7 @@ import type { EvaluationContext } from './contract.ts';
 import { KeyTable } from './key-table.ts';
 import { isContainer, textUnits } from './large-value.ts';
 import { settle, type Steps } from './steps.ts';
-import { keyOf, keysOf } from './value-key.ts';
+import { hashUnits, keyOf, keysOf } from './value-key.ts';
 
 /** Builds a membership test for a constant array. */
 export function membershipTest(
@@ -69,7 +69,7 @@ function* positionsIn(list: readonly Value[], context: EvaluationContext): Steps
   const positions = new KeyTable<number>();
   const keys = yield* keysOf(list, context);
   for (let i = 0; i < keys.length; i++) {
-    if (context.work(5)) yield;
+    if (context.work(hashUnits(keys[i]!))) yield;
     if (positions.get(keys[i]!) === undefined) positions.set(keys[i]!, i);
   }
   context.listIndexes.set(list, positions, list.length * entryBytes);

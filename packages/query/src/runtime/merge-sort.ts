@@ -1,5 +1,8 @@
+import type { Value } from '@themisdb/base';
 import type { EvaluationContext } from './contract.ts';
+import { mustBeComparableAtOnce } from './large-value.ts';
 import type { Steps } from './steps.ts';
+import { valueBytes } from './value-bytes.ts';
 
 export type Order<T> = (a: T, b: T) => number;
 
@@ -83,7 +86,7 @@ function* merge<T>(
 }
 
 /** Sorts an array in time slices. */
-export function* sortInSteps<T>(
+export function* sortInSteps<T extends Value>(
   list: readonly T[],
   order: Order<T>,
   context: EvaluationContext,
@@ -91,8 +94,9 @@ export function* sortInSteps<T>(
   const sorter = new MergeSorter(order);
   context.charge(list.length * 16);
   for (const item of list) {
-    sorter.add(item);
-    if (context.work(8)) yield;
+    const weight = 1 + (valueBytes(mustBeComparableAtOnce(item, context)) >> 7);
+    sorter.add(item, weight);
+    if (context.work(8 * weight)) yield;
   }
   return yield* sorter.finish(context);
 }

@@ -123,7 +123,7 @@ export function pausingAfter(run: Evaluate): Evaluate {
   };
 }
 
-function* pauseIfDue(context: EvaluationContext): Steps<void> {
+export function* pauseIfDue(context: EvaluationContext): Steps<void> {
   if (context.work(0)) yield;
 }
 

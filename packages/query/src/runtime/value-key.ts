@@ -77,6 +77,11 @@ export function valuesKey(values: readonly Value[], context: EvaluationContext):
   return values.length === 1 ? keyOf(values[0]!, context) : keyOf(values, context);
 }
 
+/** The work of one access to a large hash table with this key. */
+export function hashUnits(key: ValueKey): number {
+  return 15 + 64 * textUnits(key);
+}
+
 /** The keys of all elements of a list. */
 export function* keysOf(list: readonly Value[], context: EvaluationContext): Steps<ValueKey[]> {
   const keys: ValueKey[] = [];
@@ -104,18 +109,19 @@ function* encodeInSteps(value: Value, context: EvaluationContext): Steps<string>
     if (context.work(4 + (code.length >> 3))) yield;
     return code;
   }
-  let out = isArray(value) ? '[' : '{';
+  // Concatenation would leave a rope, which a hash table later flattens without a pause.
+  const parts: string[] = [];
   if (isArray(value)) {
     const length = lengthWithoutNulls(value);
-    for (let i = 0; i < length; i++) out += yield* encodeInSteps(value[i]!, context);
-    return `${out}]`;
+    for (let i = 0; i < length; i++) parts.push(yield* encodeInSteps(value[i]!, context));
+    return `[${parts.join('')}]`;
   }
   const object = value as ValueObject;
   for (const name of Object.keys(object).sort(compareStrings)) {
     const item = object[name]!;
-    if (item !== null) out += encode(name) + (yield* encodeInSteps(item, context));
+    if (item !== null) parts.push(encode(name), yield* encodeInSteps(item, context));
   }
-  return `${out}}`;
+  return `{${parts.join('')}}`;
 }
 
 // Every encoding is self-delimiting, so a concatenation of encodings is unambiguous.

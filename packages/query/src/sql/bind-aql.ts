@@ -8,7 +8,7 @@ import { checkCopies } from '../aql/copies.ts';
 import { checkSize } from '../aql/size.ts';
 import type { Expression } from '../plan/expression.ts';
 import { bindArguments } from './bind-call.ts';
-import { mustBe } from './coerce.ts';
+import { asDocument, mustBe } from './coerce.ts';
 import type { Site } from './context.ts';
 import type { Column } from './scope.ts';
 import { namesOf } from './tree.ts';
@@ -56,7 +56,9 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
       hint: `The function is ${usage}.`,
       location,
     });
-  const values = given.map((value, i) => mustBe(wanted[i]!, value, name, context));
+  const values = given.map((value, i) =>
+    asDocument(mustBe(wanted[i]!, value, name, context), context),
+  );
   const constantAt = (i: number, otherwise?: Value): Value => {
     const value = i < values.length ? values[i]!.constant : otherwise;
     if (value !== undefined && value !== null) return value;

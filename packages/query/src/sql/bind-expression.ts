@@ -39,10 +39,12 @@ import {
   type ModifiedType,
 } from './tree.ts';
 import {
+  aqlCall,
   arrayOf,
   binary,
   connective,
   constant,
+  dependence,
   element,
   form,
   isNull,
@@ -511,6 +513,10 @@ function bindValueFunction({ op, typmod = 0, location }: pg.SQLValueFunction, si
   const type = clockTypes[name];
   if (name === 'CURRENT_TIME')
     throw unsupported('CURRENT_TIME', 'Use LOCALTIME or CURRENT_TIMESTAMP.', location);
+  if (site.context.isRowExpression && /USER|ROLE/.test(name)) {
+    const user = form('coalesce', [aqlCall('CURRENT_USER'), literal('postgres')]);
+    return typed(user, types.name, [], { dependence: dependence.stable, isNullable: false });
+  }
   if (type === undefined)
     return callFunction(
       name === 'CURRENT_CATALOG'

@@ -16,7 +16,7 @@ import { bindFrom, relationOf } from './bind-from.ts';
 import { bindTargets } from './bind-select.ts';
 import { bindCondition, bindRowSubquery } from './bind-subquery.ts';
 import { bindWith } from './bind-with.ts';
-import { converted, tryFit } from './coerce.ts';
+import { asDocument, converted, tryFit } from './coerce.ts';
 import { mustRelation, tableColumns, tableOver, type TableColumn } from './collection-table.ts';
 import {
   bind,
@@ -175,7 +175,12 @@ class Target {
     if (rest === undefined) return objectOf(entries);
     const ends = old !== undefined && this.collection.type === 'edge' ? ['_from', '_to'] : [];
     const kept = objectOf(ends.map((name) => [name, member(variable(old!), name)]));
-    return aqlCall('MERGE', kept, form('attributes', [rest.expression]), objectOf(entries));
+    return aqlCall(
+      'MERGE',
+      kept,
+      form('attributes', [asDocument(rest, this.context).expression]),
+      objectOf(entries),
+    );
   }
 
   returning(

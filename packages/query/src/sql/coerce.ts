@@ -1,18 +1,24 @@
 import { isArray, isThemisError, type Value } from '@themisdb/base';
 import {
-  findCast,
+  callUnitsMax,
+  columnStorage,
   commonType,
+  findCast,
   modifierId,
   routineById,
   sqlError,
   sqlstateOf,
   types,
+  utcContext,
   type CastContext,
   type SqlType,
   type Volatility,
 } from '@themisdb/sql';
+import { tryEvaluateConstant } from '../expression/code.ts';
+import { sqlForms } from '../expression/sql-forms.ts';
 import { nonStrictMark, typedCallNames } from '../expression/typed-call.ts';
 import type { Expression } from '../plan/expression.ts';
+import { valueBytes } from '../runtime/value-bytes.ts';
 import type { BindContext } from './context.ts';
 import type { ModifiedType } from './tree.ts';
 import { constant, dependence, literal, span, typed, type Typed } from './typed.ts';
@@ -27,6 +33,8 @@ export interface Routine {
 }
 
 const foldedBytesMax = 65_536;
+/** Binding cannot be interrupted, so all calls of a statement share this limit. */
+const foldedUnitsMax = callUnitsMax / 4;
 const inlinedElementsMax = 100;
 
 /** Calls a routine with operands of the right types. An immutable scalar routine of constants is evaluated at once. */
@@ -81,17 +89,23 @@ function namesObjects(type: SqlType): boolean {
 function tryEvaluate(
   { id, isStrict }: Routine,
   values: readonly Value[],
-  { schema }: BindContext,
+  context: BindContext,
 ): Value | undefined {
   if (isStrict && values.includes(null)) return null;
-  const charge = (bytes: number): void => {
-    if (bytes > foldedBytesMax) throw sqlError('54000', 'the value is computed later');
-  };
+  const form = sqlForms.get(id);
+  if (context.foldedUnits > foldedUnitsMax) return undefined;
+  if (form !== undefined) return tryEvaluateConstant(form(values.map((value) => () => value)));
+  const postpone = (): Error => sqlError('54000', 'the value is computed later');
   try {
-    return routineById(id)(
-      values,
-      Object.create(schema.context, { charge: { value: charge } }) as typeof schema.context,
-    );
+    return routineById(id)(values, {
+      ...utcContext,
+      charge(bytes) {
+        if (bytes > foldedBytesMax + 4 * valueBytes(values)) throw postpone();
+      },
+      work(units) {
+        if ((context.foldedUnits += units) > foldedUnitsMax) throw postpone();
+      },
+    });
   } catch (error) {
     if (isThemisError(error)) return undefined;
     throw error;
@@ -125,6 +139,14 @@ export function converted(
     [value],
     context,
   );
+}
+
+/** Converts a jsonb value to the form that storage and AQL have. Values of other types stay as they are. */
+export function asDocument(value: Typed, context: BindContext): Typed {
+  const { type } = value;
+  return type === types.jsonb
+    ? converted(columnStorage(type, -1).storeId, value, type, context)
+    : value;
 }
 
 /** Converts a value to a type, or returns undefined if no cast is allowed in this context. */

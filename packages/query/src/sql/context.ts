@@ -157,6 +157,8 @@ export class BindContext {
   joinsSubqueries = false;
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
+  /** The work of the calls that were evaluated while binding. */
+  foldedUnits = 0;
   /** Whether the statement has a clause such as FOR UPDATE. */
   locksRows = false;
   /** The number of views that are being expanded. */
@@ -212,9 +214,10 @@ export class BindContext {
     return hint === undefined ? `#${this.id()}` : `${hint.replace(/\W/g, '_')}~${this.id()}`;
   }
 
+  /** A row expression leaves the time zone open, and gets that of each writer. */
   get clock(): Expression {
     return this.isRowExpression
-      ? arrayOf([literal('UTC'), aqlCall('DATE_NOW')])
+      ? arrayOf([literal(null), aqlCall('DATE_NOW')])
       : variable(`@${clockParameter}`);
   }
 

@@ -2,7 +2,14 @@
 // own operators, so that indexes and hash joins serve it.
 
 import { isArray, isObject, type Value } from '@themisdb/base';
-import { arrayTypeOf, resolveOperator, sortKeyId, sqlError, types } from '@themisdb/sql';
+import {
+  arrayTypeOf,
+  plainDocument,
+  resolveOperator,
+  sortKeyId,
+  sqlError,
+  types,
+} from '@themisdb/sql';
 import type { Binary, Expression } from '../plan/expression.ts';
 import { coerce, constantOf, converted, invoke } from './coerce.ts';
 import { shared, type BindContext, type Site } from './context.ts';
@@ -196,7 +203,7 @@ export function applyOperator(
   if (name === '@>' && first.path !== undefined && key !== undefined) {
     const truth = (wanted: boolean): Expression =>
       wanted
-        ? joined('&&', [...containedValues(first.path!, key), result.expression])
+        ? joined('&&', [...containedValues(first.path!, plainDocument(key)), result.expression])
         : binary('==', result.expression, literal(false));
     return { ...result, truth };
   }
@@ -215,7 +222,7 @@ function containedValues(path: Expression, document: Value, depth: number = 0): 
   if (!isObject(document))
     return depth > 0 && document !== null ? [binary('==', path, literal(document))] : [];
   return Object.entries(document)
-    .filter(([key]) => depth < 5 && !/^[_$]/.test(key))
+    .filter(([key]) => depth < 5 && !/^[_\0]/.test(key))
     .slice(0, 10)
     .flatMap(([key, value]) => containedValues(member(path, key), value, depth + 1));
 }

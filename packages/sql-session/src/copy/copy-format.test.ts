@@ -1,6 +1,5 @@
 import { Prng, utf8Encode } from '@themisdb/base';
-import { utcContext } from '@themisdb/models';
-import { sqlstateOf, types } from '@themisdb/sql';
+import { sqlstateOf, types, utcContext } from '@themisdb/sql';
 import { expect, test } from 'vitest';
 import { binaryHeader, BinaryReader, binaryRow, binaryTrailer } from './copy-binary.ts';
 import { copyFormatOf, lineWriter, RecordReader } from './copy-format.ts';

@@ -5,8 +5,10 @@ import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { indexOfSql, type CollectionInfo, type IndexSpec } from '@themisdb/storage';
 import { metricOfOperatorClass } from '../system-catalog/extensions.ts';
 import type { Index } from '../system-catalog/relations.ts';
+import { textField } from '../system-catalog/text-field.ts';
 import { isOn, objectNameOf, optionsOf, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { addIndex } from './draft-indexes.ts';
+import { checkedOptions, type OptionOwner } from './options.ts';
 import { hasNoEffect, TableChange } from './table-change.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -22,7 +24,13 @@ export async function alterTable(
     hasEffect ? ['table'] : ['table', 'view', 'sequence'],
     missing_ok,
   );
-  if (table === undefined || !hasEffect) return;
+  if (table === undefined) return;
+  for (const { subtype, def } of commands) {
+    if (subtype === 'AT_SetOptions') checkedOptions(sqlTree.itemsOf(def), 'column');
+    if (subtype === 'AT_SetRelOptions')
+      checkedOptions(sqlTree.itemsOf(def), table.sql?.view ? 'view' : 'table');
+  }
+  if (!hasEffect) return;
   const change = new TableChange(table, ddl);
   // As in PostgreSQL, removals come first and constraints last.
   const pass = ({ subtype }: pg.AlterTableCmd): number =>
@@ -56,6 +64,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
       `the index method "${accessMethod}"`,
       'Use hnsw for vectors, and gin for texts. Create geospatial indexes with themisdb index create, and query them with aql().',
     );
+  checkedOptions(create.options, accessMethod as OptionOwner);
   if (
     idxname !== undefined &&
     !ddl.isNew({ schema: sqlSchemaOf(table), name: idxname }, if_not_exists)
@@ -155,7 +164,8 @@ function plainIndex(
         : undefined;
     return before && [...before, key!];
   };
-  const paths = nodesAs(indexParams, 'IndexElem').map(({ name, expr }) =>
+  const keys = nodesAs(indexParams, 'IndexElem');
+  const paths = keys.map(({ name, expr }) =>
     pathOf(expr ?? { ColumnRef: { fields: [{ String: { sval: name! } }] } }),
   );
   if (paths.some((path) => !path?.length) || (whereClause !== undefined && unique === true))
@@ -170,7 +180,12 @@ function plainIndex(
         ),
     ),
     type: 'persistent',
-    fields: paths.map((path) => path!.join('.')),
+    // Different values can have the same text, such as 7 and "7".
+    fields: paths.map((path, i) =>
+      unique === true && namesOf(nodeAs(keys[i]!.expr, 'A_Expr')?.name).join() === '->>'
+        ? textField(path!)
+        : path!.join('.'),
+    ),
     ...(unique === true
       ? { unique, sparse: nulls_not_distinct !== true }
       : isOn(optionsOf(options).get('global')) && { global: true }),

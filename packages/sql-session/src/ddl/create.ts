@@ -3,8 +3,9 @@ import { bindStatement, sqlTree, type BoundStatement } from '@themisdb/query';
 import { formatType, quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ColumnSpec, SqlDefinition } from '@themisdb/storage';
 import { referencesIn } from '../system-catalog/stored-text.ts';
-import { optionsOf, type Ddl } from './ddl-context.ts';
+import type { Ddl } from './ddl-context.ts';
 import { addLike } from './like-clause.ts';
+import { checkedOptions } from './options.ts';
 import { withTimesFixed } from './stored-literals.ts';
 import { createSequencesOf } from './table-change.ts';
 import { columnOfType, TableDraft } from './table-draft.ts';
@@ -25,7 +26,7 @@ async function createFrom(
   if (action !== 'ONCOMMIT_NOOP' && !isTemporary(draft.schema))
     throw sqlError('42P16', 'ON COMMIT can only be used on temporary tables');
   // The other storage parameters of PostgreSQL have no effect.
-  const shardKey = (draft.shardKey = optionsOf(options).get('shard_key'));
+  const shardKey = (draft.shardKey = checkedOptions(options, 'table').get('shard_key'));
   if (shardKey !== undefined) {
     draft.change(shardKey, { notNull: true });
     if (!/^(text|varchar|int[248]|uuid)$/.test(draft.column(shardKey).sql!.type))
@@ -127,7 +128,7 @@ export async function createTableAs(
 }
 
 export async function createView(
-  { view, aliases, query, replace, withCheckOption }: pg.ViewStmt,
+  { view, aliases, query, replace, withCheckOption, options }: pg.ViewStmt,
   ddl: Ddl,
 ): Promise<void> {
   const bound = bindStatement(query!, ddl.schema, []);
@@ -135,7 +136,7 @@ export async function createView(
   if (readsTemporary && view!.relpersistence !== 't')
     ddl.notice(`view "${view!.relname}" will be a temporary view`);
   const name = ddl.place(readsTemporary ? { ...view, relpersistence: 't' } : view!);
-  if (withCheckOption !== 'NO_CHECK_OPTION')
+  if (withCheckOption !== 'NO_CHECK_OPTION' || checkedOptions(options, 'view').has('check_option'))
     throw unsupported('WITH CHECK OPTION', 'Views are read-only; leave the clause out.');
   const old =
     replace === true && ddl.relations.named(name) !== undefined

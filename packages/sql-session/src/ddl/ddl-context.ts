@@ -8,7 +8,13 @@ import {
   type RelationName,
   type SqlSchema,
 } from '@themisdb/query';
-import { sqlError, unsupported, type ParsedStatement, type pg } from '@themisdb/sql';
+import {
+  sqlError,
+  tryParseBoolean,
+  unsupported,
+  type ParsedStatement,
+  type pg,
+} from '@themisdb/sql';
 import type { CollectionInfo, CollectionSpec, SqlDefinition } from '@themisdb/storage';
 import { bindingSchema, contextOf } from '../system-catalog/binding-schema.ts';
 import type { Relations } from '../system-catalog/relations.ts';
@@ -238,7 +244,7 @@ export function optionsOf(nodes: readonly pg.Node[] | undefined): Map<string, st
 }
 
 export function isOn(option: string | undefined): boolean {
-  return /^(t|true|on|yes|1)$/i.test(option ?? '');
+  return tryParseBoolean(option ?? '') === true;
 }
 
 /** Turns the parts of a qualified name into the name of a relation. */

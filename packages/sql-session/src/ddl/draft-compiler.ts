@@ -17,6 +17,7 @@ export function compileColumn(draft: TableDraft, column: ColumnSpec): ColumnSpec
     });
     return {
       ...column,
+      sql: { ...column.sql!, needsSession: computed === undefined || undefined },
       default: constant ?? undefined,
       defaultExpression: constant === undefined ? computed : undefined,
     };

@@ -4,6 +4,7 @@ import { mustBePlainCollation, sqlTree } from '@themisdb/query';
 import { quoteIdentifier, sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { SqlIndexKey } from '@themisdb/storage';
 import { isOn, optionsOf } from './ddl-context.ts';
+import { checkedOptions } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -15,6 +16,7 @@ export function addKey(
   columns: readonly string[],
 ): void {
   const { contype, indexname, nulls_not_distinct, location } = constraint;
+  checkedOptions(constraint.options, 'btree');
   const isPrimary = contype === 'CONSTR_PRIMARY';
   if (indexname !== undefined) return adoptIndex(draft, indexname, constraint);
   if (isPrimary && draft.primaryKey !== undefined)

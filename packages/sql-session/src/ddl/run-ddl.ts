@@ -12,10 +12,11 @@ import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { alterTable, createIndex, dropIndexes } from './alter.ts';
 import { comment } from './comment.ts';
 import { createTable, createTableAs, createView } from './create.ts';
-import { isOn, optionsOf, type Ddl } from './ddl-context.ts';
+import { isOn, type Ddl } from './ddl-context.ts';
 import { dropRelations, relationKinds } from './drop-objects.ts';
 import { ignoringEmpty, truncate } from './drop.ts';
 import { alterEnum, createEnum, dropTypes } from './enum-statements.ts';
+import { checkedOptions } from './options.ts';
 import { rename, setSchema } from './rename.ts';
 import { createSchema, dropSchemas, renameSchema } from './schema-statements.ts';
 import { alterSequence, createSequence } from './sequence-statements.ts';
@@ -153,7 +154,7 @@ function collectionsIn(namespace: string, { session: { database, caller } }: Ddl
 /** A namespace exists as soon as it has a collection, so there is nothing to store unless it is co-located. */
 async function createDatabase({ dbname, options }: pg.CreatedbStmt, ddl: Ddl): Promise<void> {
   const collections = collectionsIn(dbname!, ddl);
-  const given = optionsOf(options);
+  const given = checkedOptions(options, 'CREATE DATABASE');
   if (collections.list().length > 0) throw sqlError('42P04', `database "${dbname}" already exists`);
   if (!/^(template[01]|true)$/.test(given.get('template') ?? 'true'))
     throw unsupported('a template database', 'Restore a backup under another name instead.');

@@ -1,8 +1,13 @@
 import type { Value, ValueObject } from '@themisdb/base';
 import { sqlColumnType, sqlNameOf } from '@themisdb/models';
-import { nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
+import { mustBePlainCollation, nextvalText, rowExpressionCompiler, sqlTree } from '@themisdb/query';
 import { formatType, sqlError, unsupported, type pg } from '@themisdb/sql';
-import { columnPairsOf, isUniqueOn, type CollectionInfo } from '@themisdb/storage';
+import {
+  columnPairsOf,
+  isUniqueOn,
+  type CollectionInfo,
+  type WriteOrigin,
+} from '@themisdb/storage';
 import { foreignKeyName } from '../system-catalog/relations.ts';
 import { optionsOf, type Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, viewsOn } from './dependencies.ts';
@@ -31,6 +36,8 @@ export class TableChange {
   /** The old columns whose values may change or go. */
   readonly #changed = new Set<string>();
   readonly #dropped: string[] = [];
+  /** The new columns that are null in the existing rows. */
+  readonly #addedEmpty: string[] = [];
   /** The options for the sequences of identity columns, by the name of the sequence. */
   readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
   renamed: Record<string, string> = {};
@@ -168,12 +175,19 @@ export class TableChange {
     for (const constraint of draft.addColumn(definition)) draft.addConstraint(constraint, name);
     const column = draft.column(name);
     const { sequence, expression } = column.sql!;
-    if (column.generated !== undefined || (sequence ?? expression) === undefined) return;
-    if (
-      sequence === undefined &&
-      draft.compile(expression!, { kind: 'DEFAULT expression', column }).text !== undefined
-    )
-      return;
+    if (column.generated !== undefined) return;
+    // Existing rows get the default of this command, even if a later one sets another.
+    if ((sequence ?? expression) === undefined) return void this.#addedEmpty.push(name);
+    const { text, constant } =
+      sequence === undefined
+        ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
+        : {};
+    if (constant === null) return void this.#addedEmpty.push(name);
+    if (text !== undefined)
+      return void this.#conversions.set(
+        name,
+        constant === undefined ? this.#evaluator(text) : () => constant,
+      );
     // Only a session can compute this default.
     const { type, typmod, store } = sqlColumnType(column);
     const query = ddl.parseStored(
@@ -185,7 +199,8 @@ export class TableChange {
     });
   }
 
-  #setType(name: string, { typeName, raw_default: using }: pg.ColumnDef): void {
+  #setType(name: string, { typeName, collClause, raw_default: using }: pg.ColumnDef): void {
+    if (collClause !== undefined) mustBePlainCollation(collClause);
     const { draft } = this;
     const before = draft.column(name);
     const { precision, scale, type, sql } = columnOfType(
@@ -218,9 +233,22 @@ export class TableChange {
         'a function of the session in USING',
         'Change the type first, and then update the rows.',
       );
-    const evaluate = rowExpressionCompiler(draft.ddl.session.database.env)(text, old);
-    this.#conversions.set(name, (row) => evaluate(row, { units: 0, bytes: 0 }));
+    this.#conversions.set(name, this.#evaluator(text));
     if (using !== undefined) this.#changed.add(name);
+  }
+
+  #evaluator(text: string): Conversion {
+    const evaluate = rowExpressionCompiler(this.draft.ddl.session.database.env)(
+      text,
+      this.#old.columns!,
+    );
+    const origin = this.#origin;
+    return (row) => evaluate(row, { units: 0, bytes: 0 }, origin);
+  }
+
+  get #origin(): WriteOrigin {
+    const { names, schema } = this.draft.ddl;
+    return { user: names.userName, clock: schema.context };
   }
 
   #dropConstraint(name: string, mayBeMissing: boolean): void {
@@ -251,6 +279,9 @@ export class TableChange {
     const keyOf = ({ primaryKey }: CollectionInfo['sql'] = {}): string | undefined =>
       primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
     const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
+    for (const column of columns)
+      if (this.#addedEmpty.includes(column.name) && column.sql!.expression !== undefined)
+        this.#conversions.set(column.name, () => null);
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );
@@ -263,6 +294,7 @@ export class TableChange {
         definition: sql,
         changedColumns: [...this.#changed, ...(isRekeyed ? ['_key'] : [])],
         conversions: new Map(conversions),
+        origin: this.#origin,
       },
     });
     for (const sequence of sequences) {
@@ -316,8 +348,9 @@ export class TableChange {
 
 /** The commands that concern only PostgreSQL's storage, planner or roles. */
 export function hasNoEffect({ subtype, def }: pg.AlterTableCmd): boolean {
-  if (subtype === 'AT_SetRelOptions') return !optionsOf(itemsOf(def)).has('shard_key');
-  return /^AT_(ChangeOwner|ResetRelOptions|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|Set(Un)?Logged|ReplicaIdentity|DisableRowSecurity)$/.test(
+  if (subtype === 'AT_SetRelOptions' || subtype === 'AT_ResetRelOptions')
+    return !optionsOf(itemsOf(def)).has('shard_key');
+  return /^AT_(ChangeOwner|SetStatistics|SetStorage|SetOptions|ResetOptions|SetCompression|ClusterOn|DropCluster|Set(Un)?Logged|ReplicaIdentity|DisableRowSecurity)$/.test(
     subtype!,
   );
 }

@@ -238,7 +238,11 @@ export class TableDraft {
       ? typedLiteral(literal.sval.sval ?? '', text!, type)
       : text?.replace(/^nextval\(('[^']*')\)$/, 'nextval($1::regclass)');
     if (expression !== undefined) this.compile(expression, { kind: 'DEFAULT expression', column });
-    this.change(name, { default: undefined, defaultExpression: undefined }, { expression: shown });
+    this.change(
+      name,
+      { default: undefined, defaultExpression: undefined },
+      { expression: shown, needsSession: undefined },
+    );
   }
 
   hasConstraint(name: string): boolean {

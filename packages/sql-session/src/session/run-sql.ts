@@ -6,6 +6,7 @@ import { memoryExhausted, stringifyJson, type SqlResponse } from '@themisdb/prot
 import { valueBytes } from '@themisdb/query';
 import {
   formatType,
+  plainDocument,
   sqlError,
   toDocument,
   toSqlError,
@@ -199,7 +200,7 @@ function toJson(type: SqlType, value: Value, context: SqlContext): Value {
   if (element !== undefined)
     return (value as readonly Value[]).map((item) => toJson(element, item, context));
   if (type === types.numeric) return type.output(value, context);
-  return toDocument(type === types.vector ? types._float4 : type, value, context);
+  return plainDocument(toDocument(type === types.vector ? types._float4 : type, value, context));
 }
 
 async function execute(

@@ -33,6 +33,7 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
+import { checkedOptions } from '../ddl/options.ts';
 import {
   bindingSchema,
   contextOf,
@@ -45,7 +46,7 @@ import {
   type NameScope,
   type RunningStatement,
 } from '../system-catalog/session-catalog.ts';
-import { Ddl, isOn, optionsOf, type RunStatement } from '../ddl/ddl-context.ts';
+import { Ddl, isOn, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { objectWord, schemaChangeOf } from '../ddl/run-ddl.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
@@ -387,7 +388,7 @@ async function prepareExplain(
   parameterTypes: readonly (SqlType | undefined)[],
   transaction: Transaction | undefined,
 ): Promise<PreparedStatement> {
-  const given = optionsOf(options);
+  const given = checkedOptions(options, 'EXPLAIN');
   const isRun = isOn(given.get('analyze'));
   const query = await prepareStatement(
     scope,

@@ -58,7 +58,7 @@ function define<Args = readonly Value[]>(
       defineFunction<Args>(
         name + signature,
         (args, { catalog }) => body(args, catalog as SessionCatalog) ?? null,
-        { volatility: 'stable', ...flags },
+        { volatility: 'stable', passes: 8, ...flags },
       ),
     );
 }

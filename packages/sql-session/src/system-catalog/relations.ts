@@ -15,6 +15,7 @@ import {
 } from '@themisdb/storage';
 import { constraintsAt, oidOfCollection } from './oids.ts';
 import type { QualifiedName } from './stored-text.ts';
+import { pathOfTextField } from './text-field.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
@@ -246,7 +247,10 @@ function indexesOf(
         name: /^(edge_|unique_|foreign_|vector$)/.test(stored.name)
           ? `${name}_${stored.name}`
           : stored.name,
-        keys: stored.type === 'text' ? [searchKeyOf(stored)] : stored.fields.map(indexKeyOf),
+        keys:
+          stored.type === 'text'
+            ? [searchKeyOf(stored)]
+            : stored.fields.map(pathOfTextField).map(indexKeyOf),
         isUnique: stored.unique,
         isGlobal: stored.global,
         nullsNotDistinct: stored.unique && !stored.sparse,

@@ -1,11 +1,18 @@
 /** The array operators and functions (manual, section 9.19), and pgvector's distances. */
-import type { Value } from '@themisdb/base';
-import type { SqlContext } from '../contract.ts';
+import { compareValues, type Value } from '@themisdb/base';
+import { callUnitsMax, documentUnits, spend } from '../budget.ts';
+import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { stable, takesNulls, total, type CallTypes, type Library } from '../routines/definition.ts';
+import {
+  shallow,
+  stable,
+  takesNulls,
+  total,
+  type CallTypes,
+  type Library,
+} from '../routines/definition.ts';
 import { lowerBoundOf, severalDimensions, type List } from '../types/containers.ts';
 import { toFloat, toFloat4 } from '../types/floats.ts';
-import { comparatorOf } from './comparison.ts';
 import { joined } from './strings.ts';
 
 const lengthMax = 2 ** 27 - 1;
@@ -13,23 +20,35 @@ const lengthMax = 2 ** 27 - 1;
 function reserve(length: number, context: SqlContext): void {
   if (length > lengthMax)
     throw sqlError('54000', `array size exceeds the maximum allowed (${lengthMax})`);
+  spend(context, 4 * length);
   if (length > 256) context.charge(8 * length);
 }
 
-/** Compares elements of the first argument as IS NOT DISTINCT FROM does. */
-function sameness({ parameters }: CallTypes): (a: Value, b: Value) => boolean {
-  const compare = comparatorOf(parameters[0]!.element!);
-  return (a, b) => (a === null || b === null ? a === b : compare(a, b) === 0);
+/** Prepares the comparison of elements with one value. Nulls equal each other and sort first. */
+function comparisonWith({ sortKey }: SqlType, wanted: Value): (item: Value) => number {
+  const keyOf = (value: Value): Value => (value === null ? null : (sortKey?.(value) ?? value));
+  const key = keyOf(wanted);
+  return (item) => compareValues(keyOf(item), key);
 }
 
-/** Prepares a test whether an item is among the elements, by binary search. Null is never among them. */
-function membership({ parameters }: CallTypes, items: List): (item: Value) => boolean {
-  const compare = comparatorOf(parameters[0]!.element!);
-  const sorted = items.filter((item) => item !== null).sort(compare);
+/** Prepares a test whether an item is among the elements. Null is never among them. */
+function membership(
+  { parameters }: CallTypes,
+  items: List,
+  context: SqlContext,
+): (item: Value) => boolean {
+  const { sortKey = (value: Value) => value } = parameters[0]!.element!;
+  const keys = items.filter((item) => item !== null).map(sortKey);
+  const depth = Math.log2(keys.length + 1) / 8;
+  spend(context, depth * documentUnits(keys, callUnitsMax));
+  keys.sort(compareValues);
   return (item) => {
-    for (let low = 0, high = item === null ? 0 : sorted.length; low < high;) {
+    if (item === null) return false;
+    const key = sortKey(item);
+    spend(context, depth * documentUnits([key], callUnitsMax));
+    for (let low = 0, high = keys.length; low < high;) {
       const middle = (low + high) >> 1;
-      const order = compare(sorted[middle]!, item);
+      const order = compareValues(keys[middle]!, key);
       if (order === 0) return true;
       if (order < 0) low = middle + 1;
       else high = middle;
@@ -47,16 +66,16 @@ function defineShape(library: Library): void {
           dimension === 1 && items.length > 0
             ? compute(lowerBoundOf(parameters[0]!), items.length)
             : null,
-      total,
+      shallow,
     );
   bound('array_length', (_, length) => length);
   bound('array_lower', (lower) => lower);
   bound('array_upper', (lower, length) => lower + length - 1);
-  library.define<[List]>('cardinality(anyarray) → int4', ([items]) => items.length, total);
+  library.define<[List]>('cardinality(anyarray) → int4', ([items]) => items.length, shallow);
   library.define<[List]>(
     'array_ndims(anyarray) → int4',
     ([items]) => (items.length > 0 ? 1 : null),
-    total,
+    shallow,
   );
   library.generic<[List]>(
     'array_dims(anyarray) → text',
@@ -64,9 +83,9 @@ function defineShape(library: Library): void {
       const lower = lowerBoundOf(parameters[0]!);
       return ([items]) => (items.length > 0 ? `[${lower}:${lower + items.length - 1}]` : null);
     },
-    total,
+    shallow,
   );
-  library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, total);
+  library.define<[List]>('unnest(anyarray) → setof anyelement', ([items]) => items, shallow);
   library.generic<[List, number, boolean?]>(
     'generate_subscripts(anyarray, int4, bool?) → setof int4',
     ({ parameters }) =>
@@ -87,7 +106,7 @@ function defineSubscripts(library: Library): void {
       const lower = lowerBoundOf(parameters[0]!);
       return (args) => args[0][args[1] - lower] ?? null;
     },
-    total,
+    shallow,
   );
   library.generic<[List, number, number]>(
     'array_slice(anyarray, int4, int4) → anyarray',
@@ -190,22 +209,22 @@ export function defineArrays(library: Library): void {
   library.generic<[List, List]>(
     '@>(anyarray, anyarray) → bool',
     (call) =>
-      ([a, b]) =>
-        b.every(membership(call, a)),
+      ([a, b], context) =>
+        b.every(membership(call, a, context)),
     total,
   );
   library.generic<[List, List]>(
     '<@(anyarray, anyarray) → bool',
     (call) =>
-      ([a, b]) =>
-        a.every(membership(call, b)),
+      ([a, b], context) =>
+        a.every(membership(call, b, context)),
     total,
   );
   library.generic<[List, List]>(
     '&&(anyarray, anyarray) → bool',
     (call) =>
-      ([a, b]) =>
-        a.some(membership(call, b)),
+      ([a, b], context) =>
+        a.some(membership(call, b, context)),
     total,
   );
 
@@ -215,11 +234,11 @@ export function defineArrays(library: Library): void {
   ): void =>
     library.generic<[List | null, Value, ...List]>(
       signature,
-      (call) => {
-        const isSame = sameness(call);
-        return ([items, wanted, ...rest]) =>
-          items === null ? null : compute(items, (found) => isSame(found, wanted), ...rest);
-      },
+      ({ parameters }) =>
+        ([items, wanted, ...rest]) => {
+          const compare = comparisonWith(parameters[0]!.element!, wanted);
+          return items === null ? null : compute(items, (found) => compare(found) === 0, ...rest);
+        },
       takesNulls,
     );
   search(`array_position(${array}, ${item}, int4?) → int4`, (items, isWanted, start = 1) => {
@@ -275,8 +294,8 @@ export function defineArrays(library: Library): void {
       ([value, bounds]) => {
         if (bounds.includes(null))
           throw sqlError('22004', 'thresholds array must not contain NULLs');
-        const compare = comparatorOf(parameters[0]!);
-        return bounds.findLastIndex((bound) => compare(bound, value) <= 0) + 1;
+        const compare = comparisonWith(parameters[0]!, value);
+        return bounds.findLastIndex((bound) => compare(bound) <= 0) + 1;
       },
   );
 }

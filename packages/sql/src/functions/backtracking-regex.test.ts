@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { budgetOf, utcContext } from '../budget.ts';
 import { backtrackingRegex } from './backtracking-regex.ts';
 
 const compile = (pattern: string) =>
@@ -9,7 +10,9 @@ const compile = (pattern: string) =>
   });
 
 test('a search that would take exponential time fails', () => {
-  expect(() => compile('^(a*)*\\1b').test('a'.repeat(40))).toThrow('too much backtracking');
+  expect(() => compile('^(a*)*\\1b').test('a'.repeat(40), budgetOf(utcContext))).toThrow(
+    'too much work',
+  );
 });
 
 test.each([`${'('.repeat(1_000)}a${')'.repeat(1_000)}\\1`, '((a{255}){255}){255}\\1'])(

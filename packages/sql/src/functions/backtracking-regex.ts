@@ -2,8 +2,9 @@
  * Matches the regular expressions that have back references or lookaround, which no automaton can match in linear time.
  *
  * A pattern is compiled to a program, which runs with an explicit stack of choices. All paths from a starting position
- * are tried, so that the longest match wins, as in POSIX. A search fails with 54000 after `stepsMax` steps.
+ * are tried, so that the longest match wins, as in POSIX. Each step counts against the budget of the call.
  */
+import type { Budget } from '../budget.ts';
 import { sqlError } from '../errors.ts';
 
 /** The matches of a pattern in one text. Positions count UTF-16 units. */
@@ -17,9 +18,8 @@ export interface Matcher {
 }
 
 export interface Regex {
-  programSize(): number;
-  test(text: string): boolean;
-  matcher(text: string): Matcher;
+  test(text: string, budget: Budget): boolean;
+  matcher(text: string, budget: Budget): Matcher;
 }
 
 export interface RegexOptions {
@@ -27,7 +27,7 @@ export interface RegexOptions {
   /** Whether `^` and `$` also match at line breaks. */
   readonly isMultiline: boolean;
   /** Compiles a part of the pattern that matches one character. */
-  readonly compileAtom: (source: string) => Pick<Regex, 'test'>;
+  readonly compileAtom: (source: string) => { test(text: string): boolean };
 }
 
 /** Jumps are relative. */
@@ -52,7 +52,7 @@ interface Lookaround {
 
 type Program = readonly Instruction[];
 
-const stepsMax = 5_000_000;
+const stepUnits = 4;
 const instructionsMax = 10_000;
 const depthMax = 200;
 const repetitionsMax = 255;
@@ -228,11 +228,12 @@ class Search implements Matcher {
   readonly #text: string;
   /** Whether any match will do. */
   readonly #isTest: boolean;
-  #steps = 0;
+  readonly #budget: Budget;
   /** The start and the end of each group of the last match. */
   #found: readonly number[] | undefined;
 
-  constructor(regex: Compiled, text: string, isTest: boolean) {
+  constructor(regex: Compiled, text: string, isTest: boolean, budget: Budget) {
+    this.#budget = budget;
     this.#regex = regex;
     this.#text = text;
     this.#isTest = isTest;
@@ -280,10 +281,7 @@ class Search implements Matcher {
   }
 
   #spend(steps: number): void {
-    if ((this.#steps += steps) <= stepsMax) return;
-    throw sqlError('54000', 'this regular expression needs too much backtracking for this text', {
-      hint: 'Split the text, or use a pattern without back references and lookaround.',
-    });
+    this.#budget.spend(stepUnits * steps);
   }
 
   /** Reports each match that starts at `at`, until `onMatch` returns true. Returns whether it did. */
@@ -375,8 +373,7 @@ export function backtrackingRegex(pattern: string, options: RegexOptions): Regex
   const { ignoresCase } = options;
   const compiled = { program, groupCount, loopCount, prefersLongest, ignoresCase };
   return {
-    programSize: () => program.length,
-    test: (text) => new Search(compiled, text, true).find(),
-    matcher: (text) => new Search(compiled, text, false),
+    test: (text, budget) => new Search(compiled, text, true, budget).find(),
+    matcher: (text, budget) => new Search(compiled, text, false, budget),
   };
 }

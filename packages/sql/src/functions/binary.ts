@@ -10,12 +10,14 @@ import {
   type Value,
 } from '@themisdb/base';
 import { uuidFromBytes } from '@themisdb/protocol';
+import { spend } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
-import { total, volatile, type Library } from '../routines/definition.ts';
+import { shallow, slow, total, volatile, type Library } from '../routines/definition.ts';
 import { decodeText, invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { bytesOf, escapeBytes, parseEscapedBytes, parseHex } from '../types/strings.ts';
-import { concatenate, reserve, substringBounds } from './strings.ts';
+import { concatenate, findText, reserve, substringBounds } from './strings.ts';
 
 function substring(hex: string, start: number, count?: number): string {
   const [from, to] = substringBounds(start, count);
@@ -26,7 +28,10 @@ function parseBase64(text: string): string {
   const compact = text.replace(/\s+/g, '');
   if (compact.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(compact))
     throw invalidParameter('invalid base64 data');
-  return toHex(Uint8Array.from(atob(compact), (character) => character.charCodeAt(0)));
+  const decoded = atob(compact);
+  const bytes = new Uint8Array(decoded.length);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = decoded.charCodeAt(i);
+  return toHex(bytes);
 }
 
 const encodings = new Map<string, { encode(hex: string): string; decode(text: string): string }>([
@@ -44,9 +49,14 @@ const encodings = new Map<string, { encode(hex: string): string; decode(text: st
   ],
 ]);
 
-function encodingOf(name: string): { encode(hex: string): string; decode(text: string): string } {
+function encodingOf(
+  name: string,
+  input: string,
+  context: SqlContext,
+): { encode(hex: string): string; decode(text: string): string } {
   const encoding = encodings.get(name.toLowerCase());
   if (encoding === undefined) throw invalidParameter(`unrecognized encoding: ${quoted(name)}`);
+  if (encoding === encodings.get('escape')) spend(context, 8 * input.length);
   return encoding;
 }
 
@@ -65,14 +75,17 @@ const withByte = (hex: string, index: number, byte: number): string =>
   hex.slice(0, 2 * index) + toHex(Uint8Array.of(byte)) + hex.slice(2 * index + 2);
 
 export function defineBinary(library: Library): void {
-  library.define<[string, string]>('||(bytea, bytea) → bytea', ([a, b], context) =>
-    concatenate(a, b, context),
+  library.define<[string, string]>(
+    '||(bytea, bytea) → bytea',
+    ([a, b], context) => concatenate(a, b, context),
+    shallow,
   );
-  library.define<[string]>('length octet_length(bytea) → int4', ([hex]) => hex.length / 2, total);
-  library.define<[string]>('bit_length(bytea) → int4', ([hex]) => hex.length * 4, total);
+  library.define<[string]>('length octet_length(bytea) → int4', ([hex]) => hex.length / 2, shallow);
+  library.define<[string]>('bit_length(bytea) → int4', ([hex]) => hex.length * 4, shallow);
   library.define<[string, number, number?]>(
     'substring substr(bytea, int4, int4?) → bytea',
     (args) => substring(...args),
+    shallow,
   );
   library.define<[string, string, number, number?]>(
     'overlay(bytea, bytea, int4, int4?) → bytea',
@@ -81,7 +94,8 @@ export function defineBinary(library: Library): void {
   );
   library.define<[string, string]>(
     'position(bytea, bytea) → int4',
-    ([hex, wanted]) => latin1Decode(bytesOf(hex)).indexOf(latin1Decode(bytesOf(wanted))) + 1,
+    ([hex, wanted], context) =>
+      findText(latin1Decode(bytesOf(hex)), latin1Decode(bytesOf(wanted)), 0, context) + 1,
     total,
   );
   for (const name of ['btrim', 'ltrim', 'rtrim']) {
@@ -99,8 +113,10 @@ export function defineBinary(library: Library): void {
       total,
     );
   }
-  library.define<[string, number]>('get_byte(bytea, int4) → int4', ([hex, index]) =>
-    byteAt(hex, checkIndex(index, hex.length / 2)),
+  library.define<[string, number]>(
+    'get_byte(bytea, int4) → int4',
+    ([hex, index]) => byteAt(hex, checkIndex(index, hex.length / 2)),
+    shallow,
   );
   library.define<[string, number, number]>(
     'set_byte(bytea, int4, int4) → bytea',
@@ -110,6 +126,7 @@ export function defineBinary(library: Library): void {
     'get_bit(bytea, int8) → int4',
     ([hex, index]) =>
       (byteAt(hex, checkIndex(index, hex.length * 4) >> 3) >> (Number(index) & 7)) & 1,
+    shallow,
   );
   library.define<[string, Numeric, number]>(
     'set_bit(bytea, int8, int4) → bytea',
@@ -121,10 +138,10 @@ export function defineBinary(library: Library): void {
   );
   library.define<[string, string]>('encode(bytea, text) → text', ([hex, name], context) => {
     reserve(2 * hex.length, context);
-    return encodingOf(name).encode(hex);
+    return encodingOf(name, hex, context).encode(hex);
   });
-  library.define<[string, string]>('decode(text, text) → bytea', ([text, name]) =>
-    encodingOf(name).decode(text),
+  library.define<[string, string]>('decode(text, text) → bytea', ([text, name], context) =>
+    encodingOf(name, text, context).decode(text),
   );
   library.define<[string, string]>('convert_from(bytea, name) → text', ([hex, name]) => {
     checkUtf8(name);
@@ -139,7 +156,7 @@ export function defineBinary(library: Library): void {
     'bit_count(bytea) → int8',
     ([hex]) =>
       bytesOf(hex).reduce((sum, byte) => sum + byte.toString(2).replaceAll('0', '').length, 0),
-    total,
+    slow,
   );
   for (const type of ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'text'] as const)
     library.define<[Value]>(

@@ -2,7 +2,7 @@
 import { civilFromDays, padded } from '@themisdb/protocol';
 import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
-import { stable, type Library } from '../routines/definition.ts';
+import { stable, verySlow, type Library } from '../routines/definition.ts';
 import {
   dayNames,
   dayTimeOf,
@@ -239,17 +239,17 @@ export function defineDateTimeFormats(library: Library): void {
   library.define<Pair>(
     'to_char(timestamp, text) → text',
     ([value, template]) => formatTimestamp(value, template),
-    stable,
+    { ...stable, ...verySlow },
   );
   library.define<Pair>(
     'to_char(timestamptz, text) → text',
     ([value, template], context) => formatTimestamp(value, template, zoneOf(context)),
-    stable,
+    { ...stable, ...verySlow },
   );
   library.define<[Interval, string]>(
     'to_char(interval, text) → text',
     ([[months, day, micros], template]) =>
       format({ year: Math.trunc(months / 12), month: months % 12, day, micros }, template),
-    stable,
+    { ...stable, ...verySlow },
   );
 }

@@ -1,6 +1,6 @@
 /** `to_char` for numbers and `to_number` (manual, section 9.8) in the C locale, and `pg_size_pretty`. */
 import { sqlError, unsupported } from '../errors.ts';
-import { stable, type Library } from '../routines/definition.ts';
+import { stable, verySlow, type Library } from '../routines/definition.ts';
 import {
   decimalFromNumber,
   decimalText,
@@ -194,7 +194,7 @@ export function defineNumberFormats(library: Library): void {
     library.define<[Decimal, string]>(
       `to_char(${type}, text) → text`,
       ([value, template]) => format(value, template),
-      stable,
+      { ...stable, ...verySlow },
     );
   for (const [type, precision] of [
     ['float4', 6],
@@ -203,12 +203,12 @@ export function defineNumberFormats(library: Library): void {
     library.define<[Float, string]>(
       `to_char(${type}, text) → text`,
       ([value, template]) => format(decimalFromNumber(Number(value), 17), template, precision),
-      stable,
+      { ...stable, ...verySlow },
     );
   library.define<[string, string]>(
     'to_number(text, text) → numeric',
     ([text, template]) => parse(text, template),
-    stable,
+    { ...stable, ...verySlow },
   );
   for (const type of ['int8', 'numeric'])
     library.define<[Decimal]>(`pg_size_pretty(${type}) → text`, ([bytes]) => prettySize(bytes));

@@ -1,37 +1,61 @@
 /** Reads the parts of json and jsonb values, so that both types share their accessors. */
-import { isArray, isObject, type Value } from '@themisdb/base';
-import { documentText, documentType, fromJsonb, jsonbKeys, toJsonb } from '../types/json.ts';
+import type { Value } from '@themisdb/base';
+import { callUnitsMax, documentUnits, elementUnits, spend } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
+import type { List } from '../types/containers.ts';
+import {
+  documentText,
+  documentType,
+  fromJsonb,
+  isJsonObject,
+  jsonbKeys,
+  toJsonb,
+} from '../types/json.ts';
 
 /** The parts that these methods return are values of the same SQL type. */
 export interface JsonAccess {
   /** As `json_typeof` names it. */
   typeOf(value: Value): string;
-  member(value: Value, key: string): Value;
+  member(value: Value, key: string, context: SqlContext): Value;
+  /** The value must be an array. A negative index counts from its end. */
+  element(value: Value, index: number, context: SqlContext): Value;
   /** The value must be an array. */
-  elements(value: Value): readonly Value[];
+  elements(value: Value, context: SqlContext): readonly Value[];
   /** The value must be an object. */
-  entries(value: Value): readonly (readonly [string, Value])[];
+  entries(value: Value, context: SqlContext): readonly (readonly [string, Value])[];
   /** As `->>` returns it. */
-  text(value: Value): string | null;
+  text(value: Value, context: SqlContext): string | null;
 }
 
 export const jsonbAccess: JsonAccess = {
   typeOf: (value) => documentType(fromJsonb(value)),
   member(value, key) {
     const document = fromJsonb(value);
-    return isObject(document) && Object.hasOwn(document, key) ? toJsonb(document[key]!) : null;
+    return isJsonObject(document) && Object.hasOwn(document, key) ? toJsonb(document[key]!) : null;
   },
-  elements: (value) => (isArray(value) ? value.map(toJsonb) : []),
+  element(value, index) {
+    const found = (value as List).at(index);
+    return found === undefined ? null : toJsonb(found);
+  },
+  elements(value, context) {
+    spend(context, (value as List).length);
+    return (value as List).map(toJsonb);
+  },
   entries: (value) =>
-    isObject(value) ? jsonbKeys(value).map((key) => [key, toJsonb(value[key]!)]) : [],
-  text(value) {
+    isJsonObject(value) ? jsonbKeys(value).map((key) => [key, toJsonb(value[key]!)]) : [],
+  text(value, context) {
     const document = fromJsonb(value);
-    return document === null || typeof document === 'string' ? document : documentText(document);
+    if (document === null || typeof document === 'string') return document;
+    const units = documentUnits(document, callUnitsMax);
+    spend(context, units);
+    if (units > 4_096) context.charge(units);
+    return documentText(document);
   },
 };
 
 /** The texts of the elements of a valid array, or of the names and values of a valid object, in turn. */
-function splitContainer(text: string): string[] {
+function splitContainer(text: string, context: SqlContext): string[] {
+  spend(context, text.length >> 1);
   const parts: string[] = [];
   let [depth, start] = [0, 0];
   for (let at = 0; at < text.length; at++) {
@@ -45,6 +69,7 @@ function splitContainer(text: string): string[] {
         ? --depth === 0
         : depth === 1 && (character === ',' || character === ':')
     ) {
+      spend(context, elementUnits);
       parts.push(text.slice(start, at).trim());
       start = at + 1;
     }
@@ -63,13 +88,14 @@ const typesByFirstCharacter: Readonly<Record<string, string>> = {
 
 export const jsonAccess: JsonAccess = {
   typeOf: (value) => typesByFirstCharacter[(value as string).trimStart()[0]!] ?? 'number',
-  member: (value, key) =>
+  member: (value, key, context) =>
     jsonAccess.typeOf(value) === 'object'
-      ? (jsonAccess.entries(value).findLast(([name]) => name === key)?.[1] ?? null)
+      ? (jsonAccess.entries(value, context).findLast(([name]) => name === key)?.[1] ?? null)
       : null,
-  elements: (value) => splitContainer(value as string),
-  entries: (value) =>
-    splitContainer(value as string).flatMap((part, i, all) =>
+  element: (value, index, context) => jsonAccess.elements(value, context).at(index) ?? null,
+  elements: (value, context) => splitContainer(value as string, context),
+  entries: (value, context) =>
+    splitContainer(value as string, context).flatMap((part, i, all) =>
       i % 2 === 0 ? [[JSON.parse(part) as string, all[i + 1]!] as const] : [],
     ),
   text(value) {

@@ -1,5 +1,6 @@
 /** The functions that convert JSON objects to rows. The binder turns `json_to_record` into `json_populate_record`. */
 import type { Value } from '@themisdb/base';
+import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { stable, takesNulls, type Library } from '../routines/definition.ts';
@@ -20,16 +21,20 @@ function converter(
     if (type === types.json || type === types.jsonb)
       return type.input(source.output(json, context), context);
     if (kind === 'string' || (element ?? fields) === undefined)
-      return type.input(access.text(json)!, context);
+      return type.input(access.text(json, context)!, context);
     if (fields !== undefined) {
       if (kind !== 'object') throw invalidParameter(`cannot convert a JSON ${kind} to a row`);
+      spend(context, elementUnits * fields.length);
       return fields.map((field, i) => {
-        const [member, old] = [access.member(json, field.name), (base as List | null)?.[i] ?? null];
+        const [member, old] = [
+          access.member(json, field.name, context),
+          (base as List | null)?.[i] ?? null,
+        ];
         return member === null ? old : convert(field.type, old, member);
       });
     }
     if (kind !== 'array') throw sqlError('22P02', 'expected JSON array');
-    const items = access.elements(json);
+    const items = access.elements(json, context);
     if (items.some((item) => access.typeOf(item) === 'array')) throw severalDimensions();
     return items.map((item) => convert(element!, null, item));
   };
@@ -59,7 +64,7 @@ export function defineJsonRecords(library: Library): void {
       `${name}_populate_recordset(anyrecord, ${name}) → setof anyrecord`,
       ({ result }) =>
         ([base, json], context) =>
-          (json === null ? [] : access.elements(expect(json, 'array'))).map((item) =>
+          (json === null ? [] : access.elements(expect(json, 'array'), context)).map((item) =>
             converter(source, context)(result, base, expect(item, 'object')),
           ),
       { ...stable, ...takesNulls },

@@ -1,12 +1,31 @@
 /** The operators, functions and aggregates of json and jsonb (manual, section 9.16), without jsonpath. */
 import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  budgetOf,
+  callUnitsMax,
+  decimalUnits,
+  elementUnits,
+  itemUnits,
+  measureOf,
+  spend,
+  type Budget,
+} from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { stable, takesNulls, total, type Library } from '../routines/definition.ts';
+import { shallow, stable, takesNulls, total, type Library } from '../routines/definition.ts';
 import type { List } from '../types/containers.ts';
+import { compareDecimals } from '../types/decimal.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
 import { toDocument, toJsonText } from '../types/json-forms.ts';
-import { documentText, fromJsonb, objectOf, toJsonb } from '../types/json.ts';
+import {
+  decimalOf,
+  documentText,
+  documentType,
+  fromJsonb,
+  isJsonObject,
+  objectOf,
+  toJsonb,
+} from '../types/json.ts';
 import { types } from '../types/registry.ts';
 import { Collect } from './accumulators.ts';
 import { jsonAccess, jsonbAccess, type JsonAccess } from './json-access.ts';
@@ -16,67 +35,80 @@ type Path = readonly (string | null)[];
 const isIndex = (step: string): boolean => /^\s*[+-]?\d{1,9}$/.test(step);
 
 function defineAccessors(library: Library, type: 'json' | 'jsonb', access: JsonAccess): void {
-  const element = (value: Value, index: number): Value =>
-    access.typeOf(value) === 'array' ? (access.elements(value).at(index) ?? null) : null;
-  const follow = (start: Value, path: Path): Value =>
-    path.reduce<Value>((value, step) => {
+  // The parts of jsonb are found without reading the rest.
+  const flags = type === 'jsonb' ? shallow : total;
+  const element = (value: Value, index: number, context: SqlContext): Value =>
+    access.typeOf(value) === 'array' ? access.element(value, index, context) : null;
+  const follow = (start: Value, path: Path, context: SqlContext): Value => {
+    let value = start;
+    for (const step of path) {
       if (value === null || step === null) return null;
-      return isIndex(step) && access.typeOf(value) === 'array'
-        ? element(value, Number(step))
-        : access.member(value, step);
-    }, start);
+      spend(context, step.length);
+      value =
+        isIndex(step) && access.typeOf(value) === 'array'
+          ? element(value, Number(step), context)
+          : access.member(value, step, context);
+    }
+    return value;
+  };
   const expect = (value: Value, wanted: string, name: string): Value => {
     if (access.typeOf(value) === wanted) return value;
     throw invalidParameter(`cannot call ${type}_${name} on a non-${wanted}`);
   };
-  const asText = (value: Value): Value => (value === null ? null : access.text(value));
+  const asText = (value: Value, context: SqlContext): Value =>
+    value === null ? null : access.text(value, context);
   for (const [arrow, suffix, result, finish] of [
     ['>', '', type, (value: Value) => value],
     ['>>', '_text', 'text', asText],
   ] as const) {
     library.define<[Value, string]>(
       `-${arrow}(${type}, text) → ${result}`,
-      (args) => finish(access.member(args[0], args[1])),
-      total,
+      (args, context) => finish(access.member(args[0], args[1], context), context),
+      flags,
     );
     library.define<[Value, number]>(
       `-${arrow}(${type}, int4) → ${result}`,
-      ([value, index]) => finish(element(value, index)),
-      total,
+      ([value, index], context) => finish(element(value, index, context), context),
+      flags,
     );
     library.define<[Value, Path]>(
       `#${arrow}(${type}, text[]) → ${result}`,
-      ([value, path]) => finish(follow(value, path)),
-      total,
+      ([value, path], context) => finish(follow(value, path, context), context),
+      flags,
     );
     library.define<[Value, ...Path]>(
       `${type}_extract_path${suffix}(${type}, variadic text) → ${result}`,
-      ([value, ...path]) => finish(follow(value, path)),
-      total,
+      ([value, ...path], context) => finish(follow(value, path, context), context),
+      flags,
     );
     library.define<[Value]>(
       `${type}_array_elements${suffix}(${type}) → setof (value ${result})`,
-      ([value]) => access.elements(expect(value, 'array', 'array_elements')).map(finish),
+      ([value], context) =>
+        access
+          .elements(expect(value, 'array', 'array_elements'), context)
+          .map((item) => finish(item, context)),
+      flags,
     );
     library.define<[Value]>(
       `${type}_each${suffix}(${type}) → setof (key text, value ${result})`,
-      ([value]) =>
+      ([value], context) =>
         access
-          .entries(expect(value, 'object', 'each'))
-          .map(([key, member]) => [key, finish(member)]),
+          .entries(expect(value, 'object', 'each'), context)
+          .map(([key, member]) => [key, finish(member, context)]),
     );
   }
-  library.define<[Value]>(`${type}_object_keys(${type}) → setof text`, ([value]) =>
-    access.entries(expect(value, 'object', 'object_keys')).map(([key]) => key),
+  library.define<[Value]>(`${type}_object_keys(${type}) → setof text`, ([value], context) =>
+    access.entries(expect(value, 'object', 'object_keys'), context).map(([key]) => key),
   );
   library.define<[Value]>(
     `${type}_array_length(${type}) → int4`,
-    ([value]) => access.elements(expect(value, 'array', 'array_length')).length,
+    ([value], context) => access.elements(expect(value, 'array', 'array_length'), context).length,
+    flags,
   );
   library.define<[Value]>(
     `${type}_typeof(${type}) → text`,
     ([value]) => access.typeOf(value),
-    total,
+    flags,
   );
 }
 
@@ -139,6 +171,17 @@ function pairs(items: readonly Typed[], context: SqlContext): [string, Typed][] 
   ]);
 }
 
+/** Begins the call that converts the inputs of an aggregate. They have the types of `parameters` in turn. */
+function budgetFor(parameters: readonly SqlType[], items: List, context: SqlContext): Budget {
+  const budget = budgetOf(context);
+  const measures = parameters.map(measureOf);
+  for (const [i, item] of items.entries()) {
+    const at = i % parameters.length;
+    budget.spend(itemUnits(parameters[at]!) + (measures[at]?.(item, callUnitsMax) ?? 0));
+  }
+  return budget;
+}
+
 function defineBuilders(library: Library, type: 'json' | 'jsonb', builder: JsonBuilder): void {
   const typed = (parameters: readonly SqlType[], values: List): Typed[] =>
     values.map((value, i) => [parameters[i % parameters.length]!, value]);
@@ -182,7 +225,11 @@ function defineBuilders(library: Library, type: 'json' | 'jsonb', builder: JsonB
       return new Collect(
         (args) => args[0]!,
         (items, context) =>
-          builder.array(typed(parameters, items), isStructured ? ', \n ' : ', ', context),
+          builder.array(
+            typed(parameters, items),
+            isStructured ? ', \n ' : ', ',
+            budgetFor(parameters, items, context),
+          ),
       );
     },
     stable,
@@ -192,49 +239,67 @@ function defineBuilders(library: Library, type: 'json' | 'jsonb', builder: JsonB
     ({ parameters }) =>
       new Collect(
         (args) => [...args],
-        (rows, context) =>
-          builder.object(pairs(typed(parameters, rows.flat()), context), ' ', context),
+        (rows, context) => {
+          const items = rows.flat();
+          const budget = budgetFor(parameters, items, context);
+          return builder.object(pairs(typed(parameters, items), budget), ' ', budget);
+        },
       ),
     stable,
   );
 }
 
-function contains(outer: Value, inner: Value): boolean {
-  if (isObject(inner))
-    return (
-      isObject(outer) &&
-      Object.keys(inner).every(
-        (key) => Object.hasOwn(outer, key) && contains(outer[key]!, inner[key]!),
-      )
-    );
+function contains(outer: Value, inner: Value, context: SqlContext): boolean {
+  spend(context, typeof inner === 'string' ? 1 + (inner.length >> 6) : 1);
   if (isArray(inner))
-    return isArray(outer) && inner.every((wanted) => outer.some((item) => contains(item, wanted)));
-  return outer === inner;
+    return (
+      isArray(outer) &&
+      inner.every((wanted) => outer.some((item) => contains(item, wanted, context)))
+    );
+  if (documentType(inner) === 'object') {
+    if (!isJsonObject(outer)) return false;
+    const members = Object.entries(inner as ValueObject);
+    spend(context, elementUnits * members.length);
+    return members.every(
+      ([key, wanted]) => Object.hasOwn(outer, key) && contains(outer[key]!, wanted, context),
+    );
+  }
+  if (!isObject(outer) && !isObject(inner)) return outer === inner;
+  const [a, b] = [decimalOf(outer), decimalOf(inner)];
+  spend(context, 4 * elementUnits + decimalUnits(a ?? 0) + decimalUnits(b ?? 0));
+  return a !== undefined && b !== undefined && compareDecimals(a, b) === 0;
 }
 
 /** At the top level, an array also contains each of its scalars. */
-function documentContains(outer: Value, inner: Value): boolean {
-  return contains(outer, isArray(outer) && !isArray(inner) && !isObject(inner) ? [inner] : inner);
+function documentContains(outer: Value, inner: Value, context: SqlContext): boolean {
+  return contains(
+    outer,
+    isArray(outer) && !isArray(inner) && !isJsonObject(inner) ? [inner] : inner,
+    context,
+  );
 }
 
-function hasKey(document: Value, key: string): boolean {
-  return isObject(document)
-    ? Object.hasOwn(document, key)
-    : isArray(document)
-      ? document.includes(key)
-      : document === key;
+function includes(items: List, key: string, context: SqlContext): boolean {
+  spend(context, (items.length * (32 + key.length)) / 64);
+  return items.includes(key);
+}
+
+function hasKey(document: Value, key: string, context: SqlContext): boolean {
+  spend(context, elementUnits + (key.length >> 4));
+  if (isArray(document)) return includes(document, key, context);
+  return isJsonObject(document) ? Object.hasOwn(document, key) : document === key;
 }
 
 function container(document: Value, action: string): List | ValueObject {
-  if (typeof document === 'object' && document !== null) return document;
+  if (isArray(document) || isJsonObject(document)) return document;
   throw invalidParameter(`cannot ${action} scalar`);
 }
 
-function withoutKeys(document: Value, keys: List): Value {
+function withoutKeys(document: Value, keys: List, context: SqlContext): Value {
   const parts = container(document, 'delete from');
   if (isArray(parts))
-    return parts.filter((item) => typeof item !== 'string' || !keys.includes(item));
-  return objectOf(Object.entries(parts).filter(([key]) => !keys.includes(key)));
+    return parts.filter((item) => typeof item !== 'string' || !includes(keys, item, context));
+  return objectOf(Object.entries(parts).filter(([key]) => !includes(keys, key, context)));
 }
 
 type Edit = 'delete' | 'replace' | 'set' | 'insert before' | 'insert after';
@@ -245,10 +310,11 @@ function edit(document: Value, path: Path, kind: Edit, value: Value, depth = 0):
   if (step === null) throw sqlError('22004', `path element at position ${depth + 1} is null`);
   const isLast = depth === path.length - 1;
   const creates = isLast && kind !== 'delete' && kind !== 'replace';
-  if (isObject(document)) {
+  if (isJsonObject(document)) {
     const exists = Object.hasOwn(document, step);
     if (!exists && !creates) return document;
-    if (isLast && kind === 'delete') return withoutKeys(document, [step]);
+    if (isLast && kind === 'delete')
+      return objectOf(Object.entries(document).filter(([key]) => key !== step));
     if (isLast && exists && kind.startsWith('insert'))
       throw invalidParameter('cannot replace existing key');
     return objectOf([
@@ -280,8 +346,9 @@ function assign(
   context: SqlContext,
 ): Value {
   if (step === undefined) return value;
+  spend(context, rest.length);
   const document = found === undefined ? (isIndex(step) ? [] : objectOf([])) : found;
-  if (isObject(document)) {
+  if (isJsonObject(document)) {
     const member = Object.hasOwn(document, step) ? document[step] : undefined;
     return objectOf([...Object.entries(document), [step, assign(member, rest, value, context)]]);
   }
@@ -289,6 +356,7 @@ function assign(
   if (!isIndex(step)) throw sqlError('22P02', `path element is not an integer: ${quoted(step)}`);
   const index = Number(step) + (Number(step) < 0 ? document.length : 0);
   if (index < 0) throw invalidParameter(`path element is out of range: ${step}`);
+  spend(context, 4 * index);
   context.charge(8 * index);
   return Array.from({ length: Math.max(index + 1, document.length) }, (_, i) =>
     i === index ? assign(document[i], rest, value, context) : (document[i] ?? null),
@@ -296,7 +364,7 @@ function assign(
 }
 
 function stripNulls(document: Value): Value {
-  if (!isObject(document)) return isArray(document) ? document.map(stripNulls) : document;
+  if (!isJsonObject(document)) return isArray(document) ? document.map(stripNulls) : document;
   return objectOf(
     Object.entries(document).flatMap(([key, value]) =>
       value === null ? [] : [[key, stripNulls(value)] as const],
@@ -304,47 +372,54 @@ function stripNulls(document: Value): Value {
   );
 }
 
-function stripNullsOfText(value: Value): string {
+function stripNullsOfText(value: Value, context: SqlContext): string {
   const type = jsonAccess.typeOf(value);
-  if (type === 'array') return `[${jsonAccess.elements(value).map(stripNullsOfText).join(',')}]`;
+  if (type === 'array')
+    return `[${jsonAccess
+      .elements(value, context)
+      .map((item) => stripNullsOfText(item, context))
+      .join(',')}]`;
   if (type !== 'object') return (value as string).trim();
-  const members = jsonAccess.entries(value).filter(([, member]) => member !== 'null');
-  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${stripNullsOfText(member)}`).join(',')}}`;
+  const members = jsonAccess.entries(value, context).filter(([, member]) => member !== 'null');
+  return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${stripNullsOfText(member, context)}`).join(',')}}`;
 }
 
 function defineJsonb(library: Library): void {
   const test = <T extends Value>(
     signature: string,
-    holds: (document: Value, second: T) => boolean,
+    holds: (document: Value, second: T, context: SqlContext) => boolean,
   ): void => {
     library.define<[Value, T]>(
       `${signature} → bool`,
-      (args) => holds(fromJsonb(args[0]), args[1]),
-      total,
+      (args, context) => holds(fromJsonb(args[0]), args[1], context),
+      signature.includes('[]') ? total : shallow,
     );
   };
-  test('@> jsonb_contains(jsonb, jsonb)', (a, b) => documentContains(a, fromJsonb(b)));
-  test('<@ jsonb_contained(jsonb, jsonb)', (a, b) => documentContains(fromJsonb(b), a));
+  test('@> jsonb_contains(jsonb, jsonb)', (a, b, context) =>
+    documentContains(a, fromJsonb(b), context));
+  test('<@ jsonb_contained(jsonb, jsonb)', (a, b, context) =>
+    documentContains(fromJsonb(b), a, context));
   test('? jsonb_exists(jsonb, text)', hasKey);
-  test<Path>('?| jsonb_exists_any(jsonb, text[])', (document, keys) =>
-    keys.some((key) => key !== null && hasKey(document, key)));
-  test<Path>('?& jsonb_exists_all(jsonb, text[])', (document, keys) =>
-    keys.every((key) => key === null || hasKey(document, key)));
+  test<Path>('?| jsonb_exists_any(jsonb, text[])', (document, keys, context) =>
+    keys.some((key) => key !== null && hasKey(document, key, context)));
+  test<Path>('?& jsonb_exists_all(jsonb, text[])', (document, keys, context) =>
+    keys.every((key) => key === null || hasKey(document, key, context)));
   library.define<[Value, Value]>('|| jsonb_concat(jsonb, jsonb) → jsonb', (args, context) => {
     const [a, b] = [fromJsonb(args[0]), fromJsonb(args[1])];
-    if (isObject(a) && isObject(b)) return objectOf([...Object.entries(a), ...Object.entries(b)]);
+    if (isJsonObject(a) && isJsonObject(b))
+      return objectOf([...Object.entries(a), ...Object.entries(b)]);
     const [first, second] = [a, b].map((part) => (isArray(part) ? part : [part])) as [List, List];
     if (first.length + second.length > 256) context.charge(8 * (first.length + second.length));
     return [...first, ...second];
   });
-  library.define<[Value, string]>('- jsonb_delete(jsonb, text) → jsonb', ([value, key]) =>
-    withoutKeys(fromJsonb(value), [key]),
+  library.define<[Value, string]>('- jsonb_delete(jsonb, text) → jsonb', ([value, key], context) =>
+    withoutKeys(fromJsonb(value), [key], context),
   );
-  library.define<[Value, Path]>('-(jsonb, text[]) → jsonb', ([value, keys]) =>
-    withoutKeys(fromJsonb(value), keys),
+  library.define<[Value, Path]>('-(jsonb, text[]) → jsonb', ([value, keys], context) =>
+    withoutKeys(fromJsonb(value), keys, context),
   );
   library.define<[Value, number]>('- jsonb_delete(jsonb, int4) → jsonb', ([value, index]) => {
-    if (isObject(container(fromJsonb(value), 'delete from')))
+    if (isJsonObject(container(fromJsonb(value), 'delete from')))
       throw invalidParameter('cannot delete from object using integer index');
     return edit(value, [String(index)], 'delete', null);
   });
@@ -419,7 +494,7 @@ export function defineJson(library: Library): void {
   defineJsonb(library);
   library.define<[Value]>(
     'json_strip_nulls(json) → json',
-    ([value]) => stripNullsOfText(value),
+    ([value], context) => stripNullsOfText(value, context),
     total,
   );
   for (const signature of ['array_to_json(anyarray, bool?)', 'row_to_json(anyrecord, bool?)'])

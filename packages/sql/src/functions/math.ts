@@ -1,7 +1,8 @@
 /** The mathematical operators and functions (manual, section 9.3). */
 import type { Numeric } from '@themisdb/base';
+import type { RoutineFlags } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { total, volatile, type Library } from '../routines/definition.ts';
+import { slow, total, verySlow, volatile, type Library } from '../routines/definition.ts';
 import {
   add,
   compareDecimals,
@@ -324,6 +325,8 @@ function widthBucket(value: Decimal, low: Decimal, high: Decimal, count: number)
 }
 
 function defineNumerics(library: Library): void {
+  const flagsOf = (name: string): RoutineFlags =>
+    /pow|log|exp|ln|gcd|lcm/.test(name) ? verySlow : name === 'sqrt' ? slow : {};
   const onUnits =
     (compute: (a: bigint, b: bigint) => bigint) =>
     (a: Decimal, b: Decimal): Decimal => {
@@ -344,8 +347,10 @@ function defineNumerics(library: Library): void {
     lcm: onUnits(leastMultiple),
   };
   for (const [name, compute] of Object.entries(binary))
-    library.define<Pair<Decimal>>(`${name}(numeric, numeric) → numeric`, (args) =>
-      compute(args[0], args[1]),
+    library.define<Pair<Decimal>>(
+      `${name}(numeric, numeric) → numeric`,
+      (args) => compute(args[0], args[1]),
+      flagsOf(name),
     );
   const unary: Readonly<Record<string, (a: Decimal) => Decimal>> = {
     '-': negate,
@@ -360,7 +365,11 @@ function defineNumerics(library: Library): void {
     'log log10': (a) => logarithm(10, a),
   };
   for (const [name, compute] of Object.entries(unary))
-    library.define<[Decimal]>(`${name}(numeric) → numeric`, (args) => compute(args[0]));
+    library.define<[Decimal]>(
+      `${name}(numeric) → numeric`,
+      (args) => compute(args[0]),
+      flagsOf(name),
+    );
   library.define<[Decimal, number?]>('round(numeric, int4?) → numeric', ([a, scale = 0]) =>
     round(a, scale),
   );

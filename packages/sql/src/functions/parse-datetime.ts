@@ -1,7 +1,7 @@
 /** `to_date` and `to_timestamp` with a template (manual, section 9.8). */
 import { civilFromDays, daysFromCivil, daysInMonth, isLeapYear } from '@themisdb/protocol';
 import { sqlError, unsupported } from '../errors.ts';
-import { stable, type Library } from '../routines/definition.ts';
+import { stable, verySlow, type Library } from '../routines/definition.ts';
 import {
   dateValue,
   dayNames,
@@ -277,7 +277,7 @@ export function defineDateTimeParsing(library: Library): void {
   library.define<Pair>(
     'to_date(text, text) → date',
     ([text, template]) => dateValue(parse(text, template).days),
-    stable,
+    { ...stable, ...verySlow },
   );
   library.define<Pair>(
     'to_timestamp(text, text) → timestamptz',
@@ -285,6 +285,6 @@ export function defineDateTimeParsing(library: Library): void {
       const { days, micros, zone } = parse(text, template);
       return timestampValue(toInstant(dayTime(days, micros), zone ?? timeZoneOf(context.timeZone)));
     },
-    stable,
+    { ...stable, ...verySlow },
   );
 }

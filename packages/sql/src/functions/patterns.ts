@@ -1,10 +1,10 @@
 /** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). Each search has a bounded cost. */
 import { latin1Decode, toHex, type Value } from '@themisdb/base';
-import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import { LRUCache } from 'lru-cache';
+import { budgetOf, elementUnits, spend, utcContext } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import type { Library } from '../routines/definition.ts';
+import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
 import {
@@ -13,24 +13,17 @@ import {
   type Matcher,
   type Regex,
 } from './backtracking-regex.ts';
-import { joined, lower } from './strings.ts';
+import { linearRegex } from './linear-regex.ts';
+import { findText, joined, lower } from './strings.ts';
 
-/** The limit on the length of the text times the size of the pattern, as a search cannot be interrupted. */
-const searchSizeMax = 100_000_000;
+const patternLengthMax = 50_000;
+/** The work of compiling a pattern, and that for each of its characters. */
+const compileUnits = { fixed: 20_000, perCharacter: 200 };
 
-function checkSearch(text: string, patternSize: number): void {
-  if (text.length * patternSize <= searchSizeMax) return;
-  throw sqlError(
-    '54000',
-    `this pattern can search texts of at most ${Math.floor(searchSizeMax / patternSize)} characters`,
-    {
-      hint: 'Split the text, or use a simpler pattern.',
-    },
-  );
-}
+type Test = (text: string, context: SqlContext) => boolean;
 
 const regexes = new LRUCache<string, Regex>({ max: 128 });
-const likes = new LRUCache<string, (text: string) => boolean>({
+const likes = new LRUCache<string, Test>({
   max: 256,
   maxSize: 1 << 20,
   sizeCalculation: (_, key) => key.length + 1,
@@ -48,12 +41,18 @@ const escapes: Readonly<Record<string, string>> = {
 };
 
 /** Compiles a regular expression of PostgreSQL's syntax, for RE2 if that supports it. */
-function regexOf(pattern: string, flags: string, text: string): Regex {
+function regexOf(pattern: string, flags: string, context: SqlContext): Regex {
+  if (pattern.length + flags.length > patternLengthMax) throw tooComplex();
   const key = `${flags.length} ${flags}${pattern}`;
   let regex = regexes.get(key);
-  if (regex === undefined) regexes.set(key, (regex = compileRegex(pattern, flags)));
-  checkSearch(text, regex.programSize());
+  if (regex !== undefined) return regex;
+  spend(context, compileUnits.fixed + compileUnits.perCharacter * pattern.length);
+  regexes.set(key, (regex = compileRegex(pattern, flags)));
   return regex;
+}
+
+function tooComplex(): Error {
+  return sqlError('2201B', 'invalid regular expression: it is malformed or too complex');
 }
 
 function compileRegex(pattern: string, flags: string): Regex {
@@ -62,7 +61,7 @@ function compileRegex(pattern: string, flags: string): Regex {
     throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
   const plain = pattern.replace(/\\[^1-9]/g, '');
   const spaceless = flags.includes('x')
-    ? pattern.replace(/(\\[^]|\[[^\]]*\])|\s+|#.*/g, '$1')
+    ? pattern.replace(/(\\[^]|\[[^\]]*\]?)|\s+|#.*/g, '$1')
     : pattern;
   const ignoresCase = flags.lastIndexOf('i') > flags.lastIndexOf('c');
   const isMultiline = /[nmw]/.test(flags);
@@ -70,7 +69,10 @@ function compileRegex(pattern: string, flags: string): Regex {
     return backtrackingRegex(spaceless, {
       ignoresCase,
       isMultiline,
-      compileAtom: (atom) => compileRegex(atom, flags.replaceAll('x', '')),
+      compileAtom(atom) {
+        const regex = compileRegex(atom, flags.replaceAll('x', ''));
+        return { test: (character) => regex.test(character, budgetOf(utcContext)) };
+      },
     });
   const source = flags.includes('q')
     ? pattern.replace(/[^\w\x80-\uffff]/g, '\\$&')
@@ -82,9 +84,8 @@ function compileRegex(pattern: string, flags: string): Regex {
   const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline ? '(?m)' : ''}`;
   // POSIX prefers the longest match, unless the first quantifier is not greedy.
   const isLongest = !/[*+?}]\?/.test(plain);
-  const regex = tryCompilePattern(modes + source, ignoresCase, isLongest);
-  if (regex === undefined)
-    throw sqlError('2201B', 'invalid regular expression: it is malformed or too complex');
+  const regex = linearRegex(modes + source, ignoresCase, isLongest);
+  if (regex === undefined) throw tooComplex();
   return regex;
 }
 
@@ -101,7 +102,7 @@ function matchSegment(text: string, at: number, segment: Segment): number {
 }
 
 /** Splits a pattern at each `%`. The earliest match of each segment is always the best one. */
-function compileLike(pattern: string): (text: string) => boolean {
+function compileLike(pattern: string): Test {
   const segments: (string | typeof wildcard)[][] = [[]];
   for (const [token] of pattern.matchAll(/\\[^]?|[%_]|[^\\%_]+/g)) {
     if (token === '\\') throw sqlError('22025', 'LIKE pattern must not end with escape character');
@@ -109,10 +110,11 @@ function compileLike(pattern: string): (text: string) => boolean {
     else segments.at(-1)!.push(token === '_' ? wildcard : token.replace('\\', ''));
   }
   const last = segments.length - 1;
-  const partsMax = segments.reduce((most, segment) => Math.max(most, segment.length), 0);
-  return (text) => {
+  const attemptUnits = segments.map((segment) =>
+    segment.reduce((sum, part) => sum + 1 + (part === wildcard ? 0 : part.length >> 3), 0),
+  );
+  return (text, context) => {
     let at = matchSegment(text, 0, segments[0]!);
-    if (last > 0) checkSearch(text, partsMax);
     for (let i = 1; i <= last && at >= 0; i++) {
       const segment = segments[i]!;
       const [first] = segment;
@@ -121,7 +123,9 @@ function compileLike(pattern: string): (text: string) => boolean {
         return text.length - first!.length >= at && text.endsWith(first!);
       let end = -1;
       for (; at <= text.length && end < 0; at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1) {
-        if (typeof first === 'string' && (at = text.indexOf(first, at)) < 0) return false;
+        if (typeof first === 'string' && (at = findText(text, first, at, context)) < 0)
+          return false;
+        spend(context, attemptUnits[i]!);
         end = matchSegment(text, at, segment);
         if (i === last && end !== text.length) end = -1;
       }
@@ -131,10 +135,13 @@ function compileLike(pattern: string): (text: string) => boolean {
   };
 }
 
-function like(text: string, pattern: string): boolean {
+function like(text: string, pattern: string, context: SqlContext): boolean {
   let test = likes.get(pattern);
-  if (test === undefined) likes.set(pattern, (test = compileLike(pattern)));
-  return test(text);
+  if (test === undefined) {
+    spend(context, elementUnits * pattern.length);
+    likes.set(pattern, (test = compileLike(pattern)));
+  }
+  return test(text, context);
 }
 
 function checkEscape(escape: string): void {
@@ -160,6 +167,7 @@ function likeEscape(pattern: string, escape: string): string {
 /** Translates the pattern of SIMILAR TO to a regular expression. */
 function similarToRegex(pattern: string, escape = '\\'): string {
   checkEscape(escape);
+  if (pattern.length > patternLengthMax) throw tooComplex();
   const separators = ['){1,1}?(', '){1,1}(?:'];
   const replaced = new Map([
     ['%', '.*'],
@@ -180,7 +188,7 @@ function similarToRegex(pattern: string, escape = '\\'): string {
       // The part before the first separator must match as little as possible.
       if (separators.length === 2)
         result = result.replace(
-          /(\\[^]|\[[^\]]*\])|[*+]\??/g,
+          /(\\[^]|\[[^\]]*\]?)|[*+]\??/g,
           (whole, kept?: string) => kept ?? `${whole[0]}?`,
         );
       result += separators.shift()!;
@@ -197,19 +205,28 @@ function similarToRegex(pattern: string, escape = '\\'): string {
 }
 
 /** Visits the matches from a position, which counts characters from 1. The matcher is reused. */
-function* matches(text: string, pattern: string, flags: string, start = 1): Iterable<Matcher> {
+function* matches(
+  context: SqlContext,
+  text: string,
+  pattern: string,
+  flags: string,
+  start = 1,
+): Iterable<Matcher> {
   if (start < 1) throw invalidParameter(`invalid value for parameter "start": ${start}`);
   if (start > characterCount(text) + 1) return;
-  const matcher = regexOf(pattern, flags, text).matcher(text);
+  const matcher = regexOf(pattern, flags, context).matcher(text, budgetOf(context));
   for (
     let isFound = matcher.find(sliceCharacters(text, 0, start - 1).length);
     isFound;
     isFound = matcher.find()
-  )
+  ) {
+    spend(context, 2 * elementUnits);
     yield matcher;
+  }
 }
 
 function nthMatch(
+  context: SqlContext,
   text: string,
   pattern: string,
   flags: string,
@@ -217,7 +234,7 @@ function nthMatch(
   count = 1,
 ): Matcher | undefined {
   if (count < 1) throw invalidParameter(`invalid value for parameter "n": ${count}`);
-  for (const matcher of matches(text, pattern, withoutGlobal(flags), start))
+  for (const matcher of matches(context, text, pattern, withoutGlobal(flags), start))
     if (--count === 0) return matcher;
   return undefined;
 }
@@ -249,13 +266,13 @@ function replace(
   let [end, count] = [0, 0];
   for (const matcher of found) {
     if (++count < only) continue;
+    spend(context, replacement.length >> 2);
     const expanded = replacement.replace(/\\([1-9&\\])/g, (_, mark: string) => {
       const group = mark === '&' ? 0 : Number(mark);
-      return mark === '\\'
-        ? mark
-        : group > matcher.groupCount()
-          ? ''
-          : (matcher.group(group) ?? '');
+      const part =
+        mark === '\\' ? mark : group > matcher.groupCount() ? '' : (matcher.group(group) ?? '');
+      spend(context, elementUnits + (part.length >> 2));
+      return part;
     });
     parts.push(text.slice(end, matcher.start()), expanded);
     end = matcher.end();
@@ -264,10 +281,13 @@ function replace(
   return joined([...parts, text.slice(end)], '', context);
 }
 
-function split([text, pattern, flags = '']: readonly [string, string, string?]): string[] {
+function split(
+  [text, pattern, flags = '']: readonly [string, string, string?],
+  context: SqlContext,
+): string[] {
   const parts: string[] = [];
   let end = 0;
-  for (const matcher of matches(text, pattern, withoutGlobal(flags))) {
+  for (const matcher of matches(context, text, pattern, withoutGlobal(flags))) {
     if (matcher.start() >= text.length || matcher.end() <= end) continue;
     parts.push(text.slice(end, matcher.start()));
     end = matcher.end();
@@ -275,26 +295,28 @@ function split([text, pattern, flags = '']: readonly [string, string, string?]):
   return [...parts, text.slice(end)];
 }
 
-function substring(text: string, pattern: string): Value {
-  const matcher = nthMatch(text, pattern, '');
+function substring(text: string, pattern: string, context: SqlContext): Value {
+  const matcher = nthMatch(context, text, pattern, '');
   return matcher === undefined ? null : groupsOf(matcher)[0]!;
 }
 
 export function definePatterns(library: Library): void {
-  const tests: Readonly<Record<string, (text: string, pattern: string) => boolean>> = {
+  const tests: Readonly<
+    Record<string, (text: string, pattern: string, context: SqlContext) => boolean>
+  > = {
     '~~': like,
-    '~~*': (text, pattern) => like(lower(text), lower(pattern)),
-    '~': (text, pattern) => regexOf(pattern, '', text).test(text),
-    '~*': (text, pattern) => regexOf(pattern, 'i', text).test(text),
+    '~~*': (text, pattern, context) => like(lower(text, context), lower(pattern, context), context),
+    '~': (text, pattern, context) => regexOf(pattern, '', context).test(text, budgetOf(context)),
+    '~*': (text, pattern, context) => regexOf(pattern, 'i', context).test(text, budgetOf(context)),
   };
   for (const [symbol, test] of Object.entries(tests)) {
     for (const type of ['text', 'bpchar', 'name']) {
-      library.define<[string, string]>(`${symbol}(${type}, text) → bool`, (args) =>
-        test(args[0], args[1]),
+      library.define<[string, string]>(`${symbol}(${type}, text) → bool`, (args, context) =>
+        test(args[0], args[1], context),
       );
       library.define<[string, string]>(
         `!${symbol}(${type}, text) → bool`,
-        (args) => !test(args[0], args[1]),
+        (args, context) => !test(args[0], args[1], context),
       );
     }
   }
@@ -302,38 +324,50 @@ export function definePatterns(library: Library): void {
   for (const symbol of ['~~', '!~~'])
     library.define<[string, string]>(
       `${symbol}(bytea, bytea) → bool`,
-      ([hex, pattern]) => like(textOf(hex), textOf(pattern)) === (symbol === '~~'),
+      ([hex, pattern], context) =>
+        like(textOf(hex), textOf(pattern), context) === (symbol === '~~'),
     );
-  library.define<[string, string]>('like_escape(text, text) → text', (args) => likeEscape(...args));
-  library.define<[string, string]>('like_escape(bytea, bytea) → bytea', ([pattern, escape]) =>
-    toHex(
-      Uint8Array.from(likeEscape(textOf(pattern), textOf(escape)), (byte) => byte.charCodeAt(0)),
-    ),
+  library.define<[string, string]>(
+    'like_escape(text, text) → text',
+    (args) => likeEscape(...args),
+    slow,
   );
-  library.define<[string, string?]>('similar_to_escape(text, text?) → text', (args) =>
-    similarToRegex(...args),
+  library.define<[string, string]>(
+    'like_escape(bytea, bytea) → bytea',
+    ([pattern, escape]) =>
+      toHex(
+        Uint8Array.from(likeEscape(textOf(pattern), textOf(escape)), (byte) => byte.charCodeAt(0)),
+      ),
+    slow,
   );
-  library.define<[string, string]>('substring(text, text) → text', (args) => substring(...args));
+  library.define<[string, string?]>(
+    'similar_to_escape(text, text?) → text',
+    (args) => similarToRegex(...args),
+    slow,
+  );
+  library.define<[string, string]>('substring(text, text) → text', (args, context) =>
+    substring(...args, context),
+  );
   library.define<[string, string, string]>(
     'substring(text, text, text) → text',
-    ([text, pattern, escape]) => substring(text, similarToRegex(pattern, escape)),
+    ([text, pattern, escape], context) => substring(text, similarToRegex(pattern, escape), context),
   );
   type Search = readonly [string, string, string?];
   library.define<Search>(
     'regexp_like(text, text, text?) → bool',
-    ([text, pattern, flags = '']) => nthMatch(text, pattern, flags) !== undefined,
+    ([text, pattern, flags = ''], context) => nthMatch(context, text, pattern, flags) !== undefined,
   );
   library.define<Search>(
     'regexp_match(text, text, text?) → text[]',
-    ([text, pattern, flags = '']) => {
-      const matcher = nthMatch(text, pattern, flags);
+    ([text, pattern, flags = ''], context) => {
+      const matcher = nthMatch(context, text, pattern, flags);
       return matcher === undefined ? null : groupsOf(matcher);
     },
   );
   library.define<Search>(
     'regexp_matches(text, text, text?) → setof text[]',
-    function* ([text, pattern, flags = '']) {
-      for (const matcher of matches(text, pattern, flags)) {
+    function* ([text, pattern, flags = ''], context) {
+      for (const matcher of matches(context, text, pattern, flags)) {
         yield groupsOf(matcher);
         if (!flags.includes('g')) return;
       }
@@ -346,7 +380,7 @@ export function definePatterns(library: Library): void {
     ([text, pattern, replacement, flags = ''], context) =>
       replace(
         text,
-        matches(text, pattern, flags),
+        matches(context, text, pattern, flags),
         replacement,
         flags.includes('g') ? 0 : 1,
         context,
@@ -356,29 +390,35 @@ export function definePatterns(library: Library): void {
     'regexp_replace(text, text, text, int4, int4?, text?) → text',
     ([text, pattern, replacement, start, only = 1, flags = ''], context) => {
       if (only < 0) throw invalidParameter(`invalid value for parameter "n": ${only}`);
-      return replace(text, matches(text, pattern, flags, start), replacement, only, context);
+      return replace(
+        text,
+        matches(context, text, pattern, flags, start),
+        replacement,
+        only,
+        context,
+      );
     },
   );
   library.define<[string, string, number?, string?]>(
     'regexp_count(text, text, int4?, text?) → int4',
-    ([text, pattern, start, flags = '']) =>
-      [...matches(text, pattern, withoutGlobal(flags), start)].length,
+    ([text, pattern, start, flags = ''], context) =>
+      [...matches(context, text, pattern, withoutGlobal(flags), start)].length,
   );
   library.define<[string, string, number?, number?, string?, number?]>(
     'regexp_substr(text, text, int4?, int4?, text?, int4?) → text',
-    ([text, pattern, start, count, flags = '', group = 0]) => {
+    ([text, pattern, start, count, flags = '', group = 0], context) => {
       checkGroup(group);
-      const matcher = nthMatch(text, pattern, flags, start, count);
+      const matcher = nthMatch(context, text, pattern, flags, start, count);
       return matcher === undefined || group > matcher.groupCount() ? null : matcher.group(group);
     },
   );
   library.define<[string, string, number?, number?, number?, string?, number?]>(
     'regexp_instr(text, text, int4?, int4?, int4?, text?, int4?) → int4',
-    ([text, pattern, start, count, isEnd = 0, flags = '', group = 0]) => {
+    ([text, pattern, start, count, isEnd = 0, flags = '', group = 0], context) => {
       checkGroup(group);
       if (isEnd !== 0 && isEnd !== 1)
         throw invalidParameter(`invalid value for parameter "endoption": ${isEnd}`);
-      const matcher = nthMatch(text, pattern, flags, start, count);
+      const matcher = nthMatch(context, text, pattern, flags, start, count);
       if (matcher === undefined || group > matcher.groupCount() || matcher.start(group) < 0)
         return 0;
       return (

@@ -1,15 +1,20 @@
 /** Resolves calls to routines, and finds the implementation that an id names. */
 import { assert, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
+import { spend } from '../budget.ts';
 import type {
   Implementations,
   ResolvedRoutine,
   RoutineFlags,
   RoutineKind,
+  ScalarRoutine,
   SqlContext,
   SqlType,
 } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
+import { metered, meteredAggregate } from '../routines/metered.ts';
+import type { List } from '../types/containers.ts';
+import { numericLimits } from '../types/numeric.ts';
 import { comparisonOperators } from './comparison.ts';
 import { builtIns } from './index.ts';
 import { isOnlyInPostgres } from './postgres-names.ts';
@@ -53,7 +58,8 @@ export function routineKindOf(name: string): RoutineKind | undefined {
   return builtIns().named(name)[0]?.kind;
 }
 
-function resolved(candidate: Candidate, args: readonly SqlType[]): ResolvedRoutine {
+/** Determines the concrete types of a call of the chosen overload. */
+export function resolved(candidate: Candidate, args: readonly SqlType[]): ResolvedRoutine {
   const { key, kind, columns, isStrict, volatility, canFail } = candidate.definition;
   const { parameters, result } = callTypes(candidate, args);
   return {
@@ -221,15 +227,29 @@ function instantiate(id: string): Implementations[RoutineKind] {
   if (word === 'call') {
     const definition = external.byKey(first as string) ?? builtIns().byKey(first as string);
     assert(definition !== undefined, `no routine has the id ${id}`);
-    return definition.instantiate({
+    const call = {
       parameters: (second as TypeKey[]).map(typeByKey),
       result: typeByKey(third as TypeKey),
-    });
+    };
+    const implementation = definition.instantiate(call);
+    if (typeof implementation === 'function')
+      return metered(implementation as ScalarRoutine, call, definition.passes);
+    return meteredAggregate(implementation, call);
   }
   const type = typeByKey(first as TypeKey);
   const convert = conversionOf(word, type, second, third === true);
   assert(convert !== undefined, `no conversion has the id ${id}`);
-  return (args: readonly Value[], context: SqlContext) => convert(args[0]!, context);
+  const routine: ScalarRoutine = (args, context) => convert(args[0]!, context);
+  // The size of a stored value is limited already.
+  if (word === 'load') return routine;
+  const result = word === 'cast' ? typeByKey(second as TypeKey) : type;
+  // The texts of times, object names and search queries are parsed word by word.
+  const isParsed = type.category === 'S' && /^_?(date|time|interval|reg|tsquery)/.test(result.name);
+  return metered(
+    routine,
+    { parameters: [type], result },
+    isParsed ? 16 : word === 'sortKey' ? 2 : 1,
+  );
 }
 
 function conversionOf(
@@ -244,8 +264,21 @@ function conversionOf(
     case 'sortKey':
       return type.sortKey;
     case 'modifier':
-      return (value) => type.applyModifier!(value, detail as number, isExplicit);
+      return (value, context) => {
+        if (type.element !== undefined)
+          spend(context, (value as List).length * paddingUnits(type.element, detail as number));
+        return type.applyModifier!(value, detail as number, isExplicit);
+      };
     default:
       return columnStorage(type, detail as number)[word as 'store' | 'load' | 'comparable'];
   }
+}
+
+/** The work of padding one value to a type modifier. */
+function paddingUnits(type: SqlType, typmod: number): number {
+  return type === types.bpchar
+    ? typmod
+    : type === types.numeric
+      ? Math.abs(numericLimits(typmod).scale)
+      : 0;
 }

@@ -1,11 +1,20 @@
 /** The string operators and functions (manual, section 9.4). */
 import { utf8Encode, type Value } from '@themisdb/base';
+import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { parseQualifiedName, quoteIdentifier, quoteLiteral } from '../identifiers.ts';
-import { stable, takesNulls, total, type Library } from '../routines/definition.ts';
+import {
+  fast,
+  shallow,
+  slow,
+  stable,
+  takesNulls,
+  total,
+  type Library,
+} from '../routines/definition.ts';
 import { findCast } from '../types/casts.ts';
-import { invalidParameter } from '../types/define.ts';
+import { invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { characterCount, sliceCharacters, trimPadding } from '../types/strings.ts';
 
@@ -33,15 +42,47 @@ export function concatenate(a: string, b: string, context: SqlContext): string {
 }
 
 /** Changes the case of each character on its own, as the C library does, so that ß stays ß. */
-function mapCase(text: string, map: (text: string) => string): string {
-  if (!/[^\0-\x7f]/.test(text)) return map(text);
+function mapCase(text: string, map: (text: string) => string, context: SqlContext): string {
+  // The lower case of Σ depends on its position, and some characters become several.
+  const whole = map(text);
+  if (whole.length === text.length && !text.includes('Σ')) return whole;
+  spend(context, elementUnits * text.length);
   return text.replace(/[^]/gu, (character) =>
     map(character).length === character.length ? map(character) : character,
   );
 }
 
-export const lower = (text: string): string => mapCase(text, (part) => part.toLowerCase());
-const upper = (text: string): string => mapCase(text, (part) => part.toUpperCase());
+export const lower = (text: string, context: SqlContext): string =>
+  mapCase(text, (part) => part.toLowerCase(), context);
+const upper = (text: string, context: SqlContext): string =>
+  mapCase(text, (part) => part.toUpperCase(), context);
+
+/** The native search takes linear time only for a pattern of at most this length. */
+const nativeSearchMax = 250;
+
+/** Like `indexOf`, within the budget of the call. */
+export function findText(text: string, wanted: string, from: number, context: SqlContext): number {
+  if (wanted.length <= nativeSearchMax) return text.indexOf(wanted, from);
+  const head = wanted.slice(0, nativeSearchMax);
+  for (let at = text.indexOf(head, from); at >= 0; at = text.indexOf(head, at + 1)) {
+    spend(context, wanted.length >> 2);
+    if (text.startsWith(wanted, at)) return at;
+  }
+  return -1;
+}
+
+/** Like `split`, within the budget of the call. An empty separator splits nothing. */
+function splitText(text: string, separator: string, context: SqlContext): string[] {
+  if (separator === '') return [text];
+  const parts: string[] = [];
+  for (let from = 0; ;) {
+    spend(context, elementUnits / 2);
+    const at = findText(text, separator, from, context);
+    parts.push(text.slice(from, at < 0 ? undefined : at));
+    if (at < 0) return parts;
+    from = at + separator.length;
+  }
+}
 
 /** The bounds for `slice` of a substring that starts at a position counted from 1. */
 export function substringBounds(start: number, count: number | undefined): [number, number] {
@@ -50,17 +91,21 @@ export function substringBounds(start: number, count: number | undefined): [numb
   return [Math.max(0, start - 1), count === undefined ? Infinity : Math.max(0, start - 1 + count)];
 }
 
-function position(text: string, wanted: string): number {
-  const at = text.indexOf(wanted);
+function position(text: string, wanted: string, context: SqlContext): number {
+  const at = findText(text, wanted, 0, context);
   return at < 0 ? 0 : characterCount(text.slice(0, at)) + 1;
 }
 
 function trim(text: string, characters: string, left: boolean, right: boolean): string {
-  const all = /[\ud800-\udbff]/.test(characters) ? [...text] : text;
-  let [start, end] = [0, all.length];
-  if (left) while (start < end && characters.includes(all[start]!)) start++;
-  if (right) while (end > start && characters.includes(all[end - 1]!)) end--;
-  return typeof all === 'string' ? all.slice(start, end) : all.slice(start, end).join('');
+  const removed = new Set<number | undefined>();
+  for (const character of characters) removed.add(character.codePointAt(0));
+  const widthAt = (at: number): number => ((text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1);
+  let [start, end] = [0, text.length];
+  if (left) while (start < end && removed.has(text.codePointAt(start))) start += widthAt(start);
+  if (right)
+    while (end > start && removed.has(text.codePointAt(end - widthAt(end - 2))))
+      end -= widthAt(end - 2);
+  return text.slice(start, end);
 }
 
 function pad(
@@ -72,8 +117,8 @@ function pad(
 ): string {
   const missing = length - characterCount(text);
   if (missing <= 0 || fill === '') return sliceCharacters(text, 0, Math.max(0, length));
-  reserve(length, context);
   const size = characterCount(fill);
+  reserve(Math.ceil((length * fill.length) / size), context);
   const padding =
     fill.repeat(Math.floor(missing / size)) + sliceCharacters(fill, 0, missing % size);
   return isLeft ? padding + text : text + padding;
@@ -84,8 +129,8 @@ type SplitArguments = readonly [string | null, string | null, (string | null)?];
 function split([text, separator, nullText]: SplitArguments, context: SqlContext): Value[] | null {
   if (text === null) return null;
   if (text === '') return [];
-  reserve(separator === null ? 8 * text.length : text.length, context);
-  const parts = separator === null ? [...text] : separator === '' ? [text] : text.split(separator);
+  if (separator === null) spend(context, elementUnits * text.length);
+  const parts = separator === null ? [...text] : splitText(text, separator, context);
   return parts.map((part) => (part === nullText ? null : part));
 }
 
@@ -111,6 +156,7 @@ function format(template: string, args: readonly (string | null)[], context: Sql
   return template.replace(
     /%(?:%|(?:(\d+)\$)?(-*)(?:(\*)(?:(\d+)\$)?|(\d+))?([^]?))/g,
     (whole, ...groups: (string | undefined)[]) => {
+      spend(context, 2 * elementUnits);
       if (whole === '%%') return '%';
       const [index, flags, star, widthIndex, digits, letter] = groups;
       if (letter === '') throw invalidParameter('unterminated format() type specifier');
@@ -121,6 +167,7 @@ function format(template: string, args: readonly (string | null)[], context: Sql
         context,
       ) as number;
       const value = take(index);
+      spend(context, (value?.length ?? 0) * (letter === 's' ? 1 / 8 : 4));
       if (value === null && letter === 'I')
         throw sqlError('22004', 'null values cannot be formatted as an SQL identifier');
       const text =
@@ -151,8 +198,10 @@ function textCast(type: SqlType): (value: Value, context: SqlContext) => string 
 }
 
 function defineConcatenation(library: Library): void {
-  library.define<[string, string]>('|| textcat(text, text) → text', (args, context) =>
-    concatenate(args[0], args[1], context),
+  library.define<[string, string]>(
+    '|| textcat(text, text) → text',
+    (args, context) => concatenate(args[0], args[1], context),
+    shallow,
   );
   for (const operands of ['text, anynonarray', 'anynonarray, text']) {
     library.generic(
@@ -203,24 +252,32 @@ function defineConcatenation(library: Library): void {
 }
 
 function defineQuoting(library: Library): void {
-  library.define<[string]>('quote_ident(text) → text', ([text]) => quoteIdentifier(text), total);
+  library.define<[string]>('quote_ident(text) → text', ([text]) => quoteIdentifier(text), slow);
   for (const type of ['text', 'anyelement']) {
     const quote = ({ parameters }: { parameters: readonly SqlType[] }) => {
       const cast = textCast(parameters[0]!);
       return ([value]: [Value], context: SqlContext) =>
         value === null ? 'NULL' : quoteLiteral(cast(value, context));
     };
-    library.generic(`quote_literal(${type}) → text`, quote, stable);
-    library.generic(`quote_nullable(${type}) → text`, quote, { ...stable, ...takesNulls });
+    library.generic(`quote_literal(${type}) → text`, quote, { ...stable, ...slow });
+    library.generic(`quote_nullable(${type}) → text`, quote, { ...stable, ...takesNulls, ...slow });
   }
-  library.define<[string, boolean?]>('parse_ident(text, bool?) → text[]', ([text, isStrict]) =>
-    parseQualifiedName(text, isStrict),
+  library.define<[string, boolean?]>(
+    'parse_ident(text, bool?) → text[]',
+    ([text, isStrict]) => parseQualifiedName(text, isStrict),
+    slow,
   );
 }
 
-function normalForm(name: string): string {
-  if (/^NFK?[CD]$/i.test(name)) return name.toUpperCase();
-  throw invalidParameter(`invalid normalization form: ${name}`);
+function normalize(text: string, form: string, context: SqlContext): string {
+  if (!/^NFK?[CD]$/i.test(form))
+    throw invalidParameter(`invalid normalization form: ${quoted(form)}`);
+  if (!/[^\0-\x7f]/.test(text)) return text;
+  // One character can become eighteen, and ordering a run of combining marks takes quadratic time.
+  spend(context, 8 * text.length);
+  for (const [marks] of text.matchAll(/[\p{M}\uff9e\uff9f]{8,30000}/gu))
+    spend(context, marks.length ** 2);
+  return text.normalize(form.toUpperCase());
 }
 
 /** Evaluates the escapes of `unistr`. */
@@ -238,7 +295,7 @@ function unescapeUnicode(text: string): string {
 }
 
 export function defineStrings(library: Library): void {
-  library.define<[string]>('unistr(text) → text', ([text]) => unescapeUnicode(text));
+  library.define<[string]>('unistr(text) → text', ([text]) => unescapeUnicode(text), slow);
   defineConcatenation(library);
   defineQuoting(library);
   const unary: Readonly<Record<string, (text: string) => Value>> = {
@@ -248,14 +305,20 @@ export function defineStrings(library: Library): void {
     'octet_length(text) → int4': (text) => utf8Encode(text).length,
     'octet_length(bpchar) → int4': (text) => utf8Encode(text).length,
     'bit_length(text) → int4': (text) => 8 * utf8Encode(text).length,
-    'lower(text) → text': lower,
-    'upper(text) → text': upper,
-    'initcap(text) → text': (text) => lower(text).replace(/(?<![\p{L}\p{N}])\p{L}/gu, upper),
-    'reverse(text) → text': (text) => [...text].reverse().join(''),
+
     'ascii(text) → int4': (text) => text.codePointAt(0) ?? 0,
   };
   for (const [signature, compute] of Object.entries(unary))
-    library.define<[string]>(signature, (args) => compute(args[0]), total);
+    library.define<[string]>(signature, (args) => compute(args[0]), fast);
+  library.define<[string]>('lower(text) → text', (args, context) => lower(args[0], context));
+  library.define<[string]>('upper(text) → text', (args, context) => upper(args[0], context));
+  library.define<[string]>(
+    'initcap(text) → text',
+    ([text], context) =>
+      lower(text, context).replace(/(?<![\p{L}\p{N}])\p{L}/gu, (first) => upper(first, context)),
+    slow,
+  );
+  library.define<[string]>('reverse(text) → text', ([text]) => [...text].reverse().join(''), slow);
 
   library.define<[number]>('chr(int4) → text', ([code]) => {
     if (code < 0) throw invalidParameter('character number must be positive');
@@ -267,6 +330,7 @@ export function defineStrings(library: Library): void {
   library.define<[string, number, number?]>(
     'substring substr(text, int4, int4?) → text',
     ([text, start, count]) => sliceCharacters(text, ...substringBounds(start, count)),
+    fast,
   );
   library.define<[string, string, number, number?]>(
     'overlay(text, text, int4, int4?) → text',
@@ -278,16 +342,16 @@ export function defineStrings(library: Library): void {
   library.define<[string, number]>(
     'left(text, int4) → text',
     ([text, count]) => sliceCharacters(text, 0, count),
-    total,
+    fast,
   );
   library.define<[string, number]>(
     'right(text, int4) → text',
     ([text, count]) => (count === 0 ? '' : sliceCharacters(text, -count)),
-    total,
+    fast,
   );
   library.define<[string, string]>(
     'position strpos(text, text) → int4',
-    ([text, wanted]) => position(text, wanted),
+    ([text, wanted], context) => position(text, wanted, context),
     total,
   );
   library.define<[string, string]>(
@@ -312,7 +376,8 @@ export function defineStrings(library: Library): void {
   });
   library.define<[string, string, string]>(
     'replace(text, text, text) → text',
-    ([text, from, to], context) => (from === '' ? text : joined(text.split(from), to, context)),
+    ([text, from, to], context) =>
+      from === '' ? text : joined(splitText(text, from, context), to, context),
   );
   library.define<[string, string, string]>(
     'translate(text, text, text) → text',
@@ -323,15 +388,13 @@ export function defineStrings(library: Library): void {
       );
       return text.replace(/[^]/gu, (character) => map.get(character) ?? character);
     },
-    total,
+    slow,
   );
   library.define<[string, string, number]>(
     'split_part(text, text, int4) → text',
-    ([text, separator, index]) => {
+    ([text, separator, index], context) => {
       if (index === 0) throw invalidParameter('field position must not be zero');
-      return (
-        (separator === '' ? [text] : text.split(separator)).at(index > 0 ? index - 1 : index) ?? ''
-      );
+      return splitText(text, separator, context).at(index > 0 ? index - 1 : index) ?? '';
     },
   );
   library.define('string_to_array(text, text, text?) → text[]', split, takesNulls);
@@ -340,11 +403,12 @@ export function defineStrings(library: Library): void {
     (args, context) => split(args, context) ?? [],
     takesNulls,
   );
-  library.define<[string, string?]>('normalize(text, text?) → text', ([text, form = 'NFC']) =>
-    text.normalize(normalForm(form)),
+  library.define<[string, string?]>(
+    'normalize(text, text?) → text',
+    ([text, form = 'NFC'], context) => normalize(text, form, context),
   );
   library.define<[string, string?]>(
     'is_normalized(text, text?) → bool',
-    ([text, form = 'NFC']) => text.normalize(normalForm(form)) === text,
+    ([text, form = 'NFC'], context) => normalize(text, form, context) === text,
   );
 }

@@ -1,5 +1,5 @@
 /** The functions that build a tsquery (manual, section 12.3.2). The binder translates `@@` and `ts_rank`. */
-import type { Library } from '../routines/definition.ts';
+import { slow, verySlow, type Library } from '../routines/definition.ts';
 import {
   allOf,
   anyOf,
@@ -40,17 +40,22 @@ const parsers: Readonly<Record<string, (text: string, stopWords: StopWords) => T
 
 export function defineTextSearch(library: Library): void {
   for (const [name, parse] of Object.entries(parsers))
-    library.define<[string, string?]>(`${name}(text, text?) → tsquery`, ([first, second]) =>
-      parse(
-        second ?? first,
-        second === undefined || /\benglish$/.test(first) ? englishStopWords : new Set(),
-      ),
+    library.define<[string, string?]>(
+      `${name}(text, text?) → tsquery`,
+      ([first, second]) =>
+        parse(
+          second ?? first,
+          second === undefined || /\benglish$/.test(first) ? englishStopWords : new Set(),
+        ),
+      verySlow,
     );
   library.define<[TextQuery, TextQuery]>('&&(tsquery, tsquery) → tsquery', (args) =>
     allOf(...args),
   );
-  library.define<[TextQuery, TextQuery]>('||(tsquery, tsquery) → tsquery', (args) =>
-    anyOf(...args),
+  library.define<[TextQuery, TextQuery]>(
+    '||(tsquery, tsquery) → tsquery',
+    (args) => anyOf(...args),
+    slow,
   );
-  library.define<[TextQuery]>('!!(tsquery) → tsquery', ([query]) => negation(query));
+  library.define<[TextQuery]>('!!(tsquery) → tsquery', ([query]) => negation(query), slow);
 }

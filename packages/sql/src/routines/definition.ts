@@ -91,6 +91,7 @@ function parseDefinition(
     isStrict: flags.isStrict ?? !isAggregate,
     volatility: flags.volatility ?? 'immutable',
     canFail: flags.canFail ?? true,
+    passes: flags.passes ?? 1,
   };
 }
 
@@ -161,6 +162,14 @@ export class Library {
 
 /** For routines that never fail. */
 export const total: RoutineFlags = { canFail: false };
+/** For routines that read only a bounded part of their arguments, or count all their work themselves. */
+export const shallow: RoutineFlags = { passes: 0 };
+/** For routines that only scan or copy their arguments. */
+export const fast: RoutineFlags = { passes: 1 / 8 };
+/** For routines that allocate or call a function for each character. */
+export const slow: RoutineFlags = { passes: 8 };
+/** For routines that interpret a template or a query, or that sum a series for each digit. */
+export const verySlow: RoutineFlags = { passes: 64 };
 /** For routines that receive null arguments. */
 export const takesNulls: RoutineFlags = { isStrict: false };
 /** For routines that depend on the session, for example on its time zone. */

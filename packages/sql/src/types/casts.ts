@@ -1,5 +1,6 @@
 /** The casts between types, as in `pg_cast`, and the choice of a common type. */
-import { isNumber, type Numeric, type Value } from '@themisdb/base';
+import type { Numeric, Value } from '@themisdb/base';
+import { itemUnits, spend } from '../budget.ts';
 import type { Cast, CastContext, SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
@@ -28,7 +29,7 @@ import { invalidParameter, quoted, roundHalfEven } from './define.ts';
 import { toFloat, toFloat4, type Float } from './floats.ts';
 import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
-import { documentText, documentType, fromJsonb } from './json.ts';
+import { decimalOf, documentText, documentType, fromJsonb } from './json.ts';
 import { recordType, typeKey, types as t } from './registry.ts';
 import { toName, trimPadding } from './strings.ts';
 import { timeZoneOf } from './time-zones.ts';
@@ -227,11 +228,11 @@ function defineJsonCasts(): void {
     const convert = rules.get(`${t.numeric.oid} ${type.oid}`)?.convert;
     define(t.jsonb, type, 'explicit', (value, context) => {
       if (type === t.bool && typeof value === 'boolean') return value;
-      if (type === t.bool || !isNumber(value)) {
+      const decimal = decimalOf(value);
+      if (type === t.bool || decimal === undefined) {
         const found = documentType(fromJsonb(value)).replace('number', 'numeric');
         throw invalidParameter(`cannot cast jsonb ${found} to type ${type.displayName}`);
       }
-      const decimal = typeof value === 'bigint' ? value : decimalFromNumber(value);
       return convert === undefined ? decimal : convert(decimal, context);
     });
   }
@@ -298,8 +299,10 @@ function arrayRule(from: SqlType, to: SqlType): Rule | undefined {
   if (rule === undefined || convert === undefined) return rule;
   return {
     ...rule,
-    convert: (items, context) =>
-      (items as List).map((item) => (item === null ? null : convert(item, context))),
+    convert: (items, context) => {
+      spend(context, (items as List).length * itemUnits(to));
+      return (items as List).map((item) => (item === null ? null : convert(item, context)));
+    },
   };
 }
 

@@ -1,5 +1,15 @@
 /** Arrays of one dimension, records, and pgvector's vectors. */
 import { ByteWriter, type ThemisError, type Value } from '@themisdb/base';
+import {
+  budgetOf,
+  callUnitsMax,
+  elementUnits,
+  itemUnits,
+  measureOf,
+  spend,
+  utcContext,
+  type Budget,
+} from '../budget.ts';
 import type { RecordField, SqlType } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import {
@@ -20,7 +30,7 @@ export function severalDimensions(): ThemisError {
 }
 
 /** Splits the text of an array into the texts of its elements. */
-function splitArray(text: string): (string | null)[] {
+function splitArray(text: string, budget: Budget): (string | null)[] {
   const malformed = (): Error => sqlError('22P02', `malformed array literal: ${quoted(text)}`);
   const body = text.trim().replace(/^\[1:\d+\]=/, '');
   if (/^\[-?\d+:/.test(body))
@@ -32,6 +42,7 @@ function splitArray(text: string): (string | null)[] {
   if (body.slice(1, end).trim() === '') return items;
   for (let at = 1; at <= end; at++) {
     while (body[at]! <= ' ') at++;
+    budget.spend(elementUnits);
     const isQuoted = body[at] === '"';
     const start = isQuoted ? ++at : at;
     for (const stops = isQuoted ? '"' : '",{}'; at < end && !stops.includes(body[at]!); at++)
@@ -39,9 +50,27 @@ function splitArray(text: string): (string | null)[] {
     const raw = isQuoted ? body.slice(start, at++) : body.slice(start, at).trimEnd();
     while (body[at]! <= ' ') at++;
     if ((at !== end && body[at] !== ',') || (!isQuoted && raw === '')) throw malformed();
-    items.push(!isQuoted && raw.toUpperCase() === 'NULL' ? null : raw.replace(/\\([^])/g, '$1'));
+    items.push(!isQuoted && raw.toUpperCase() === 'NULL' ? null : unescaped(raw, budget));
   }
   return items;
+}
+
+function unescaped(text: string, budget: Budget): string {
+  if (!text.includes('\\')) return text;
+  budget.spend(2 * text.length);
+  return text.replace(/\\([^])/g, '$1');
+}
+
+function itemInput(type: SqlType, text: string, budget: Budget): Value {
+  budget.spend(itemUnits(type));
+  return type.input(text, budget);
+}
+
+/** The text is counted, because each level of nesting can double the quotes in it. */
+function itemOutput(type: SqlType, value: Value, budget: Budget): string {
+  const text = type.output(value, budget);
+  budget.spend(/["\\]/.test(text) ? 4 * text.length : 1 + (text.length >> 2));
+  return text;
 }
 
 function elementText(text: string): string {
@@ -62,8 +91,10 @@ function binaryArrayForms(
   element: SqlType,
   lowerBound: number,
 ): Pick<TypeSpec<List>, 'send' | 'receive'> {
+  const measure = measureOf(element);
   return {
     send(items) {
+      spend(utcContext, measureOf(element.array!)!(items, callUnitsMax));
       const writer = new ByteWriter();
       const header = [items.length === 0 ? 0 : 1, items.includes(null) ? 1 : 0, element.oid];
       if (items.length > 0) header.push(items.length, lowerBound);
@@ -86,11 +117,13 @@ function binaryArrayForms(
           `binary data has array element type ${elementOid} instead of expected ${element.oid} (${element.displayName})`,
         );
       const [count] = dimensions === 1 ? [next(), next()] : [0];
+      const budget = budgetOf(utcContext);
       const items: Value[] = [];
       while (items.length < count) {
         const length = next();
         if (length < -1 || at + length > bytes.length) throw invalidBinary();
         items.push(length < 0 ? null : element.receive(bytes.subarray(at, (at += length))));
+        budget.spend(elementUnits + (measure?.(items.at(-1)!, callUnitsMax) ?? 0));
       }
       if (at !== bytes.length) throw invalidBinary();
       return items;
@@ -119,10 +152,17 @@ export function addArrayType(element: SqlType, oid: number): SqlType {
     category: element.category === 'P' ? 'P' : 'A',
     isComparable: element.isComparable,
     element,
-    input: (text, context) =>
-      splitArray(text).map((item) => (item === null ? null : element.input(item, context))),
-    output: (items, context) =>
-      `{${items.map((item) => (item === null ? 'NULL' : elementText(element.output(item, context)))).join(',')}}`,
+    input(text, context) {
+      const budget = budgetOf(context);
+      return splitArray(text, budget).map((item) =>
+        item === null ? null : itemInput(element, item, budget),
+      );
+    },
+    output(items, context) {
+      const budget = budgetOf(context);
+      if (budget !== context) budget.spend(items.length * itemUnits(element));
+      return `{${items.map((item) => (item === null ? 'NULL' : elementText(itemOutput(element, item, budget)))).join(',')}}`;
+    },
     sortKey: (items) => listKey(items, () => element),
     ...(applyModifier && {
       applyModifier: (items: List, typmod: number, isExplicit: boolean) =>
@@ -141,8 +181,10 @@ export function catalogVectorType(element: SqlType, oid: number): SqlType {
     name: `${element.name}vector`,
     category: 'A',
     element,
-    input: (text, context) =>
-      (text.match(/\S+/g) ?? []).map((item) => element.input(item, context)),
+    input(text, context) {
+      const budget = budgetOf(context);
+      return Array.from(text.matchAll(/\S+/g), ([item]) => itemInput(element, item, budget));
+    },
     output: (items) => (items as readonly number[]).join(' '),
   });
 }
@@ -169,8 +211,10 @@ export function makeRecordType(fields: readonly RecordField[] | undefined): SqlT
     isComparable: fields?.every((field) => field.type.isComparable) ?? true,
     input: refuse,
     receive: refuse,
-    output: (items, context) =>
-      `(${items.map((item, i) => (item === null ? '' : fieldText(typeAt(i).output(item, context)))).join(',')})`,
+    output(items, context) {
+      const budget = budgetOf(context);
+      return `(${items.map((item, i) => (item === null ? '' : fieldText(itemOutput(typeAt(i), item, budget)))).join(',')})`;
+    },
     send(items) {
       const writer = new ByteWriter();
       writer.raw(int32(items.length));
@@ -206,10 +250,15 @@ export const vector: SqlType = defineType<readonly Float[]>({
   input(text, context) {
     const body = text.trim();
     if (!body.startsWith('[') || !body.endsWith(']')) throw invalidInput('vector', text);
-    const items = body.slice(1, -1).trim() === '' ? [] : body.slice(1, -1).split(',');
+    const items =
+      body.slice(1, -1).trim() === '' ? [] : body.slice(1, -1).split(',', vectorDimensionsMax + 1);
+    spend(context, 2 * elementUnits * items.length);
     return checkVector(items.map((item) => float4.input(item, context)));
   },
-  output: (items) => `[${items.map((item) => float4Text(Math.fround(Number(item)))).join(',')}]`,
+  output(items, context) {
+    spend(context, items.length * itemUnits(float4));
+    return `[${items.map((item) => float4Text(Math.fround(Number(item)))).join(',')}]`;
+  },
   receive(bytes) {
     const length = viewOf(bytes.subarray(0, 2), 2).getUint16(0);
     const view = viewOf(bytes, 4 + 4 * length);

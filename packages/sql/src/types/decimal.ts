@@ -67,7 +67,7 @@ export function unpack(value: Decimal): Scaled {
 }
 
 export function pack(units: bigint, scale: number): Decimal {
-  if (scale < 0) return pack(units * tenTo(-scale), 0);
+  if (scale < 0) return units === 0n ? 0 : pack(units * tenTo(-scale), 0);
   const near = Number(units);
   if (isSafeInteger(near)) return small(near, scale);
   const text = withPoint(String(units), scale);
@@ -97,6 +97,8 @@ export function parseDecimal(text: string): Decimal {
   const scale = fraction.length - Number(exponent);
   if (scale > scaleMax || whole.length + Number(exponent) > wholeDigitsMax) throw decimalOverflow();
   const digits = `${sign}${whole}${fraction}`;
+  // Converting a `BigInt` with so many zeros back to digits would take long.
+  if (scale < -tens.length && /[1-9]/.test(digits)) return `${BigInt(digits)}${'0'.repeat(-scale)}`;
   return digits.length <= doubleDigits && scale >= 0
     ? small(Number(digits), scale)
     : pack(BigInt(digits), scale);
@@ -224,7 +226,8 @@ export function round(value: Decimal, scale: number, rounding: Rounding = 'half'
   if (present === scale) return value;
   const padded = smallUnits(value) * (tens[scale - present] ?? Number.NaN);
   if (isSafeInteger(padded)) return small(padded, scale);
-  const wanted = Math.max(-wholeDigitsMax - 1, Math.min(scaleMax, scale));
+  const wanted =
+    scale < 0 ? Math.max(-decimalText(value).length - 1, scale) : Math.min(scaleMax, scale);
   const exact = unpack(value);
   if (wanted >= present) return pack(unitsAt(exact, wanted), wanted);
   return pack(quotient(exact.units, tenTo(present - wanted), rounding), wanted);

@@ -1,16 +1,9 @@
 /** Converts values of any type to JSON, as `to_json` and `to_jsonb` do. */
-import { fromDouble, tryParseInteger, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlType } from '../contract.ts';
 import type { List } from './containers.ts';
-import {
-  decimalOverflow,
-  decimalText,
-  decimalToNumber,
-  isSpecial,
-  trimScale,
-  type Decimal,
-} from './decimal.ts';
-import { fromJsonb, objectOf, parseDocument } from './json.ts';
+import { isSpecial, parseDecimal, type Decimal } from './decimal.ts';
+import { exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
 import { types } from './registry.ts';
 
 const integers = new Set([types.int2, types.int4, types.int8]);
@@ -23,23 +16,18 @@ function stringOf(type: SqlType, value: Value, context: SqlContext): string {
   return text.replace(' ', 'T').replace(/[+-]\d\d(?= BC$|$)/, '$&:00');
 }
 
-export function decimalToDocument(value: Decimal): Value {
-  if (isSpecial(value)) return value;
-  const text = decimalText(trimScale(value));
-  const near = decimalToNumber(value);
-  if (!Number.isFinite(near)) throw decimalOverflow();
-  return (text.includes('.') ? undefined : tryParseInteger(text)) ?? fromDouble(near);
-}
-
 /** The JSON document of a value. NULL becomes null. */
 export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
-  if (value === null || type === types.bool || type === types.float8 || integers.has(type))
-    return value;
+  if (value === null || type === types.bool || integers.has(type)) return value;
   if (type === types.jsonb) return fromJsonb(value);
-  if (type === types.json) return parseDocument(value as string);
-  if (type === types.numeric) return decimalToDocument(value as Decimal);
-  if (type === types.float4)
-    return typeof value === 'string' ? value : fromDouble(Number(type.output(value, context)));
+  if (type === types.json) return parseDocument(value as string, context);
+  if (fractions.has(type)) {
+    if (isSpecial(value as Decimal) || (type === types.float8 && typeof value === 'number'))
+      return value;
+    return exactNumber(
+      type === types.numeric ? (value as Decimal) : parseDecimal(type.output(value, context)),
+    );
+  }
   const { element, fields } = type;
   if (element !== undefined)
     return (value as List).map((item) => toDocument(element, item, context));

@@ -1,27 +1,116 @@
-/** json, whose value is its text, and jsonb, whose value is the parsed document. */
+/**
+ * json, whose value is its text, and jsonb, whose value is the parsed document.
+ *
+ * Two scalars of jsonb have no counterpart among the engine's values: a lone JSON null, which differs from SQL's NULL,
+ * and a number whose digits a double would not reproduce, such as 19.90. Each is a *verbatim scalar*: an object whose
+ * attribute "\0" holds its text. No key of jsonb can have that name. Only the null is ever stored in this form.
+ */
 import {
   compareStrings,
   concatBytes,
   fromDouble,
-  hasCode,
   isArray,
   isNumber,
   isObject,
   isThemisError,
   makeObject,
   objectFrom,
+  tryParseInteger,
   utf8Encode,
+  type Numeric,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
 import { parseJson } from '@themisdb/protocol';
-import type { SqlType } from '../contract.ts';
+import { budgetOf, callUnitsMax, documentUnits, elementUnits, utcContext } from '../budget.ts';
+import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { decimalFromNumber, decimalOverflow, decimalText } from './decimal.ts';
-import { decodeText, defineType, invalidBinary, textForms } from './define.ts';
+import {
+  decimalFromNumber,
+  decimalSortKey,
+  decimalText,
+  parseDecimal,
+  trimScale,
+  type Decimal,
+} from './decimal.ts';
+import { decodeText, defineType, invalidBinary, quoted, textForms } from './define.ts';
+import { numeric } from './numeric.ts';
 
-/** The jsonb value `null`, which differs from SQL's NULL. Inside a document, null is itself. */
-export const jsonbNull: ValueObject = Object.freeze(objectFrom({ $null: true }));
+const verbatim = '\0';
+const jsonbNull = Object.freeze(objectFrom({ [verbatim]: 'null' }));
+
+/** The text of a verbatim scalar. A document that was written over HTTP can have anything under that name. */
+function verbatimText(value: Value): string | undefined {
+  const text = isObject(value) ? value[verbatim] : undefined;
+  return typeof text === 'string' && /^(?:null|-?(?:0|[1-9]\d*)(?:\.\d+)?)$/.test(text)
+    ? text
+    : undefined;
+}
+
+/** Like `isObject`, for a part of a document. */
+export function isJsonObject(document: Value | undefined): document is ValueObject {
+  return isObject(document) && verbatimText(document) === undefined;
+}
+
+/** The exact value of a number in a document, or undefined for any other part. */
+export function decimalOf(document: Value): Decimal | undefined {
+  if (isNumber(document))
+    return typeof document === 'bigint' ? document : decimalFromNumber(document);
+  const text = verbatimText(document);
+  return text === undefined || text === 'null' ? undefined : parseDecimal(text);
+}
+
+function numberText(value: Numeric): string {
+  const text = String(value);
+  return text.includes('e') ? decimalText(parseDecimal(text)) : text;
+}
+
+/** The engine's number that is written with exactly these digits, if there is one. */
+function tryNumber(text: string): Numeric | undefined {
+  const near = Number(text);
+  if (!Number.isFinite(near)) return undefined;
+  const value = /[.e]/i.test(text) ? fromDouble(near) : tryParseInteger(text);
+  return value !== undefined && numberText(value) === text ? value : undefined;
+}
+
+/** The number in a document that has all the digits of a finite decimal. */
+export function exactNumber(value: Decimal): Value {
+  const text = decimalText(value);
+  return tryNumber(text) ?? objectFrom({ [verbatim]: text });
+}
+
+/** Replaces each verbatim number by the engine's number of the same value, or else by the result of `otherwise`. */
+function withPlainNumbers(document: Value, otherwise: (digits: string) => Value): Value {
+  if (typeof document !== 'object' || document === null) return document;
+  const decimal = decimalOf(document);
+  if (decimal !== undefined)
+    return tryNumber(decimalText(trimScale(decimal))) ?? otherwise(decimalText(decimal));
+  const parts = isArray(document) ? document : Object.values(document);
+  const plain = parts.map((part) => withPlainNumbers(part, otherwise));
+  if (plain.every((part, i) => part === parts[i])) return document;
+  return isArray(document)
+    ? plain
+    : objectOf(Object.keys(document).map((key, i) => [key, plain[i]!]));
+}
+
+/** Converts a document for a response in JSON. As for `numeric`, digits that a double would lose become a string. */
+export function plainDocument(document: Value): Value {
+  return withPlainNumbers(document, (digits) => digits);
+}
+
+/**
+ * Converts a jsonb value to the form that storage and AQL have.
+ *
+ * @throws 22003 for a number whose value would change.
+ */
+export function storedDocument(value: Value): Value {
+  return withPlainNumbers(value, (digits) => {
+    throw sqlError('22003', `the number ${quoted(digits)} cannot be stored exactly in jsonb`, {
+      detail: 'A stored document holds 64-bit integers and double-precision numbers.',
+      hint: 'Round it to 15 significant digits, write it as a string, or use a column of type numeric or json.',
+    });
+  });
+}
 
 /** Converts a document, or a part of one, to a jsonb value. */
 export function toJsonb(document: Value): Value {
@@ -30,66 +119,75 @@ export function toJsonb(document: Value): Value {
 
 /** Converts a jsonb value to its document. */
 export function fromJsonb(value: Value): Value {
-  return isObject(value) && value['$null'] === true && Object.keys(value).length === 1
-    ? null
-    : value;
+  return isObject(value) && value[verbatim] === 'null' ? null : value;
 }
 
 const limits = { depthMax: 1_000, attributesMax: Infinity };
 
-/** Parses a document. Unlike in a request, a repeated name replaces the earlier one, and numbers are rounded. */
-export function parseDocument(text: string): Value {
+/** Parses a document. Unlike in a request, a repeated name replaces the earlier one, and numbers keep all their digits. */
+export function parseDocument(
+  text: string,
+  context: SqlContext,
+  keepsNumbers: boolean = true,
+): Value {
+  const budget = budgetOf(context);
+  const readNumber = (literal: string): Value => {
+    if (!keepsNumbers) return 0;
+    budget.spend(2 * elementUnits);
+    return tryNumber(literal) ?? exactNumber(numeric.input(literal, budget) as Decimal);
+  };
   try {
-    return parseJson(text, limits);
+    return parseJson(text, limits, (bytes) => budget.spend(bytes >> 3), readNumber);
   } catch (error) {
-    if (!isThemisError(error)) throw error;
-    if (hasCode(error, 'LIMIT_EXCEEDED')) throw sqlError('54001', 'stack depth limit exceeded');
-    const { code, message } = error as { code: string; message: string };
-    try {
-      if (code === 'DUPLICATE_ATTRIBUTE' || code === 'NUMBER_OUT_OF_RANGE')
-        return JSON.parse(text, revive) as Value;
-    } catch (second) {
-      if (!(second instanceof SyntaxError)) throw second;
-    }
-    throw sqlError('22P02', 'invalid input syntax for type json', { detail: message });
+    if (!isThemisError(error) || 'sqlstate' in error.details) throw error;
+    if (error.code === 'LIMIT_EXCEEDED') throw sqlError('54001', 'stack depth limit exceeded');
+    throw sqlError('22P02', 'invalid input syntax for type json', { detail: error.message });
   }
-}
-
-function revive(_name: string, value: Value): Value {
-  if (typeof value !== 'number') return isObject(value) ? objectFrom(value) : value;
-  if (!Number.isFinite(value)) throw decimalOverflow();
-  return fromDouble(value);
 }
 
 /** The names of an object in the order of jsonb: by their length in bytes, then bytewise. */
 export function jsonbKeys(object: ValueObject): string[] {
   const size = (key: string): number =>
     /[^\0-\x7f]/.test(key) ? utf8Encode(key).length : key.length;
-  return Object.keys(object).sort((a, b) => size(a) - size(b) || compareStrings(a, b));
+  return Object.keys(object)
+    .map((key) => [size(key), key] as const)
+    .sort((a, b) => a[0] - b[0] || compareStrings(a[1], b[1]))
+    .map(([, key]) => key);
 }
 
 /** Formats a document as PostgreSQL formats jsonb. With `indent`, as `jsonb_pretty` does. */
 export function documentText(document: Value, indent?: string): string {
   if (typeof document === 'string') return JSON.stringify(document);
-  if (typeof document !== 'object' || document === null) {
-    const text = String(document);
-    return typeof document === 'number' && text.includes('e')
-      ? decimalText(decimalFromNumber(document))
-      : text;
-  }
+  if (isNumber(document)) return numberText(document);
+  if (typeof document !== 'object' || document === null) return String(document);
+  const scalar = verbatimText(document);
+  if (scalar !== undefined) return scalar;
   const inner = indent === undefined ? undefined : `${indent}    `;
-  const [open, close] = isArray(document) ? '[]' : '{}';
+  const [first, next, last] =
+    indent === undefined ? ['', ', ', ''] : [`\n${inner}`, `,\n${inner}`, `\n${indent}`];
   const items = isArray(document)
     ? document.map((item) => documentText(item, inner))
     : jsonbKeys(document).map(
         (key) => `${JSON.stringify(key)}: ${documentText(document[key]!, inner)}`,
       );
-  if (indent === undefined) return `${open}${items.join(', ')}${close}`;
-  return `${open}${items.map((item) => `\n${inner}${item}`).join(',')}\n${indent}${close}`;
+  // `join` would copy a long item again at each level of nesting.
+  const list = items.some(({ length }) => length > 4_096)
+    ? items.reduce((text, item) => text + next + item)
+    : items.join(next);
+  const body = (items.length === 0 ? '' : first) + list + last;
+  return isArray(document) ? `[${body}]` : `{${body}}`;
+}
+
+/** The text of a value for a client, or for a cast, whose budget has counted the value already. */
+function jsonbText(value: Value, context: SqlContext): string {
+  const budget = budgetOf(context);
+  if (budget !== context) budget.spend(documentUnits(value, callUnitsMax));
+  return documentText(value);
 }
 
 export function documentType(document: Value): string {
-  if (document === null) return 'null';
+  const scalar = document === null ? 'null' : verbatimText(document);
+  if (scalar !== undefined) return scalar === 'null' ? scalar : 'number';
   return isNumber(document) ? 'number' : isArray(document) ? 'array' : typeof document;
 }
 
@@ -98,6 +196,9 @@ const typeOrder = ['null', 'string', 'number', 'boolean', 'array', 'object'];
 function documentKey(document: Value): Value {
   const rank = typeOrder.indexOf(documentType(document));
   if (isArray(document)) return [rank, document.length, ...document.map(documentKey)];
+  if (typeof document === 'number') return [rank, document, 0];
+  const decimal = decimalOf(document);
+  if (decimal !== undefined) return [rank, ...(decimalSortKey(decimal) as readonly Value[])];
   if (!isObject(document)) return [rank, document ?? 0];
   const keys = jsonbKeys(document);
   return [rank, keys.length, ...keys.flatMap((key) => [key, documentKey(document[key]!)])];
@@ -109,21 +210,22 @@ export function objectOf(entries: Iterable<readonly [string, Value]>): ValueObje
   return object;
 }
 
-function checkJson(text: string): string {
-  parseDocument(text);
+function checkJson(text: string, context: SqlContext = utcContext): string {
+  parseDocument(text, context, false);
   return text;
 }
 
-function parseJsonb(text: string): Value {
+function parseJsonb(text: string, context: SqlContext = utcContext): Value {
   if (text.includes('\\u0000') && text.replaceAll('\\\\', '').includes('\\u0000'))
     throw sqlError('22P05', 'unsupported Unicode escape sequence', {
       detail: '\\u0000 cannot be converted to text.',
     });
-  return toJsonb(parseDocument(text));
+  return toJsonb(parseDocument(text, context));
 }
 
 export const json: SqlType = defineType({
   ...textForms(checkJson),
+  input: checkJson,
   oid: 114,
   name: 'json',
   category: 'U',
@@ -137,13 +239,13 @@ export const jsonb: SqlType = defineType<Value>({
   name: 'jsonb',
   category: 'U',
   input: parseJsonb,
-  output: (value) => documentText(fromJsonb(value)),
+  output: jsonbText,
   receive(bytes) {
     if (bytes[0] !== jsonbVersion) throw invalidBinary();
     return parseJsonb(decodeText(bytes.subarray(1)));
   },
   send: (value) =>
-    concatBytes(Uint8Array.of(jsonbVersion), utf8Encode(documentText(fromJsonb(value)))),
+    concatBytes(Uint8Array.of(jsonbVersion), utf8Encode(jsonbText(value, utcContext))),
   // In PostgreSQL, an empty array sorts before everything else.
   sortKey: (value) => (isArray(value) && value.length === 0 ? [-1] : documentKey(fromJsonb(value))),
 });

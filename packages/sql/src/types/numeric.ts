@@ -1,3 +1,4 @@
+import { decimalUnits, spend } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import {
@@ -85,7 +86,12 @@ export const numeric: SqlType = defineType<Decimal>({
   oid: 1700,
   name: 'numeric',
   category: 'N',
-  input: parseDecimal,
+  input(text, context) {
+    const value = parseDecimal(text);
+    // An exponent makes a long number of a short text.
+    if (typeof value === 'string') spend(context, decimalUnits(value));
+    return value;
+  },
   output: decimalText,
   receive,
   send,

@@ -13,6 +13,7 @@ import {
 } from './decimal.ts';
 import { shortestFloat4 } from './floats.ts';
 import { isoIntervalText, parseInterval, type Interval } from './interval.ts';
+import { storedDocument } from './json.ts';
 import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
 import { types } from './registry.ts';
@@ -27,7 +28,6 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   timestamptz: 'timestamp',
   uuid: 'uuid',
   bytea: 'bytes',
-  jsonb: 'json',
   vector: 'array',
   xid: 'int',
 };
@@ -101,6 +101,8 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         load: (stored) => narrowReal(loadFloat(stored)),
         comparable: (value) => type.sortKey!(widenReal(value)),
       };
+    case types.jsonb:
+      return { column: { type: 'json' }, isOrdered: false, store: storedDocument };
     case types.interval:
       return {
         column: { type: 'string' },

@@ -1,6 +1,7 @@
 /** The character types, bytea, uuid, and the catalog's types whose values are their text. */
 import { toHex, tryFromHex, utf8Decode, utf8Encode } from '@themisdb/base';
 import { isUuid, uuidBytes, uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import { spend } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { defineType, invalidInput, invalidParameter, textForms, viewOf } from './define.ts';
@@ -17,7 +18,16 @@ export function characterCount(value: string): number {
 
 /** Like `slice`, but counts code points. */
 export function sliceCharacters(value: string, start: number, end?: number): string {
-  return surrogate.test(value) ? [...value].slice(start, end).join('') : value.slice(start, end);
+  if (!surrogate.test(value)) return value.slice(start, end);
+  return value.slice(offsetOf(value, start), end === undefined ? end : offsetOf(value, end));
+}
+
+/** Converts a number of code points to UTF-16 units. A negative number counts from the end. */
+function offsetOf(value: string, count: number): number {
+  let at = count < 0 ? value.length : 0;
+  for (; count > 0 && at < value.length; count--) at += value.codePointAt(at)! > 0xffff ? 2 : 1;
+  for (; count < 0 && at > 0; count++) at -= (value.codePointAt(at - 2) ?? 0) > 0xffff ? 2 : 1;
+  return at;
 }
 
 export function trimPadding(value: string): string {
@@ -167,11 +177,16 @@ export const bytea: SqlType = defineType<string>({
   oid: 17,
   name: 'bytea',
   category: 'U',
-  input: (value) => (value.startsWith('\\x') ? parseHex(value.slice(2)) : parseEscapedBytes(value)),
-  output: (value, { formats }) =>
-    formats?.byteaOutput === 'escape'
-      ? escapeBytes(value, (byte) => byte < 32 || byte > 126)
-      : `\\x${value}`,
+  input(value, context) {
+    if (value.startsWith('\\x')) return parseHex(value.slice(2));
+    if (value.includes('\\')) spend(context, 8 * value.length);
+    return parseEscapedBytes(value);
+  },
+  output(value, context) {
+    if (context.formats?.byteaOutput !== 'escape') return `\\x${value}`;
+    spend(context, 4 * value.length);
+    return escapeBytes(value, (byte) => byte < 32 || byte > 126);
+  },
   receive: toHex,
   send: bytesOf,
 });

@@ -19,6 +19,7 @@ import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
 import type {
   IdempotencyRecord,
+  PriorityLock,
   RowEncoder,
   RowEncoderOptions,
   RowPart,
@@ -27,7 +28,7 @@ import type {
   Timestamp,
   Transaction,
   TransactionOptions,
-  PriorityLock,
+  WriteOrigin,
 } from './transaction.ts';
 
 /**
@@ -246,6 +247,7 @@ export interface CollectionRules {
       readonly before?: ValueObject | undefined;
       /** Whether an SQL statement writes, whose values have their columns' types. See `Transaction.beginStatement`. */
       readonly isStatement?: boolean | undefined;
+      readonly origin?: WriteOrigin | undefined;
     },
   ): ValueObject;
   /**

@@ -417,7 +417,7 @@ export interface Transaction {
    * deferred, and an update may change the primary key, which moves the row to another `_key`. A write that fails
    * can leave part of its effect, so the transaction must then be rolled back, at least to a savepoint.
    */
-  beginStatement(collection: CollectionInfo): WriteStatement;
+  beginStatement(collection: CollectionInfo, clock?: StatementClock): WriteStatement;
   /**
    * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the
    * end of the statement, and any other one validates it at the commit.
@@ -437,6 +437,21 @@ export interface Transaction {
    * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
    */
   chargeTo?(memory: Lease): void;
+  /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
+  writeAs?(user: string): void;
+}
+
+/** The time zone of an SQL session, and the start of its transaction. */
+export interface StatementClock {
+  readonly timeZone: string;
+  readonly nowMs: number;
+}
+
+/** The circumstances of a write on which a default or a check may depend. */
+export interface WriteOrigin {
+  user?: string | undefined;
+  /** Default: UTC and the current time. */
+  clock?: StatementClock | undefined;
 }
 
 export interface WriteStatement {

@@ -8,6 +8,7 @@ import type {
   Savepoint,
   Timestamp,
   TransactionOptions,
+  WriteOrigin,
 } from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
 import type { VersionCell } from '../format/record.ts';
@@ -35,6 +36,7 @@ export class TransactionState {
   constraintReads: ReadSet | undefined;
   /** The checks that wait for the end of an SQL statement. Undefined outside a statement. */
   deferred: (() => Promise<void>)[] | undefined;
+  readonly origin: WriteOrigin = { user: undefined, clock: undefined };
   /** Set during a bulk load. It requests that the rows be checked again at the end of the load. */
   postponeCheck: (() => void) | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */

@@ -23,16 +23,17 @@ import type {
 } from '../contract/series.ts';
 import type {
   EncodedRows,
+  FragmentReads,
   IdempotencyRecord,
   IndexEntry,
   IndexRange,
   InsertOptions,
+  NodeRows,
   PutOptions,
   RefusedRow,
   Savepoint,
   ScanRequest,
-  FragmentReads,
-  NodeRows,
+  StatementClock,
   StoredRecord,
   Timestamp,
   Transaction,
@@ -247,7 +248,8 @@ export class StoreTransaction implements Transaction {
     return this.#writer().remove(collection, uuid, options);
   }
 
-  beginStatement(): WriteStatement {
+  beginStatement(_collection: CollectionInfo, clock?: StatementClock): WriteStatement {
+    this.#state.origin.clock = clock;
     return this.#writer().beginStatement();
   }
 
@@ -361,6 +363,10 @@ export class StoreTransaction implements Transaction {
 
   chargeTo(memory: Lease): void {
     if (this.#state.status === 'open') this.#state.memory ??= memory;
+  }
+
+  writeAs(user: string): void {
+    this.#state.origin.user = user;
   }
 
   get transactionState(): TransactionState {

@@ -316,8 +316,10 @@ export class TransactionWriter {
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known) ?? known;
     const isStatement = this.#state.deferred !== undefined;
+    const { origin } = this.#state;
     const prepared =
-      (change && rules?.prepare?.(wanted, { operation, before: known, isStatement })) ?? wanted;
+      (change && rules?.prepare?.(wanted, { operation, before: known, isStatement, origin })) ??
+      wanted;
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
     if (isStatement && collection.sql?.primaryKey !== undefined && prepared['_key'] !== key)
@@ -427,7 +429,8 @@ export class TransactionWriter {
     options: DraftOptions,
   ): Awaitable<Draft> {
     const isStatement = this.#state.deferred !== undefined;
-    const prepared = rules?.prepare?.(given, { operation: 'insert', isStatement }) ?? given;
+    const { origin } = this.#state;
+    const prepared = rules?.prepare?.(given, { operation: 'insert', isStatement, origin }) ?? given;
     const { key, isMade } = keyOfNew(
       () => generateKey(this.#state, collection),
       collection,

@@ -1,0 +1,65 @@
+// The options that statements accept. Those of PostgreSQL's storage and planner have no effect, but any other name is
+// refused, because it is probably a misspelling of one that has.
+
+import { suggest } from '@themisdb/base';
+import { sqlTree } from '@themisdb/query';
+import { sqlError, tryParseBoolean, type pg } from '@themisdb/sql';
+import { optionsOf } from './ddl-context.ts';
+
+/** A question mark follows the name of each boolean. */
+const accepted = {
+  table: `shard_key fillfactor toast_tuple_target parallel_workers oids? user_catalog_table? vacuum_index_cleanup
+    vacuum_truncate? vacuum_max_eager_freeze_failure_rate log_autovacuum_min_duration autovacuum_enabled?
+    autovacuum_vacuum_threshold autovacuum_vacuum_max_threshold autovacuum_vacuum_scale_factor
+    autovacuum_vacuum_insert_threshold autovacuum_vacuum_insert_scale_factor autovacuum_analyze_threshold
+    autovacuum_analyze_scale_factor autovacuum_vacuum_cost_delay autovacuum_vacuum_cost_limit autovacuum_freeze_min_age
+    autovacuum_freeze_max_age autovacuum_freeze_table_age autovacuum_multixact_freeze_min_age
+    autovacuum_multixact_freeze_max_age autovacuum_multixact_freeze_table_age`,
+  column: 'n_distinct n_distinct_inherited',
+  view: 'check_option security_barrier? security_invoker?',
+  btree: 'global? fillfactor deduplicate_items? vacuum_cleanup_index_scale_factor',
+  hash: 'global? fillfactor',
+  gin: 'fastupdate? gin_pending_list_limit',
+  hnsw: 'm ef_construction',
+  'CREATE DATABASE': `colocation? owner template encoding strategy locale lc_collate lc_ctype builtin_locale icu_locale
+    icu_rules locale_provider collation_version tablespace allow_connections connection_limit is_template oid`,
+  EXPLAIN:
+    'analyze? verbose? costs? settings? generic_plan? buffers? serialize wal? timing? summary? memory? format',
+} as const;
+
+export type OptionOwner = keyof typeof accepted;
+
+/** Like `optionsOf`, for options with free names. @throws 22023 for a storage parameter, and otherwise 42601. */
+export function checkedOptions(
+  nodes: readonly pg.Node[] | undefined,
+  owner: OptionOwner,
+): Map<string, string> {
+  const words = accepted[owner].split(/\s+/);
+  const names = words.map((word) => word.replace('?', ''));
+  const [sqlstate, noun] = /^[A-Z]/.test(owner)
+    ? ['42601', `${owner} option`]
+    : ['22023', 'parameter'];
+  const seen = new Set<string>();
+  for (const { defnamespace = '', defname } of sqlTree.nodesAs(nodes, 'DefElem')) {
+    if (defnamespace !== '' && (defnamespace !== 'toast' || !defname!.includes('vacuum')))
+      throw sqlError(sqlstate, `unrecognized ${noun} "${defnamespace}.${defname}"`);
+    if (seen.has(defnamespace + defname!) && owner !== 'EXPLAIN')
+      throw sqlError(sqlstate, `${noun} "${defname}" specified more than once`);
+    seen.add(defnamespace + defname!);
+  }
+  const options = optionsOf(nodes);
+  for (const [name, value] of options) {
+    if (!names.includes(name))
+      throw sqlError(sqlstate, `unrecognized ${noun} "${name}"`, { hint: hintFor(name, names) });
+    if (words.includes(`${name}?`) && tryParseBoolean(value) === undefined)
+      throw sqlError(sqlstate, `invalid value for boolean option "${name}": ${value}`);
+  }
+  return options;
+}
+
+function hintFor(name: string, names: readonly string[]): string | undefined {
+  if (name.startsWith('ttl'))
+    return 'To let rows expire, create a TTL index with themisdb index create.';
+  const near = suggest(name, names);
+  return near && `Perhaps you meant "${near}".`;
+}

@@ -1,0 +1,155 @@
+/**
+ * Bounds the work of one call of a function, operator, cast, or input or output routine.
+ *
+ * A call cannot be interrupted, so other sessions wait until it returns. Its work is therefore counted in units of
+ * about 20 ns, and it fails with 54000 before it exceeds `callUnitsMax`. The executor yields between calls.
+ *
+ * 1. `metered` wraps every routine, and spends the size of its arguments before it runs. This covers a routine that
+ *    takes linear time, and whose result is not much larger than its arguments.
+ * 2. Any other routine calls `spend` before each further piece of work.
+ *
+ * `routines/budget.test.ts` checks both rules for all routines.
+ */
+import { isArray, type Value } from '@themisdb/base';
+import type { OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
+import { sqlError } from './errors.ts';
+
+export const callUnitsMax: number = 2 ** 25;
+/** The units for one element of an array, a record or a JSON document. A character takes one unit. */
+export const elementUnits = 12;
+/** The units for one digit of a `numeric` that a double cannot hold. */
+export const digitUnits = 32;
+
+/** A context for text forms that do not depend on a session. */
+export const utcContext: SqlContext = {
+  timeZone: 'UTC',
+  nowMs: 0,
+  clockMs: () => 0,
+  random: () => 0,
+  charge() {},
+  catalog: { oidOf: () => undefined, nameOf: () => undefined },
+};
+
+/** @throws 54000 */
+export function mustFitBudget(units: number): void {
+  if (units <= callUnitsMax) return;
+  throw sqlError('54000', 'these values need too much work in one function call or conversion', {
+    detail:
+      'One call can process about 30 million characters or 2 million elements, and fewer if it does much for each.',
+    hint: 'Split the values over several rows.',
+  });
+}
+
+/** The context of one call. */
+export class Budget implements SqlContext {
+  chargedBytes = 0;
+  readonly #outer: SqlContext;
+  #units = 0;
+
+  constructor(outer: SqlContext) {
+    this.#outer = outer;
+  }
+
+  /** @throws 54000 */
+  spend(units: number): void {
+    mustFitBudget((this.#units += units));
+    this.#outer.work?.(units);
+  }
+
+  charge(bytes: number): void {
+    this.chargedBytes += bytes;
+    this.#outer.charge(bytes);
+  }
+
+  get timeZone(): string {
+    return this.#outer.timeZone;
+  }
+  get formats(): OutputFormats | undefined {
+    return this.#outer.formats;
+  }
+  get nowMs(): number {
+    return this.#outer.nowMs;
+  }
+  get catalog(): SqlCatalog {
+    return this.#outer.catalog;
+  }
+  clockMs(): number {
+    return this.#outer.clockMs();
+  }
+  random(): number {
+    return this.#outer.random();
+  }
+}
+
+/** The budget of the running call, or a new one for a conversion outside any call. */
+export function budgetOf(context: SqlContext): Budget {
+  return context instanceof Budget ? context : new Budget(context);
+}
+
+/** @throws 54000 */
+export function spend(context: SqlContext, units: number): void {
+  budgetOf(context).spend(units);
+}
+
+/** Returns the units for one pass over a value. A part that occurs twice counts twice. It may stop above `room`. */
+export type Measure = (value: Value, room: number) => number;
+
+/** The `Measure` of a type, or undefined if all its values are small. */
+export function measureOf(type: SqlType): Measure | undefined {
+  const { element, fields, name } = type;
+  if (type.length > 0) return undefined;
+  if (name === 'numeric') return decimalUnits;
+  if (name === 'vector') return (value) => (isArray(value) ? value.length : 0);
+  const parts = fields?.map((field) => field.type) ?? (element && [element]);
+  if (parts === undefined) return documentUnits;
+  const measures = parts.map(measureOf);
+  const each = parts.reduce((sum, part) => sum + itemUnits(part), 0) / (parts.length || 1);
+  const hasLargeParts = measures.some((measure) => measure !== undefined);
+  return (items, room) => {
+    if (!isArray(items)) return 0;
+    let units = items.length * each;
+    for (let i = 0; hasLargeParts && i < items.length && units <= room; i++)
+      units += measures[i % measures.length]?.(items[i]!, room - units) ?? 0;
+    return units;
+  };
+}
+
+/** The units for one element of a type. Converting a time or a real takes much longer than copying it. */
+export function itemUnits({ category, name }: SqlType): number {
+  if (name === 'numeric') return 2 * elementUnits;
+  return category === 'D' || category === 'T' || name === 'float4' || name.startsWith('reg')
+    ? 8 * elementUnits
+    : elementUnits;
+}
+
+/** A decimal is an integer, the pair of its units and its scale, or the string of its digits. */
+export function decimalUnits(value: Value): number {
+  const digits =
+    typeof value === 'string' ? value.length : isArray(value) ? (value[1] as number) : 0;
+  return digits > 22 ? digits * digitUnits : 0;
+}
+
+/** The `Measure` of texts and JSON documents. */
+export function documentUnits(value: Value, room: number, depth: number = 0): number {
+  if (typeof value === 'string') return value.length;
+  // Such a number is written with hundreds of digits.
+  if (typeof value === 'number')
+    return value !== 0 && (Math.abs(value) > 1e20 || Math.abs(value) < 1e-20) ? 400 : 0;
+  if (typeof value !== 'object' || value === null) return 0;
+  let units = 0;
+  if (isArray(value)) {
+    units = value.length * (elementUnits + depth);
+    for (let i = 0; i < value.length && units <= room; i++)
+      units += documentUnits(value[i]!, room - units, depth + 1);
+    return units;
+  }
+  const names = Object.keys(value);
+  // The names are sorted for the text and for the sort key, and a verbatim number (see types/json.ts) is parsed.
+  const each =
+    elementUnits + depth + (names.length > 64 || names[0] === '\0' ? 10 * elementUnits : 0);
+  for (const name of names) {
+    if (units > room) break;
+    units += each + name.length + documentUnits(value[name]!, room - units, depth + 1);
+  }
+  return units;
+}

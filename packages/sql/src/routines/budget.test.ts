@@ -1,0 +1,79 @@
+// No routine may do work or build a result that it has not counted; see budget.ts. A new routine is tested as soon as
+// it is defined.
+
+import { isThemisError, type Value } from '@themisdb/base';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { expect, test } from 'vitest';
+import { callUnitsMax } from '../budget.ts';
+import { resolveFunction, sqlError, sqlstateOf, types } from '../index.ts';
+import { Adversary, allTargets, callOnce, type Target } from '../testing/adversary.ts';
+import { testContext } from '../testing/evaluate.ts';
+
+const size = byEffort(800, 8_000, 200_000);
+
+interface Cost {
+  /** The work and the memory that the call has reported. */
+  units: number;
+  bytes: number;
+  /** Processor time, which other processes do not add to. */
+  cpuMs: number;
+  result: Value;
+}
+
+/** Calls a routine as the executor does, but with lower limits. Any error must have a SQLSTATE. */
+function costOf(target: Target, args: readonly Value[]): Cost {
+  const cost: Cost = { units: 0, bytes: 0, cpuMs: 0, result: null };
+  const check = (): void => {
+    if (cost.units + cost.bytes > 100 * size) throw sqlError('57014', 'stopped by the test');
+  };
+  const before = process.cpuUsage();
+  try {
+    cost.result = callOnce(target, args, {
+      ...testContext('Europe/Berlin'),
+      work: (units) => ((cost.units += units), check()),
+      charge: (bytes) => ((cost.bytes += bytes), check()),
+    });
+  } catch (error) {
+    if (sqlstateOf(error) === 'XX000') throw new Error(target.id, { cause: error });
+    if (isThemisError(error) && error.message.includes('too much work')) cost.units = callUnitsMax;
+  }
+  cost.cpuMs = process.cpuUsage(before).user / 1000;
+  return cost;
+}
+
+function faultOf(target: Target, args: readonly Value[]): string | undefined {
+  // A unit stands for 20 ns. The margin is wide, and a repetition excludes compilation and garbage collection.
+  const isSlow = ({ cpuMs, units }: Cost): boolean => cpuMs > 100 + units / 1000;
+  const cost = costOf(target, args);
+  if (isSlow(cost) && isSlow(costOf(target, args)) && isSlow(costOf(target, args)))
+    return `took ${cost.cpuMs} ms for ${cost.units} units`;
+  const length =
+    typeof cost.result === 'string' || Array.isArray(cost.result) ? cost.result.length : 0;
+  const isPart = args.some((arg) => Array.isArray(arg) && arg.includes(cost.result));
+  return !isPart && length > 4_096 + 2 * size + cost.bytes + cost.units
+    ? `built ${length} items uncounted`
+    : undefined;
+}
+
+test('every routine counts its work and its memory', () => {
+  const adversary = new Adversary(size);
+  const faults = sampleByEffort(allTargets(), 60).flatMap((target) =>
+    [...adversary.argumentsFor(target)].flatMap(([shown, args]) => {
+      const fault = faultOf(target, args);
+      return fault === undefined ? [] : `${target.id} with ${shown} ${fault}`;
+    }),
+  );
+  expect(faults).toEqual([]);
+});
+
+test.each([
+  ['regexp_count', 'a'.repeat(300), 'a*b|a'],
+  ['strpos', 'a'.repeat(900), `${'a'.repeat(300)}b`],
+  ['normalize', '\u0301\u0316'.repeat(100), 'NFC'],
+])('%s counts the steps of its quadratic case', (name, ...args) => {
+  const parameters = [types.text, types.text];
+  const target = { ...resolveFunction(name, parameters), name, parameters };
+  // The first call compiles the pattern.
+  costOf(target, args);
+  expect(costOf(target, args).units).toBeGreaterThan(40_000);
+});

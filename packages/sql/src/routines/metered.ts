@@ -1,0 +1,115 @@
+import type { Value } from '@themisdb/base';
+import {
+  Budget,
+  callUnitsMax,
+  decimalUnits,
+  documentUnits,
+  measureOf,
+  mustFitBudget,
+  spend,
+  type Measure,
+} from '../budget.ts';
+import type {
+  Accumulator,
+  AggregateRoutine,
+  ScalarRoutine,
+  SqlContext,
+  WorkCounter,
+} from '../contract.ts';
+import type { CallTypes } from './definition.ts';
+
+/** Smaller results are covered by the memory that a query reserves for its rows. */
+const chargedBytesMin = 4_096;
+const uncountedUnitsMax = 4_096;
+
+/**
+ * Gives each call of a routine a budget (see budget.ts), spends the size of the arguments, and charges the memory of a
+ * large result. Routines of small types, such as integers, are returned unchanged.
+ *
+ * @param passes See `RoutineFlags.passes`.
+ */
+export function metered(
+  routine: ScalarRoutine,
+  { parameters, result }: CallTypes,
+  passes: number,
+): ScalarRoutine {
+  const measures = parameters.map(measureOf);
+  const all = [...measures, measureOf(result)].filter((measure) => measure !== undefined);
+  if (all.length === 0) return routine;
+  if (passes === 0) return (args, context) => routine(args, new Budget(context));
+  const room = callUnitsMax / passes;
+  const unitsOf = (args: readonly Value[]): number => {
+    let units = 0;
+    for (let i = 0; i < args.length && units <= room; i++)
+      units += measures[i]?.(args[i]!, room - units) ?? 0;
+    return Math.ceil(units * passes);
+  };
+  // Arithmetic is too frequent for an object per call, and the digits of its results are limited.
+  if (all.every((measure) => measure === decimalUnits))
+    return (args, context) => {
+      const units = unitsOf(args);
+      if (units > 0) spend(context, units);
+      const value = routine(args, context);
+      if (typeof value === 'string') {
+        context.work?.(passes * decimalUnits(value));
+        if (value.length >= chargedBytesMin) context.charge(value.length);
+      }
+      return value;
+    };
+  return (args, context) => {
+    const budget = new Budget(context);
+    budget.spend(unitsOf(args));
+    const value = routine(args, budget);
+    const bytes = Math.min(documentUnits(value, callUnitsMax), callUnitsMax) - budget.chargedBytes;
+    if (bytes >= chargedBytesMin) context.charge(bytes);
+    return value;
+  };
+}
+
+/** Like `metered`, for each row of an aggregate. */
+export function meteredAggregate(
+  routine: AggregateRoutine,
+  { parameters }: CallTypes,
+): AggregateRoutine {
+  const measures = parameters.map(measureOf);
+  if (measures.every((measure) => measure === undefined)) return routine;
+  return { create: () => new MeteredAccumulator(routine.create(), measures) };
+}
+
+class MeteredAccumulator implements Accumulator {
+  readonly #inner: Accumulator;
+  readonly #measures: readonly (Measure | undefined)[];
+  /** The size of the largest argument so far. The state can be as large, and each row is combined with it. */
+  #units = 0;
+
+  constructor(inner: Accumulator, measures: readonly (Measure | undefined)[]) {
+    this.#inner = inner;
+    this.#measures = measures;
+  }
+
+  get bytes(): number {
+    return this.#inner.bytes;
+  }
+  expect(count: number): void {
+    this.#inner.expect?.(count);
+  }
+  add(args: readonly Value[], context?: WorkCounter): void {
+    // An aggregate that only collects its rows does not read the earlier ones again.
+    if (this.#inner.bytes > this.#units) this.#units = 0;
+    for (let i = 0; i < args.length; i++)
+      this.#units = Math.max(this.#units, this.#measures[i]?.(args[i]!, callUnitsMax) ?? 0);
+    mustFitBudget(this.#units);
+    if (this.#units > uncountedUnitsMax) context?.work?.(this.#units);
+    this.#inner.add(args);
+  }
+  result(context: SqlContext): Value {
+    if (this.#units > uncountedUnitsMax) context.work?.(this.#units);
+    return this.#inner.result(context);
+  }
+  partial(): Value {
+    return this.#inner.partial();
+  }
+  merge(partial: Value): void {
+    this.#inner.merge(partial);
+  }
+}

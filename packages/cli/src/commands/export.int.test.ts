@@ -152,3 +152,35 @@ test('CSV preserves the values of a jsonb column', async () => {
   expect(await cli.run(['import', path])).toMatchObject({ code: 0 });
   expect(await documents('jsons_back')).toEqual(await documents('jsons'));
 });
+
+async function sql(...texts: readonly string[]): Promise<unknown> {
+  const client = new ThemisClient({ url: cli.url });
+  let rows: unknown;
+  for (const text of texts) ({ rows } = await client.sql(text));
+  await client.close();
+  return rows;
+}
+
+test("a file of PostgreSQL's COPY loads into a table, whose exports load again", async () => {
+  await sql(
+    'CREATE TABLE copied (id int PRIMARY KEY, at timestamptz, b bytea, a text[], f float8, j jsonb, i interval)',
+  );
+  const file = cli.file(
+    'copied.csv',
+    'id,at,b,a,f,j,i\n1,2026-01-01 10:00:00+01,\\x00ff,"{a,NULL}",-Infinity,null,1 day\n2,,,{},,0.1234567890123456789,\n',
+  );
+  expect((await cli.run(['import', file])).err).toMatch(/^line 3: .* cannot be stored exactly/m);
+  expect((await cli.run(['import', file, '--on-duplicate', 'replace'])).out).toContain('1 updated');
+  await sql(
+    'ALTER TABLE copied ADD later boolean',
+    'ALTER TABLE copied ALTER later SET DEFAULT true',
+  );
+  for (const name of ['again.jsonl', 'again.csv']) {
+    await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
+    await sql('DELETE FROM copied');
+    await cli.run(['import', join(cli.folder, name), '-c', 'copied']);
+    expect(await sql('SELECT copied::text FROM copied')).toEqual([
+      ['(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,null,"1 day",)'],
+    ]);
+  }
+});

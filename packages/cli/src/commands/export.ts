@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
 import { Option } from 'commander';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type CollectionBody } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
 import { declaredTypes, type CellType } from '../input/csv-cells.ts';
@@ -52,9 +52,9 @@ Examples:
       const stop = new AbortController();
       const release = onInterrupt(() => stop.abort());
       try {
-        const isTyped = format === 'csv' && name !== undefined;
-        const types = declaredTypes(isTyped ? await client.collection(name).info() : {});
-        const cursor = cursorOf(client, name, flags.query, stop.signal);
+        const info = name === undefined ? undefined : await client.collection(name).info();
+        const types = declaredTypes(info ?? {});
+        const cursor = cursorOf(client, info, flags.query, stop.signal);
         await runExport(
           cursor,
           (target) => writerOf(format, target, flags.fields, types),
@@ -92,14 +92,21 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
 
 function cursorOf(
   client: ThemisClient,
-  name: string | undefined,
+  collection: CollectionBody | undefined,
   query: string | undefined,
   signal: AbortSignal,
 ): QueryCursor {
   const options = { batchSize: 2000, signal, timeoutMs: 3_600_000 };
-  return name === undefined
-    ? client.query(query!, {}, options)
-    : client.query(aql`FOR d IN ${collectionName(name)} RETURN d`, options);
+  if (collection === undefined) return client.query(query!, {}, options);
+  const source = collectionName(collection.name);
+  if (collection.columns === undefined)
+    return client.query(aql`FOR d IN ${source} RETURN d`, options);
+  // A row that is older than a column lacks it, and an import would give it the default instead of null.
+  const nulls = Object.fromEntries(collection.columns.map(({ name }) => [name, null]));
+  return client.query(
+    aql`FOR d IN ${source} RETURN MERGE(d, UNSET(${nulls}, ATTRIBUTES(d)))`,
+    options,
+  );
 }
 
 async function runExport(

@@ -30,6 +30,7 @@ interface ImportFlags extends ConnectionFlags {
   readonly encoding?: string;
   readonly null: readonly string[];
   readonly strings: boolean;
+  readonly keepExtendedJson: boolean;
   readonly number: readonly string[];
   readonly text: readonly string[];
   readonly resume: boolean;
@@ -62,6 +63,11 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .option(
       '--encoding <name>',
       'character encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)',
+    )
+    .option(
+      '--keep-extended-json',
+      'JSON: do not convert MongoDB values such as {"$date": …}',
+      false,
     )
     .option('--null <text>', 'CSV: treat this text as null, such as NA (repeatable)', collect, [])
     .option(
@@ -217,6 +223,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
     delimiter: flags.delimiter,
     nulls: flags.null,
     strings: flags.strings,
+    keepsExtendedJson: flags.keepExtendedJson,
     columnTypes: { number: flags.number, text: flags.text },
     key: flags.key,
     chunkBytes: flags.chunk,

@@ -2,7 +2,7 @@ import { tryParseInteger } from '@themisdb/base';
 import type { CollectionBody } from '@themisdb/protocol';
 
 /** The declared type of a column. `any` infers the type of each cell. */
-export type CellType = 'any' | 'text' | 'number' | 'boolean' | 'json';
+export type CellType = 'any' | 'text' | 'number' | 'float' | 'boolean' | 'json';
 
 export interface CellRules {
   readonly type: CellType;
@@ -13,6 +13,8 @@ export interface CellRules {
    * say nothing about the type.
    */
   readonly quotedIsText: boolean;
+  /** For a declared column: receives a cell and its JSON, and returns the JSON to send. It may throw. */
+  readonly read?: ((text: string, json: string) => string) | undefined;
 }
 
 /**
@@ -26,7 +28,17 @@ export function cellJson(text: string, isQuoted: boolean, rules: CellRules): str
   const isText = isQuoted && quotedIsText;
   if (!isText && nulls.has(text)) return 'null';
   if (type === 'any' && !isText) return inferred(text);
-  if (type === 'number' && numeric.test(text) && Number.isFinite(Number(text))) return plain(text);
+  const json = typedJson(text, type);
+  return rules.read?.(text, json) ?? json;
+}
+
+function typedJson(text: string, type: CellType): string {
+  if (
+    (type === 'number' || type === 'float') &&
+    numeric.test(text) &&
+    Number.isFinite(Number(text))
+  )
+    return plain(text);
   if (type === 'boolean' && booleans.test(text)) return String(/^[t1]/i.test(text));
   if (type === 'json' && isJson(text)) return text.replaceAll(/[\r\n]/g, ' ');
   return JSON.stringify(text);
@@ -63,6 +75,7 @@ const booleans = /^(true|false|t|f|1|0)$/i;
  * exact.
  */
 function plain(text: string): string {
+  if (/^[+-]?\d+$/.test(text)) return String(BigInt(text));
   return /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) ? text : String(Number(text));
 }
 
@@ -83,7 +96,7 @@ const columnTypes: Readonly<Record<string, CellType>> = {
   bytes: 'text',
   decimal: 'text',
   int: 'number',
-  float: 'number',
+  float: 'float',
   integer: 'number',
   number: 'number',
   bool: 'boolean',

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { isThemisError } from '@themisdb/base';
 import { cellJson, type CellRules, type CellType } from './csv-cells.ts';
 import type { Chunk, ChunkOptions, LineError, Place } from './chunk.ts';
 import { startOfLine } from './csv-header.ts';
@@ -14,6 +15,7 @@ export interface CsvOptions extends ChunkOptions {
   /** Column whose text becomes `_key`. */
   readonly keyColumn: string | undefined;
   readonly types: ReadonlyMap<string, CellType>;
+  readonly readers: ReadonlyMap<string, CellRules['read']>;
   readonly nulls: ReadonlySet<string>;
   /** Every undeclared column is text. */
   readonly strings: boolean;
@@ -69,10 +71,14 @@ function readBlock(block: Buffer, { rows, start, isEnd, delimiter }: BlockPlace)
       if (damaged !== undefined && hasAny(damaged, line, csv.nextLine))
         refuse(line, 'BAD_UTF8', 'the row is not UTF-8 text; specify the encoding with --encoding');
       else if (problem !== undefined) refuse(line, 'INVALID_FIELD', problem);
-      else {
-        lines.push(line);
-        out.push(rows.json(csv.cells, csv.isQuoted));
-      }
+      else
+        try {
+          out.push(rows.json(csv.cells, csv.isQuoted));
+          lines.push(line);
+        } catch (error) {
+          if (!isThemisError(error)) throw error;
+          refuse(line, error.code, error.message);
+        }
     } else if (found !== 'blank') {
       if (found === 'open' && !isEnd) {
         const bytes = startOfLine(block, csv.line - start.line + 1);
@@ -131,7 +137,12 @@ class RowWriter {
       // value is used only as the `_key`.
       if (name === keyColumn && name.startsWith('_')) return undefined;
       const type = types.get(name) ?? (strings ? 'text' : 'any');
-      return { type, nulls, quotedIsText: quotedIsText || strings };
+      return {
+        type,
+        nulls,
+        quotedIsText: quotedIsText || strings,
+        read: options.readers.get(name),
+      };
     });
   }
 

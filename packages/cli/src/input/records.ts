@@ -2,8 +2,9 @@ import { extname } from 'node:path';
 import { themisError, type CollectionBody } from '@themisdb/protocol';
 import type { Chunk, Place } from './chunk.ts';
 import { declaredTypes } from './csv-cells.ts';
-import { csvChunks } from './csv-chunks.ts';
+import { csvChunks, type CsvOptions } from './csv-chunks.ts';
 import { readCsvHeader } from './csv-header.ts';
+import { ExtendedJson } from './extended-json.ts';
 import { jsonChunks } from './json-chunks.ts';
 import { jsonlChunks } from './jsonl-chunks.ts';
 import { CellWarnings } from './cell-warnings.ts';
@@ -19,6 +20,7 @@ export interface ReadOptions {
   /** CSV cell texts that mean null. */
   readonly nulls: readonly string[];
   readonly strings: boolean;
+  readonly keepsExtendedJson?: boolean | undefined;
   /** Names of CSV columns, by the type that the user gave them. */
   readonly columnTypes?: Readonly<Record<'number' | 'text', readonly string[]>>;
   /** Column or attribute that becomes the `_key`. */
@@ -66,16 +68,18 @@ export async function openRecords(
 async function openJson(source: TextSource, choices: ReadOptions): Promise<RecordFile> {
   const layout = await layoutOf(source, choices.format);
   const { chunkBytes, key } = choices;
+  const extended = new ExtendedJson();
+  const read: RecordFile['read'] = (start) =>
+    layout === 'lines'
+      ? jsonlChunks(source, { start, chunkBytes })
+      : jsonChunks(source, { start, chunkBytes, isArray: layout === 'array' });
   return {
     source,
     first: { bytes: 0, line: 1 },
     notes: [],
-    warnings: () => [],
+    warnings: () => extended.warnings(),
     keyFrom: key,
-    read: (start) =>
-      layout === 'lines'
-        ? jsonlChunks(source, { start, chunkBytes })
-        : jsonChunks(source, { start, chunkBytes, isArray: layout === 'array' }),
+    read: choices.keepsExtendedJson === true ? read : (start) => extended.convert(read(start)),
   };
 }
 
@@ -132,7 +136,7 @@ async function openCsv(
   }
   const nulls = new Set([...(strings ? [] : ['']), ...choices.nulls]);
   const cells = new CellWarnings(columns);
-  const layout = { columns, delimiter, quotedIsText };
+  const layout = { columns, delimiter, quotedIsText, readers: await readersOf(collection) };
   const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
   return {
     source,
@@ -142,6 +146,13 @@ async function openCsv(
     keyFrom: undefined,
     read: (start) => csvChunks(source, { ...options, start, chunkBytes }),
   };
+}
+
+async function readersOf({ columns }: CollectionBody): Promise<CsvOptions['readers']> {
+  if (columns === undefined) return new Map();
+  // Only the import into a table needs the types of SQL, which take time to load.
+  const { cellReaderOf } = await import('./column-cells.ts');
+  return new Map(columns.map((column) => [column.name, cellReaderOf(column)]));
 }
 
 function checkKey(path: string, columns: readonly string[], key: string | undefined): void {

@@ -466,7 +466,14 @@ export class Importer implements NdjsonSink {
       else if (onDuplicate === 'error' || !hasCode(result.error, 'KEY_EXISTS'))
         outcomes.push(result);
       else if (onDuplicate === 'ignore') outcomes.push('ignored');
-      else outcomes.push(await this.#overwrite(transaction, documentOf(part, i)));
+      else
+        outcomes.push(
+          await this.#overwrite(
+            transaction,
+            documentOf(part, i),
+            result.error.details['key'] as string,
+          ),
+        );
     }
     const done = { lastLine, ...this.#summary(part, outcomes) };
     // The error messages may quote plaintext from the input, so they are not stored for an encrypted
@@ -495,10 +502,11 @@ export class Importer implements NdjsonSink {
       : transaction.insertMany(collection, documents);
   }
 
-  async #overwrite(transaction: Transaction, document: ValueObject): Promise<Outcome> {
+  /** @param key The key that exists already. A table derives it from its primary key, so the line may lack it. */
+  async #overwrite(transaction: Transaction, document: ValueObject, key: string): Promise<Outcome> {
     const { onDuplicate } = this.#options;
     const collection = this.#collectionIn(transaction.catalog);
-    const uuid = uuidOfKey(collection, document['_key'] as string);
+    const uuid = uuidOfKey(collection, key);
     try {
       await (onDuplicate === 'replace'
         ? transaction.replace(collection, uuid, document)

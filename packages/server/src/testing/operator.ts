@@ -1,33 +1,59 @@
 import { expect } from 'vitest';
 import type { ConfigInput } from '../config/config.ts';
-import { sleep, TestCluster, type TestNode } from './test-cluster.ts';
+import { SimulatedCluster, type SimulatedNode } from './simulated-cluster.ts';
+import { TestCluster, type TestNode } from './test-cluster.ts';
 import type { TestResponse } from './test-server.ts';
 
 export const items = 600;
 
-/** Administers, over HTTP, a cluster that started as one node with a collection `items`. */
-export class Operator {
-  readonly cluster: TestCluster;
+type AnyNode = TestNode | SimulatedNode;
 
-  private constructor(cluster: TestCluster) {
+interface ClusterOf<Node> {
+  readonly nodes: readonly Node[];
+  startUnlisted(flags?: ConfigInput['flags']): Promise<Node>;
+  isRunning(node: Node): boolean;
+  untilReady(node: Node): Promise<void>;
+  addressOf(node: Node): string;
+  sleep(delayMs: number): Promise<void>;
+}
+
+export type RealOperator = Operator<TestNode, TestCluster>;
+
+/** Administers, over HTTP, a cluster that started as one node with a collection `items`. */
+export class Operator<Node extends AnyNode, Cluster extends ClusterOf<Node>> {
+  readonly cluster: Cluster;
+
+  private constructor(cluster: Cluster) {
     this.cluster = cluster;
   }
 
-  static async start(flags: ConfigInput['flags'] = {}): Promise<Operator> {
+  static async start(flags: ConfigInput['flags'] = {}): Promise<RealOperator> {
     const timing = { 'cluster-manage-ms': 200, 'cluster-leader-wait-ms': 20_000 };
     const cluster = await TestCluster.start(0, { engine: 'rocksdb', ...timing, ...flags });
-    const first = await cluster.startUnlisted();
+    return new Operator<TestNode, TestCluster>(cluster).#startFirstNode();
+  }
+
+  static async simulate(
+    settings: ConfigInput['flags'] = {},
+  ): Promise<Operator<SimulatedNode, SimulatedCluster>> {
+    const timing = { 'cluster.manageMs': 200, 'cluster.leaderWaitMs': 20_000 };
+    const cluster = await SimulatedCluster.start(0, { ...timing, ...settings });
+    return new Operator<SimulatedNode, SimulatedCluster>(cluster).#startFirstNode();
+  }
+
+  async #startFirstNode(): Promise<this> {
+    const first = await this.cluster.startUnlisted();
     await first.send('POST', '/collections', { json: { name: 'items' } });
     await first.send('POST', '/collections/items/indexes', { json: { fields: ['n'] } });
     await first.aql(
       `FOR n IN 1..${items} INSERT {_key: TO_STRING(n), n, pad: REPEAT("x", 200)} INTO items`,
     );
-    return new Operator(cluster);
+    return this;
   }
 
   /** The first running node. */
-  get node(): TestNode {
-    return this.cluster.nodes.find(({ running }) => running !== undefined)!;
+  get node(): Node {
+    return this.cluster.nodes.find((node) => this.cluster.isRunning(node))!;
   }
 
   /** A path without a leading slash is relative to `/api/admin/`. */
@@ -46,11 +72,11 @@ export class Operator {
     expect(`${code}: ${body.error?.message}`).toMatch(why);
   }
 
-  placeOf(node: TestNode): object {
+  placeOf(node: Node): object {
     return { id: node.id, address: this.cluster.addressOf(node), url: node.url };
   }
 
-  async addNode(flags: ConfigInput['flags'] = {}, locality: object = {}): Promise<TestNode> {
+  async addNode(flags: ConfigInput['flags'] = {}, locality: object = {}): Promise<Node> {
     const node = await this.cluster.startUnlisted(flags);
     await this.order('nodes', { ...this.placeOf(node), ...locality });
     await this.order('members', { type: 'add', id: node.id });
@@ -65,7 +91,7 @@ export class Operator {
     for (;;) {
       const { status, json } = await this.node.send('GET', `/api/admin/${path}`);
       if (status === 200 && isWanted(json)) return json;
-      await sleep(50);
+      await this.cluster.sleep(50);
     }
   }
 
@@ -84,7 +110,7 @@ export class Operator {
     );
   }
 
-  async expectAllItems(node: TestNode = this.node): Promise<void> {
+  async expectAllItems(node: Node = this.node): Promise<void> {
     await this.cluster.untilReady(node);
     const { json, text } = await node.aql('RETURN SUM(FOR i IN items FILTER i.n > 0 RETURN i.n)');
     expect(json.results, text).toEqual([(items * (items + 1)) / 2]);

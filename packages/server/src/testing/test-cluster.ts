@@ -41,7 +41,10 @@ export interface TestClusterOptions {
   readonly certificates?: TestCertificates;
 }
 
-/** Real servers with in-memory engines, connected over loopback. Node n + 1 is at index n. */
+/**
+ * Real servers with in-memory engines, connected over loopback. Node n + 1 is at index n. Tests that need no
+ * sockets, TLS, threads or RocksDB use `SimulatedCluster` instead.
+ */
 export class TestCluster {
   readonly nodes: TestNode[] = [];
   readonly #folder = mkdtempSync(join(tmpdir(), 'themis-cluster-'));
@@ -197,6 +200,14 @@ export class TestCluster {
   async followers(): Promise<TestNode[]> {
     const leader = await this.leader();
     return this.nodes.filter((node) => node !== leader && node.running !== undefined);
+  }
+
+  isRunning({ running }: TestNode): boolean {
+    return running !== undefined;
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return sleep(delayMs);
   }
 
   async stop(): Promise<void> {

@@ -90,10 +90,17 @@ function openRequest(
 export async function readResponse(message: IncomingMessage): Promise<TestResponse> {
   const chunks: Buffer[] = [];
   for await (const chunk of message) chunks.push(chunk as Buffer);
-  const text = Buffer.concat(chunks).toString();
-  const type = message.headers['content-type'] ?? '';
+  return makeResponse(message.statusCode!, message.headers, Buffer.concat(chunks).toString());
+}
+
+export function makeResponse(
+  status: number,
+  headers: IncomingHttpHeaders,
+  text: string,
+): TestResponse {
+  const type = headers['content-type'] ?? '';
   const isJson = type.endsWith('json') && !type.endsWith('ndjson') && text !== '';
   const json: unknown = isJson ? JSON.parse(text) : undefined;
   const code = (json as { error?: { code?: string } } | undefined)?.error?.code;
-  return { status: message.statusCode!, headers: message.headers, text, json, code };
+  return { status, headers, text, json, code };
 }

@@ -81,13 +81,13 @@ export class ServerCluster {
     const { nodes, shards } = this.#options;
     const ids = Array.from({ length: nodes }, (_, n) => n + 1);
     const peers = ids.map((id) => `${id}=${addressOf(id)}=${urlOf(id)}`).join(',');
-    for (const _ of ids) this.#addServer({ 'cluster.peers': peers, 'cluster.shards': shards });
+    for (const _ of ids) this.addServer({ 'cluster.peers': peers, 'cluster.shards': shards });
     for (const server of this.servers) while (!(await this.isReady(server))) await this.sleep(100);
   }
 
   /** Starts a server that knows no other node and waits to be added. */
   startJoining(): SimServer {
-    return this.#addServer({ 'cluster.join': true });
+    return this.addServer({ 'cluster.join': true });
   }
 
   /** Returns an SDK client with default settings and the addresses of all servers. */
@@ -120,7 +120,8 @@ export class ServerCluster {
     this.trace.add(`${this.nowMs} ${what}`);
   }
 
-  #addServer(own: ConfigInput['flags']): SimServer {
+  /** Starts a server with these settings in addition to those of the cluster. */
+  addServer(own: ConfigInput['flags']): SimServer {
     const { settings, syncMs = 0, engineMs = 0 } = this.#options;
     const { scheduler: world, trace, network, violations } = this;
     const id = this.servers.length + 1;

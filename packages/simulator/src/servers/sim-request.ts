@@ -3,6 +3,10 @@ import type { TransportRequest, TransportResponse } from '@themisdb/client';
 import { themisError } from '@themisdb/protocol';
 import type { RequestTransport } from '@themisdb/server/node';
 
+export interface SimResponse extends TransportResponse {
+  readonly headers: ReadonlyMap<string, string>;
+}
+
 /** One HTTP request of an SDK to a simulated server. The response is delivered when it is complete. */
 export class SimRequest implements RequestTransport {
   readonly method: string;
@@ -11,7 +15,7 @@ export class SimRequest implements RequestTransport {
   readonly forwardedBy = undefined;
   readonly principal = undefined;
   readonly address = '127.0.0.1';
-  readonly response: Promise<TransportResponse>;
+  readonly response: Promise<SimResponse>;
   isDisconnected = false;
   headersSent = false;
   isSent = false;
@@ -20,7 +24,7 @@ export class SimRequest implements RequestTransport {
   readonly #pieces: Uint8Array[] = [];
   readonly #head = new Map<string, string>();
   #status = 0;
-  #resolve!: (response: TransportResponse) => void;
+  #resolve!: (response: SimResponse) => void;
   #reject!: (error: Error) => void;
 
   constructor({ method, path, headers, body = '' }: Omit<TransportRequest, 'origin'>) {
@@ -82,6 +86,7 @@ export class SimRequest implements RequestTransport {
     const body = Buffer.concat(this.#pieces);
     this.#resolve({
       status: this.#status,
+      headers: this.#head,
       header: (name) => this.#head.get(name),
       text: () => Promise.resolve(utf8Decode(body)),
       async *chunks() {

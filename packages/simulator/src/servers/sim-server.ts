@@ -1,5 +1,5 @@
 import type { Prng } from '@themisdb/base';
-import type { TransportRequest, TransportResponse } from '@themisdb/client';
+import type { TransportRequest } from '@themisdb/client';
 import type { DiskSpace } from '@themisdb/protocol';
 import { DatabaseNode, makeConfig, type ConfigInput } from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
@@ -8,7 +8,7 @@ import type { NodeEnv } from '../world/node-env.ts';
 import { overriding } from '../world/shard-calls.ts';
 import { SlowEngine } from '../world/slow-engine.ts';
 import { stackOf, type Violations } from '../world/violation.ts';
-import { connectionFailed, SimRequest } from './sim-request.ts';
+import { connectionFailed, SimRequest, type SimResponse } from './sim-request.ts';
 
 export interface SimServerDeps {
   readonly id: number;
@@ -59,14 +59,19 @@ export class SimServer {
     return this.#isRunning;
   }
 
-  start(): void {
+  get isListening(): boolean {
+    return this.#node !== undefined;
+  }
+
+  /** The `overrides` apply to this start only. */
+  start(overrides: ConfigInput['flags'] = {}): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
     const { id, env, network, violations, settings } = this.#deps;
     const life = ++this.#life;
     const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
     network.restart(this.host);
-    DatabaseNode.open(makeConfig({ ...settings, ...own }), {
+    DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
       env,
       log: env.log,
       network: network.host(this.host),
@@ -88,6 +93,18 @@ export class SimServer {
     );
   }
 
+  /** Stops as on SIGTERM: transfers leadership, gives requests `graceMs` to finish, and closes the data. */
+  async shutDown(graceMs: number): Promise<void> {
+    const node = this.#node;
+    if (node !== undefined) {
+      await node.drain();
+      this.#node = undefined;
+      this.env.timers.after(graceMs, () => node.abortRequests());
+      await node.close();
+    }
+    this.stop('kill');
+  }
+
   /** Ends the process. After a power failure unsynced data is lost, and peers notice only by timeout. */
   stop(how: 'kill' | 'power failure'): void {
     if (!this.#isRunning) return;
@@ -106,7 +123,7 @@ export class SimServer {
   }
 
   /** Serves a request at once. @throws CONNECTION_FAILED if the server is down, or ends meanwhile. */
-  serve(given: Omit<TransportRequest, 'origin'>): Promise<TransportResponse> {
+  serve(given: Omit<TransportRequest, 'origin'>): Promise<SimResponse> {
     const node = this.#node;
     if (node === undefined) return Promise.reject(connectionFailed({ sent: false }));
     const request = new SimRequest(given);

@@ -1,65 +1,39 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { SimulatedCluster, type SimulatedNode } from '../../testing/simulated-cluster.ts';
 
-let cluster: TestCluster;
-let leader: TestNode;
-let follower: TestNode;
-let other: TestNode;
-
-async function findRoles(): Promise<void> {
-  leader = await cluster.leader();
-  [follower, other] = cluster.nodes.filter((node) => node !== leader) as [TestNode, TestNode];
-}
-
-/**
- * Wraps a check that is valid only while the leader stays the same, because a busy machine may cause an
- * election.
- */
-function whileLed(check: () => Promise<void>): () => Promise<void> {
-  return async () => {
-    for (;;) {
-      await findRoles();
-      const led = leader;
-      try {
-        return await check();
-      } catch (error) {
-        if ((await cluster.leader()) === led) throw error;
-      }
-    }
-  };
-}
+let cluster: SimulatedCluster;
+let leader: SimulatedNode;
+let follower: SimulatedNode;
+let other: SimulatedNode;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start();
-  await findRoles();
+  cluster = await SimulatedCluster.start();
+  leader = await cluster.leader();
+  [follower, other] = (await cluster.followers()) as [SimulatedNode, SimulatedNode];
   const response = await follower.send('POST', '/collections', { json: { name: 'c' } });
   expect(response.status, response.text).toBe(201);
 });
-afterAll(() => cluster.stop());
 
-function insert(node: TestNode, count: number): Promise<{ status: number; text: string }> {
+function insert(node: SimulatedNode, count: number): Promise<{ status: number; text: string }> {
   return node.aql(`FOR i IN 1..${count} UPSERT { _key: TO_STRING(i) }
     INSERT { _key: TO_STRING(i), i } UPDATE {} IN c`);
 }
 
 describe('a write at any node', () => {
-  test(
-    'is read at every other at once',
-    whileLed(async () => {
-      for (const writer of cluster.nodes) {
-        const put = await writer.send('PUT', `/entity/c%2Fk${writer.id}`, {
-          json: { n: writer.id },
-        });
-        expect([200, 201]).toContain(put.status);
-        expect(put.headers['etag']).toBe(`"${String(put.headers['x-themis-commit-token'])}"`);
-        expect(put.headers['x-themis-leader']).toBe(leader.url);
-        for (const reader of cluster.nodes) {
-          const get = await reader.send('GET', `/entity/c%2Fk${writer.id}`);
-          expect(get.json, get.text).toMatchObject({ n: writer.id });
-        }
+  test('is read at every other at once', async () => {
+    for (const writer of cluster.nodes) {
+      const put = await writer.send('PUT', `/entity/c%2Fk${writer.id}`, {
+        json: { n: writer.id },
+      });
+      expect([200, 201]).toContain(put.status);
+      expect(put.headers['etag']).toBe(`"${String(put.headers['x-themis-commit-token'])}"`);
+      expect(put.headers['x-themis-leader']).toBe(leader.url);
+      for (const reader of cluster.nodes) {
+        const get = await reader.send('GET', `/entity/c%2Fk${writer.id}`);
+        expect(get.json, get.text).toMatchObject({ n: writer.id });
       }
-    }),
-  );
+    }
+  });
 
   test('has the same response, request ID and errors as on a single node', async () => {
     const headers = { 'x-request-id': 'mine', 'if-none-match': '*' };
@@ -94,22 +68,19 @@ describe('a write at any node', () => {
 });
 
 describe('a query', () => {
-  test(
-    'that modifies runs on the leader, also with NDJSON; one that only sounds so where it was asked',
-    whileLed(async () => {
-      const made = await insert(follower, 10);
-      expect(made.status, made.text).toBe(200);
-      const lines = await follower.send('POST', '/query/aql', {
-        json: { query: 'FOR d IN c FILTER d.i > 0 UPDATE d WITH { seen: true } IN c RETURN d.i' },
-        headers: { accept: 'application/x-ndjson' },
-      });
-      expect(lines.text.split('\n').filter((line) => line.startsWith('{"row"'))).toHaveLength(10);
-      const before = await requestsAt(leader);
-      const read = await follower.aql('RETURN "INSERT INTO c"');
-      expect(read.json.results).toEqual(['INSERT INTO c']);
-      expect(await requestsAt(leader)).toBe(before);
-    }),
-  );
+  test('that modifies runs on the leader, also with NDJSON; one that only sounds so where it was asked', async () => {
+    const made = await insert(follower, 10);
+    expect(made.status, made.text).toBe(200);
+    const lines = await follower.send('POST', '/query/aql', {
+      json: { query: 'FOR d IN c FILTER d.i > 0 UPDATE d WITH { seen: true } IN c RETURN d.i' },
+      headers: { accept: 'application/x-ndjson' },
+    });
+    expect(lines.text.split('\n').filter((line) => line.startsWith('{"row"'))).toHaveLength(10);
+    const before = await requestsAt(leader);
+    const read = await follower.aql('RETURN "INSERT INTO c"');
+    expect(read.json.results).toEqual(['INSERT INTO c']);
+    expect(await requestsAt(leader)).toBe(before);
+  });
 
   test('reports its errors at any node', async () => {
     for (const node of cluster.nodes) {
@@ -120,45 +91,11 @@ describe('a query', () => {
 });
 
 /** Counts the queries that a node has served, including forwarded ones. */
-async function requestsAt(node: TestNode): Promise<number> {
+async function requestsAt(node: SimulatedNode): Promise<number> {
   const { text } = await node.send('GET', '/metrics');
   const pattern = /themis_http_requests_total\{method="POST",route="\/query\/aql"[^}]*\} (\d+)/g;
   return [...text.matchAll(pattern)].reduce((sum, match) => sum + Number(match[1]), 0);
 }
-
-describe('a forwarded request', () => {
-  const endless = 'FOR i IN 1..1000000000 FILTER i < 0 INSERT { i } INTO c';
-
-  test('ends when its client leaves', async () => {
-    const body = JSON.stringify({ query: endless });
-    const leaving = new AbortController();
-    const asked = fetch(`${follower.url}/query/aql`, {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body,
-      signal: leaving.signal,
-    });
-    while ((await running()).length === 0) await sleep(5);
-    leaving.abort();
-    await expect(asked).rejects.toThrow(/abort/);
-    while ((await running()).length > 0) await sleep(5);
-  });
-
-  test('ends when it times out', async () => {
-    const response = await follower.send('POST', '/query/aql', {
-      json: { query: endless },
-      headers: { 'x-request-timeout': '150' },
-    });
-    // The outcome is unknown if the leader is too busy to report the end of the query in time.
-    expect(['REQUEST_TIMEOUT', 'UNKNOWN_OUTCOME']).toContain(response.code);
-    while ((await running()).length > 0) await sleep(5);
-  });
-
-  async function running(): Promise<unknown[]> {
-    const at = await cluster.leader();
-    return (await at.send('GET', '/queries')).json.queries as unknown[];
-  }
-});
 
 describe('X-Themis-Consistency', () => {
   test.each(['strong', 'bounded', 'bounded=100', 'eventual'])('%s', async (level) => {
@@ -219,25 +156,22 @@ describe('X-Themis-Consistency', () => {
 });
 
 describe('transactions', () => {
-  test(
-    'begin on the leader, and go on at any node',
-    whileLed(async () => {
-      const begun = await follower.send('POST', '/transaction/begin', { json: {} });
-      const { id } = begun.json as { id: string };
-      expect(id).toMatch(new RegExp(`^n${leader.id}-`));
-      const headers = { 'x-themis-transaction': id };
-      await other.send('PUT', '/entity/c%2Ftx', { json: { v: 1 }, headers });
-      const inside = await follower.send('GET', '/entity/c%2Ftx', { headers });
-      expect(inside.json, inside.text).toMatchObject({ v: 1 });
-      const looked = await other.send('GET', `/transaction/${id}`);
-      expect(looked.json).toMatchObject({ state: 'open', writes: 1 });
-      const commit = await other.send('POST', '/transaction/commit', { json: { id } });
-      expect(commit.json, commit.text).toMatchObject({ state: 'committed' });
-      expect((await follower.send('GET', '/entity/c%2Ftx')).json).toMatchObject({ v: 1 });
-      const late = await follower.send('POST', '/transaction/commit', { headers });
-      expect(late.code).toBe('TRANSACTION_ENDED');
-    }),
-  );
+  test('begin on the leader, and go on at any node', async () => {
+    const begun = await follower.send('POST', '/transaction/begin', { json: {} });
+    const { id } = begun.json as { id: string };
+    expect(id).toMatch(new RegExp(`^n${leader.id}-`));
+    const headers = { 'x-themis-transaction': id };
+    await other.send('PUT', '/entity/c%2Ftx', { json: { v: 1 }, headers });
+    const inside = await follower.send('GET', '/entity/c%2Ftx', { headers });
+    expect(inside.json, inside.text).toMatchObject({ v: 1 });
+    const looked = await other.send('GET', `/transaction/${id}`);
+    expect(looked.json).toMatchObject({ state: 'open', writes: 1 });
+    const commit = await other.send('POST', '/transaction/commit', { json: { id } });
+    expect(commit.json, commit.text).toMatchObject({ state: 'committed' });
+    expect((await follower.send('GET', '/entity/c%2Ftx')).json).toMatchObject({ v: 1 });
+    const late = await follower.send('POST', '/transaction/commit', { headers });
+    expect(late.code).toBe('TRANSACTION_ENDED');
+  });
 
   test('that are read-only start on the receiving node', async () => {
     const begun = await follower.send('POST', '/transaction/begin', { json: { read_only: true } });
@@ -303,43 +237,37 @@ describe('a resume token', () => {
 });
 
 describe('the operator endpoints', () => {
-  test(
-    'the topology',
-    whileLed(async () => {
-      const response = await follower.send('GET', '/api/admin/cluster');
-      expect(response.json).toMatchObject({
-        node: follower.id,
-        role: 'follower',
-        leader: leader.id,
-        leader_url: leader.url,
-      });
-      const nodes = response.json.nodes as { id: number; role: string; url: string }[];
-      expect(nodes.map(({ id, url }) => [id, url])).toEqual(
-        cluster.nodes.map(({ id, url }) => [id, url]),
-      );
-      for (const node of nodes) {
-        expect(node).toMatchObject({ is_reachable: true, term: response.json.term });
-        expect(node).toHaveProperty('lag_entries');
-        expect(node).toHaveProperty('lag_ms');
-      }
-      const members = (nodes.find(({ id }) => id === leader.id) as unknown as { members: object[] })
-        .members;
-      expect(members).toHaveLength(3);
-      for (const member of members) {
-        expect(member).toMatchObject({ is_voter: true, state: 'replicate', is_active: true });
-      }
-    }),
-  );
+  test('the topology', async () => {
+    const response = await follower.send('GET', '/api/admin/cluster');
+    expect(response.json).toMatchObject({
+      node: follower.id,
+      role: 'follower',
+      leader: leader.id,
+      leader_url: leader.url,
+    });
+    const nodes = response.json.nodes as { id: number; role: string; url: string }[];
+    expect(nodes.map(({ id, url }) => [id, url])).toEqual(
+      cluster.nodes.map(({ id, url }) => [id, url]),
+    );
+    for (const node of nodes) {
+      expect(node).toMatchObject({ is_reachable: true, term: response.json.term });
+      expect(node).toHaveProperty('lag_entries');
+      expect(node).toHaveProperty('lag_ms');
+    }
+    const members = (nodes.find(({ id }) => id === leader.id) as unknown as { members: object[] })
+      .members;
+    expect(members).toHaveLength(3);
+    for (const member of members) {
+      expect(member).toMatchObject({ is_voter: true, state: 'replicate', is_active: true });
+    }
+  });
 
-  test(
-    'metrics of raft',
-    whileLed(async () => {
-      const { text } = await leader.send('GET', '/metrics');
-      expect(text).toMatch(/^themis_raft_is_leader 1$/m);
-      expect(text).toMatch(/^themis_raft_members 3$/m);
-      expect(text).toMatch(/^themis_cluster_peers_up 2$/m);
-    }),
-  );
+  test('metrics of raft', async () => {
+    const { text } = await leader.send('GET', '/metrics');
+    expect(text).toMatch(/^themis_raft_is_leader 1$/m);
+    expect(text).toMatch(/^themis_raft_members 3$/m);
+    expect(text).toMatch(/^themis_cluster_peers_up 2$/m);
+  });
 
   test('impossible membership changes are rejected', async () => {
     const change = (json: object): Promise<{ code: string | undefined }> =>

@@ -1,18 +1,16 @@
-import { request } from 'node:http';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
+import { beforeEach, expect, test } from 'vitest';
+import { SimulatedCluster, type SimulatedNode } from '../../testing/simulated-cluster.ts';
 
-let cluster: TestCluster;
-let leader: TestNode;
-let follower: TestNode;
+let cluster: SimulatedCluster;
+let leader: SimulatedNode;
+let follower: SimulatedNode;
 
 beforeEach(async () => {
-  cluster = await TestCluster.start(3, { 'cluster-election-ms': '500' });
+  cluster = await SimulatedCluster.start(3);
   leader = await cluster.leader();
-  [follower] = (await cluster.followers()) as [TestNode];
+  [follower] = (await cluster.followers()) as [SimulatedNode];
   await leader.send('POST', '/collections', { json: { name: 'c' } });
 });
-afterEach(() => cluster.stop());
 
 test('an idempotency key survives a leader change', async () => {
   const headers = { 'idempotency-key': 'k1' };
@@ -68,7 +66,8 @@ test('writes wait for the next leader; without a majority they and strong reads 
   expect([read.status, read.code]).toEqual([503, 'NO_LEADER']);
   const old = { 'x-themis-consistency': 'eventual' };
   expect((await follower.send('GET', '/entity/c%2Fa', { headers: old })).json.v).toBe(1);
-  while ((await follower.send('GET', '/readyz')).json.status !== 'no-leader') await sleep(20);
+  while ((await follower.send('GET', '/readyz')).json.status !== 'no-leader')
+    await cluster.sleep(20);
 });
 
 test('a planned stop transfers leadership first, so writers on other nodes see no errors', async () => {
@@ -82,58 +81,17 @@ test('a planned stop transfers leadership first, so writers on other nodes see n
       else failed.push(response.text);
     }
   })();
-  while (written < 5) await sleep(5);
+  while (written < 5) await cluster.sleep(5);
   await cluster.stopNode(leader);
   const before = written;
-  while (written < before + 5) await sleep(5);
+  while (written < before + 5) await cluster.sleep(5);
   isOver = true;
   await writer;
   expect(failed).toEqual([]);
 });
 
-test('a planned stop transfers leadership before in-flight requests finish', async () => {
-  // An import whose body never ends.
-  const endless = request(`${leader.url}/collections/c/import`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/x-ndjson' },
-  });
-  let isOver = false;
-  endless.on('error', () => undefined).on('close', () => (isOver = true));
-  endless.write('{}\n');
-  const inFlight = 'themis_http_requests_in_flight 2\n';
-  while (!(await leader.send('GET', '/metrics')).text.includes(inFlight)) await sleep(5);
-
-  const stopping = leader.running!.stop({ graceMs: 600_000 });
-  leader.running = undefined;
-  while ((await cluster.leader()) === leader) await sleep(5);
-  const put = await follower.send('PUT', '/entity/c%2Fa', { json: {} });
-  expect([put.status, isOver]).toEqual([201, false]);
-  endless.destroy();
-  await stopping;
-});
-
-test('a node that was lost is replaced by a new one', async () => {
-  const lost = cluster.nodes.find((node) => node !== leader && node !== follower)!;
-  await cluster.stopNode(lost);
-  await follower.aql('FOR i IN 1..500 INSERT { _key: TO_STRING(i), i } INTO c');
-  const fresh = await cluster.startNewNode();
-  expect((await fresh.send('GET', '/readyz')).json).toEqual({ status: 'no-leader' });
-  const change = { type: 'replace', id: lost.id, by: fresh.id };
-  const unknown = await follower.send('POST', '/api/admin/members', { json: change });
-  expect(unknown.code).toBe('MEMBER_CHANGE_REFUSED');
-  await cluster.reloadPeers([leader, follower, fresh]);
-  const replaced = await follower.send('POST', '/api/admin/members', { json: change });
-  expect(replaced.status, replaced.text).toBe(200);
-  const ids = (replaced.json.members as { id: number }[]).map(({ id }) => id);
-  expect(ids).toEqual([leader.id, follower.id, fresh.id].sort());
-  await cluster.untilReady(fresh);
-  expect((await fresh.aql('RETURN LENGTH(c)')).json.results).toEqual([500]);
-  const put = await fresh.send('PUT', '/entity/c%2Fnew', { json: {} });
-  expect(put.status, put.text).toBe(201);
-});
-
 test('a commit that finds no quorum ends as unknown within the time of its request', async () => {
-  leader.network.cut();
+  cluster.cutOff(leader);
   const headers = { 'x-request-timeout': '200' };
   const late = { status: 503, code: 'UNKNOWN_OUTCOME' };
   const query = { query: 'INSERT {} INTO c' };
@@ -149,7 +107,7 @@ test('a commit that finds no quorum ends as unknown within the time of its reque
 
 test('a leader that may have been deposed reveals no state, in reads or in writes', async () => {
   await follower.send('PUT', '/entity/c%2Fa', { json: {} });
-  leader.network.cut();
+  cluster.cutOff(leader);
   const headers = { 'x-request-timeout': '200' };
   const requests = [
     ['GET', '/entity/c%2Fa', undefined],

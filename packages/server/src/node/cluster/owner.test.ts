@@ -1,18 +1,17 @@
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { TestCluster, type TestNode } from '../../testing/test-cluster.ts';
+import { beforeEach, expect, test } from 'vitest';
+import { SimulatedCluster, type SimulatedNode } from '../../testing/simulated-cluster.ts';
 import type { TestResponse } from '../../testing/test-server.ts';
 
-let cluster: TestCluster;
-let leader: TestNode;
-let followers: TestNode[];
+let cluster: SimulatedCluster;
+let leader: SimulatedNode;
+let followers: SimulatedNode[];
 
 beforeEach(async () => {
-  cluster = await TestCluster.start(3, { 'cluster-election-ms': '500' });
+  cluster = await SimulatedCluster.start(3);
   leader = await cluster.leader();
   followers = await cluster.followers();
   await leader.send('POST', '/collections', { json: { name: 'c' } });
 });
-afterEach(() => cluster.stop());
 
 /** Begins a transaction, writes the key in it, and returns the header that identifies the transaction. */
 async function begin(key: string): Promise<Record<string, string>> {
@@ -23,7 +22,7 @@ async function begin(key: string): Promise<Record<string, string>> {
 }
 
 function commit(
-  node: TestNode,
+  node: SimulatedNode,
   headers: Readonly<Record<string, string>>,
   key = 'k',
 ): Promise<TestResponse> {

@@ -1,34 +1,30 @@
-import { afterEach, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { Operator } from '../../testing/operator.ts';
-import { sleep, type TestNode } from '../../testing/test-cluster.ts';
-
-let operator: Operator;
-afterEach(() => operator.cluster.stop());
+import { type SimulatedNode } from '../../testing/simulated-cluster.ts';
 
 /** Returns the key of an item for each shard. */
-async function keysByShard(count: number): Promise<ReadonlyMap<number, string>> {
+async function keysByShard(
+  node: SimulatedNode,
+  count: number,
+): Promise<ReadonlyMap<number, string>> {
   const keys = new Map<number, string>();
   for (let n = 1; keys.size < count; n++) {
-    const { shard_id } = (await operator.node.send('GET', `/v1/shard-for-key?key=items/${n}`)).json;
+    const { shard_id } = (await node.send('GET', `/v1/shard-for-key?key=items/${n}`)).json;
     keys.set(Number(shard_id.slice(-3)), `items/${n}`);
   }
   return keys;
 }
 
-async function untilServed(node: TestNode, key: string): Promise<void> {
-  while ((await node.send('GET', `/entity/${key}`)).status !== 200) await sleep(50);
-}
-
 test('the replacement of a dead node outlives its request and its manager', async () => {
-  operator = await Operator.start({
-    'cluster-shards': 2,
-    'cluster-snapshot-bytes-per-second': 65_536,
+  const operator = await Operator.simulate({
+    'cluster.shards': 2,
+    'cluster.snapshotBytesPerSecond': 65_536,
   });
   const { cluster } = operator;
   await operator.addNode();
   const dead = await operator.addNode();
   await cluster.stopNode(dead);
-  const fresh = await cluster.startUnlisted({ 'cluster-shards': 7 });
+  const fresh = await cluster.startUnlisted({ 'cluster.shards': 7 });
   await operator.order('nodes', operator.placeOf(fresh));
   await operator.order('rebalance/pause');
   const json = { type: 'replace', id: dead.id, by: fresh.id };
@@ -46,7 +42,7 @@ test('the replacement of a dead node outlives its request and its manager', asyn
 });
 
 test('a node returns after all the members that it knew but one have changed, and a shard was added', async () => {
-  operator = await Operator.start({ 'cluster-shards': 2 });
+  const operator = await Operator.simulate({ 'cluster.shards': 2 });
   const { cluster, node: first } = operator;
   const [second, absent] = [await operator.addNode(), await operator.addNode()];
   await cluster.stopNode(absent);
@@ -61,27 +57,28 @@ test('a node returns after all the members that it knew but one have changed, an
   // the new nodes, which the stopped node has never heard of.
   await cluster.stopNode(second);
   await cluster.startNode(second, { roles: 'shard' });
-  await cluster.startNode(absent, { 'cluster-shards': 5 });
+  await cluster.startNode(absent, { 'cluster.shards': 5 });
   await operator.expectAllItems(absent);
 });
 
 test('a lost shard makes no node unready, not even one that restarts meanwhile', async () => {
-  operator = await Operator.start({
-    'cluster-shards': 4,
-    'cluster-replicas': 1,
-    'cluster-leader-wait-ms': 3000,
+  const operator = await Operator.simulate({
+    'cluster.shards': 4,
+    'cluster.replicas': 1,
+    'cluster.leaderWaitMs': 3000,
   });
   const { cluster, node: first } = operator;
   const others = [await operator.addNode(), await operator.addNode()];
-  const keys = await keysByShard(4);
+  const keys = await keysByShard(first, 4);
   const { shards } = await operator.until('cluster', () => true);
-  const [lost, restarted] = others as [TestNode, TestNode];
+  const [lost, restarted] = others as [SimulatedNode, SimulatedNode];
   await cluster.stopNode(lost);
   await cluster.stopNode(restarted);
   await cluster.startNode(restarted);
   for (const node of [first, restarted]) {
     await cluster.untilReady(node);
     for (const [shard, key] of keys)
-      if (shards[shard - 1].leader !== lost.id) await untilServed(node, key);
+      if (shards[shard - 1].leader !== lost.id)
+        while ((await node.send('GET', `/entity/${key}`)).status !== 200) await cluster.sleep(50);
   }
 });

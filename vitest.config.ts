@@ -23,8 +23,11 @@ const searches = searchFiles(import.meta.dirname);
 const exclude = [...configDefaults.exclude, '**/*.{system,deploy,operations}.test.ts'];
 const projects = [
   project('unit', { include: named('.test.ts'), exclude: [...exclude, ...searches] }),
-  project('search', { include: searches, exclude }),
-  project('system', { include: named('.system.test.ts') }),
+  project('search', {
+    include: searches,
+    exclude: isBuilt && effort === 'quick' ? [...exclude, '**/*.search.test.ts'] : exclude,
+  }),
+  project('system', { include: named('.system.test.ts'), runner: 'tools/vitest/runner.ts' }),
   project('browser', {
     include: ['apps/*/e2e/**/*.test.ts'],
     testTimeout: 600_000,
@@ -59,8 +62,13 @@ export default defineConfig({
     experimental: { fsModuleCache: !isBuilt },
     // The servers and commands that tests start share their compiled code.
     env: { NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled') },
-    // The production server uses this flag too, because a database evaluates untrusted input.
-    execArgv: ['--disallow-code-generation-from-strings'],
+    execArgv: [
+      // The production server uses this flag too, because a database evaluates untrusted input.
+      '--disallow-code-generation-from-strings',
+      // A larger young generation saves about a fifth of a simulation's time.
+      '--min-semi-space-size=32',
+      '--max-semi-space-size=64',
+    ],
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
   },

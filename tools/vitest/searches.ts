@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Lists the test files whose size depends on the effort. */
+/** Lists the test files whose size depends on the effort, and the searches that have no small size. */
 export function searchFiles(root: string, folder = 'packages'): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = `${folder}/${entry.name}`;
@@ -11,15 +11,15 @@ export function searchFiles(root: string, folder = 'packages'): string[] {
     const isSearch =
       path.endsWith('.test.ts') &&
       readFileSync(join(root, path), 'utf8').includes("'@themisdb/testing/effort'");
-    return isSearch ? [path] : [];
+    return isSearch || path.endsWith('.search.test.ts') ? [path] : [];
   });
 }
 
-/** Starts the simulator's seeds first. They take longest, so at the end they would leave the other workers idle. */
+/** Starts the longest searches first, because at the end they would leave the other workers idle. */
 export class SeedsFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number =>
-      moduleId.endsWith('seeds.test.ts') ? 0 : 1;
+      moduleId.endsWith('/seeds.test.ts') ? 0 : moduleId.endsWith('.search.test.ts') ? 1 : 2;
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }
 }

@@ -1,4 +1,5 @@
 import type { Locator } from 'playwright-core';
+import { effort } from '@themisdb/testing/effort';
 
 /** An input method. Each task is written once and run with both the mouse and the keyboard. */
 export interface Hand {
@@ -43,7 +44,8 @@ export const keyboard: Hand = {
   },
 };
 
-export const hands: readonly Hand[] = [mouse, keyboard];
+/** The tests of the pages use the mouse, so the tasks are done by keyboard, and at full effort by both. */
+export const hands: readonly Hand[] = effort === 'full' ? [mouse, keyboard] : [keyboard];
 
 const stepsMax = 100;
 

@@ -1,6 +1,7 @@
 import { isThemisError, type Prng } from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type NetworkFault, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import {
   Peers,
   serveChannels,
@@ -191,7 +192,7 @@ async function live(seed: number): Promise<{ world: World; hash: string }> {
   return { world, hash: env.traceHash() };
 }
 
-const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
+const seeds = seedsByEffort(25, 60, 300);
 
 describe('a channel on a bad network', () => {
   const totals = new Map<string, number>();

@@ -15,9 +15,10 @@ import {
 } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import { describe, expect, test } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 
-const seeds = [1, 2, 3];
+const seeds = seedsByEffort(1, 3, 20);
 
 // A few edge cases, so that random values often share prefixes.
 const texts = ['', '\0', '\0\0', 'a', 'aa', 'ab', 'b', 'a\0', 'é', '\u07ff', '\u0800', '\uffff']

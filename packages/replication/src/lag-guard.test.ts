@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Replica } from './contract.ts';
 import type { SimOptions } from './testing/sim-group.ts';
 import { put, soon, strong, withTrio } from './testing/group-use.ts';
@@ -26,7 +27,7 @@ function isReady(group: SimGroup, { nodeId }: Replica): boolean {
   return group.member(nodeId).env.log.lines.some(({ message }) => message === told);
 }
 
-test.each([91, 191, 192])(
+test.each(sampleByEffort([91, 191, 192], 1))(
   'a leader whose event loop stalled hands over to the most advanced follower, seed %i',
   (seed) =>
     withGroup(seed, async (group, leader) => {

@@ -1,5 +1,6 @@
 import type { KvEngine } from '@themisdb/kv';
 import { expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Replica } from './contract.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
@@ -100,7 +101,7 @@ test('a removed node can rejoin and reuses its data', () =>
     expect((await group.open(node, [1, 2, 3])).status().replicaId).toBe(4);
   }));
 
-test.each([81, 82, 83])(
+test.each(sampleByEffort([81, 82, 83], 1))(
   'a removed replica gives its space back, and its node can be added again, seed %i',
   (seed) =>
     withGroup(seed, async (group) => {
@@ -304,7 +305,7 @@ test('any leader sends a new member the initial membership', () =>
 
 // Regression from the simulator: the state was rolled back to before a membership change that had taken
 // effect. Under the old membership, the removed members could have elected a leader.
-test.each([71, 72, 73, 74, 75, 76])(
+test.each(sampleByEffort([71, 72, 73, 74, 75, 76], 1))(
   'a change of members outlives a power cut that the state does not, seed %i',
   (seed) =>
     withGroup(seed, async (group) => {

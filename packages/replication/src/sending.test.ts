@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Message } from '@themisdb/raft';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { RaftBatch, Replica } from './contract.ts';
 import { put, withTrio } from './testing/group-use.ts';
 
@@ -43,7 +44,7 @@ test('commits of one turn travel in one message', () =>
     expect(Math.max(...sent.values())).toBeGreaterThanOrEqual(49);
   }));
 
-test.each([131, 132, 133, 134])(
+test.each(sampleByEffort([131, 132, 133, 134], 1))(
   'a follower that loses its connection to the leader campaigns immediately, seed %i',
   (seed) =>
     withTrio(seed, async (group, leader) => {

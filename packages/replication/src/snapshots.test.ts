@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { toHex } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { decodeChunk } from './snapshot-chunks.ts';
 import { SimGroup } from './testing/sim-group.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from './testing/group-use.ts';
@@ -49,19 +50,22 @@ test('a lagging replica installs a snapshot, serves strong reads and resumes the
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test.each(Array.from({ length: 12 }, (_, i) => 31 + i))(
-  'a crash at any point of a snapshot transfer is recovered, seed %i',
-  (seed) =>
-    withStraggler(seed, async (group, straggler) => {
-      for (let crashes = 0; crashes < 4; crashes++) {
-        await group.open(straggler, [1, 2, 3]);
-        await group.sleep(group.member(straggler).env.prng.float() * 1500);
-        group.crash(straggler);
-      }
+test.each(
+  sampleByEffort(
+    Array.from({ length: 12 }, (_, i) => 31 + i),
+    1,
+  ),
+)('a crash at any point of a snapshot transfer is recovered, seed %i', (seed) =>
+  withStraggler(seed, async (group, straggler) => {
+    for (let crashes = 0; crashes < 4; crashes++) {
       await group.open(straggler, [1, 2, 3]);
-      await put(await group.leader(), 'k0', 5000);
-      await expectEqual(group, [1, 2, 3]);
-    }),
+      await group.sleep(group.member(straggler).env.prng.float() * 1500);
+      group.crash(straggler);
+    }
+    await group.open(straggler, [1, 2, 3]);
+    await put(await group.leader(), 'k0', 5000);
+    await expectEqual(group, [1, 2, 3]);
+  }),
 );
 
 test('an interrupted fetch resumes where it stopped', () =>

@@ -4,7 +4,7 @@ import { drawSettings } from './config/settings.ts';
 import { runSeed } from './run/run-seed.ts';
 import { reportOf, Tally } from './run/tally.ts';
 
-const seeds = seedsByEffort(2, 50, 200);
+const seeds = seedsByEffort(1, 50, 200);
 
 /** Any fifty seeds should reach all of these rare paths; if not, the faults have become too weak. */
 const important = [

@@ -1,4 +1,5 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { channel } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -9,6 +10,9 @@ import { fileURLToPath } from 'node:url';
 export const commandPath: string = fileURLToPath(
   new URL('../../cli/dist/bin/themis.js', import.meta.url),
 );
+
+/** The diagnostics channel that receives an error if a server fails while nobody is waiting for its exit. */
+export const serverCrashChannel = 'themisdb:server-crash';
 
 export type AdditionalConfig = Readonly<Record<string, unknown>>;
 
@@ -35,6 +39,7 @@ export class ServerProcess {
   readonly #configPath: string;
   #child: ChildProcess | undefined;
   #wasKilled = false;
+  #isExitAwaited = false;
   #log = '';
 
   constructor(options: ServerProcessOptions) {
@@ -99,7 +104,13 @@ export class ServerProcess {
     });
     this.#child = child;
     this.#wasKilled = false;
+    this.#isExitAwaited = false;
     this.#log = '';
+    child.once('exit', (code, signal) => {
+      if (this.#isExitAwaited || code === 0 || signal === 'SIGKILL' || signal === 'SIGTERM') return;
+      const message = `the server at ${this.url} ended with ${code ?? signal}: ${this.#log.slice(-2000)}`;
+      channel(serverCrashChannel).publish(new Error(message));
+    });
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (chunk: Buffer) => this.#keep(chunk.toString()));
     }
@@ -147,6 +158,7 @@ export class ServerProcess {
   }
 
   async untilEnd(): Promise<void> {
+    this.#isExitAwaited = true;
     if (this.isRunning) await once(this.#child!, 'exit');
   }
 

@@ -10,7 +10,7 @@ test('source files are named in kebab-case', () => {
     files(f, sourceFile),
   );
   const pattern =
-    /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|test-d|prop|meta|int|d|config|(prop|meta|int|system|deploy|operations)\.test))?\.(ts|tsx|mjs)$/;
+    /^[a-z0-9]+(-[a-z0-9]+)*(\.(test|test-d|prop|meta|int|d|config|(prop|meta|int|search|system|deploy|operations)\.test))?\.(ts|tsx|mjs)$/;
   expect(all.filter((path) => !pattern.test(basename(path)))).toEqual([]);
 });
 

@@ -97,6 +97,7 @@ describe('themisdb start --processes', needsLinux, () => {
     expect(await themis('verify-shards', '--url', server.url)).toContain('shard-008');
 
     const second = start('second', await freePortRange(3), { data: server.dataFolder });
+    await second.untilEnd();
     await until(() => second.log.includes('DATA_LOCKED'));
 
     for (const pid of pidsOf(server)) {

@@ -1,5 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { firstMembers } from './first-members.ts';
 import {
   afterMove,
@@ -30,7 +31,7 @@ function settled(placement: Placement): Placement {
   return now;
 }
 
-test.each([1, 2, 3])(
+test.each(sampleByEffort([1, 2, 3], 1))(
   'replicas are complete and evenly spread, and a leaving node keeps none; seed %i',
   (seed) => {
     const random = new Prng(seed);

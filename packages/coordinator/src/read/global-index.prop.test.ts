@@ -9,6 +9,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { allOf, doc, idOf } from '@themisdb/storage/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -54,7 +55,7 @@ async function mustAgree(t: Transaction, c: CollectionInfo, prng: Prng): Promise
   expect(order).toEqual(order.toSorted((a, b) => (reverse ? b - a : a - b)));
 }
 
-test.each([1, 2, 3, 4])(
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
   'a global index agrees with a scan during its build, writes, moves and a truncation, seed %i',
   (seed) =>
     withShards(seed, 3, async ({ store, stores, env }) => {

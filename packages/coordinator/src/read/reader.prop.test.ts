@@ -3,6 +3,7 @@ import type { Prng } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
 import { doc, idOf, mustAgree, nearIndex } from '@themisdb/storage/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -20,7 +21,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
   for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
 }
 
-test.each([1, 2, 3, 4, 5])(
+test.each(sampleByEffort([1, 2, 3, 4, 5], 1))(
   'a search over several shards sees what a scan sees: old moments, own writes, writers and moves beside it, seed %i',
   async (seed) => {
     const body = async ({

@@ -1,6 +1,7 @@
 import { Prng, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import { runKvContract } from '@themisdb/testing/kv-contract';
 import { describe, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { KvBatch, KvEngine, KvSnapshot, ScanOptions } from '../engine.ts';
 import { makeMemoryEngine } from '../memory-engine.ts';
 import { withReadCache } from './read-cache.ts';
@@ -188,41 +189,44 @@ test('absent keys are cached, and negative hits and evictions are counted', asyn
   expect(evictions).toBeGreaterThan(50);
 });
 
-test.each([1, 2, 3])('scans of a queue start behind its deleted keys, seed %i', async (seed) => {
-  const prng = new Prng(seed);
-  const below = makeMemoryEngine();
-  const starts: string[] = [];
-  const scan: KvEngine['scan'] = (range, options) => {
-    starts.push(utf8Decode(range.gte!));
-    return below.scan(range, options);
-  };
-  const engine = withReadCache(
-    { ...slow(below), scan },
-    { bytesMax: 100_000, regionPrefixBytes: 1 },
-  );
-  const keyOf = (n: number): Uint8Array => utf8Encode(`q${String(n).padStart(5, '0')}`);
-  const jobs = new Set<number>();
-  const readers: { snapshot: KvSnapshot; first: number }[] = [];
-  const expectHead = async ({ snapshot, first }: (typeof readers)[number]): Promise<void> => {
-    const range = { gte: utf8Encode('q'), lt: utf8Encode('r') };
-    const found = [];
-    for await (const [entry] of engine.scan(range, { snapshot, limit: 1, keysOnly: true }))
-      found.push(entry!.key);
-    expect(found).toEqual(first === Infinity ? [] : [keyOf(first)]);
-  };
-  for (let n = 1; n <= 1000; n++) {
-    // Some jobs jump the queue, into the range that is known to be empty.
-    const job = prng.chance(0.1) ? prng.below(n) : n;
-    jobs.add(job);
-    await engine.write([{ type: 'put', key: keyOf(job), value: utf8Encode('') }]);
-    while (prng.chance(0.6)) {
-      const first = Math.min(...jobs);
-      readers.push({ snapshot: engine.snapshot(), first });
-      await expectHead(readers.at(-1)!);
-      if (jobs.delete(first)) await engine.write([{ type: 'delete', key: keyOf(first) }]);
-      await expectHead(prng.pick(readers.slice(-30)));
+test.each(sampleByEffort([1, 2, 3], 1))(
+  'scans of a queue start behind its deleted keys, seed %i',
+  async (seed) => {
+    const prng = new Prng(seed);
+    const below = makeMemoryEngine();
+    const starts: string[] = [];
+    const scan: KvEngine['scan'] = (range, options) => {
+      starts.push(utf8Decode(range.gte!));
+      return below.scan(range, options);
+    };
+    const engine = withReadCache(
+      { ...slow(below), scan },
+      { bytesMax: 100_000, regionPrefixBytes: 1 },
+    );
+    const keyOf = (n: number): Uint8Array => utf8Encode(`q${String(n).padStart(5, '0')}`);
+    const jobs = new Set<number>();
+    const readers: { snapshot: KvSnapshot; first: number }[] = [];
+    const expectHead = async ({ snapshot, first }: (typeof readers)[number]): Promise<void> => {
+      const range = { gte: utf8Encode('q'), lt: utf8Encode('r') };
+      const found = [];
+      for await (const [entry] of engine.scan(range, { snapshot, limit: 1, keysOnly: true }))
+        found.push(entry!.key);
+      expect(found).toEqual(first === Infinity ? [] : [keyOf(first)]);
+    };
+    for (let n = 1; n <= 1000; n++) {
+      // Some jobs jump the queue, into the range that is known to be empty.
+      const job = prng.chance(0.1) ? prng.below(n) : n;
+      jobs.add(job);
+      await engine.write([{ type: 'put', key: keyOf(job), value: utf8Encode('') }]);
+      while (prng.chance(0.6)) {
+        const first = Math.min(...jobs);
+        readers.push({ snapshot: engine.snapshot(), first });
+        await expectHead(readers.at(-1)!);
+        if (jobs.delete(first)) await engine.write([{ type: 'delete', key: keyOf(first) }]);
+        await expectHead(prng.pick(readers.slice(-30)));
+      }
     }
-  }
-  const late = starts.slice(-200);
-  expect(late.filter((start) => start > 'q008').length).toBeGreaterThan(late.length / 2);
-});
+    const late = starts.slice(-200);
+    expect(late.filter((start) => start > 'q008').length).toBeGreaterThan(late.length / 2);
+  },
+);

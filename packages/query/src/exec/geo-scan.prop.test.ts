@@ -1,33 +1,37 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { TestDatabase } from '../testing/test-database.ts';
 
 /** Geo queries return the same rows with and without a geo index. */
 const places = 120;
 const queriesPerSeed = 40;
 
-test.each([1, 2, 3])('a geo index does not change results (seed %i)', async (seed) => {
-  const prng = new Prng(seed);
-  const documents = Array.from({ length: places }, (_, i) => {
-    const [longitude, latitude] = randomPosition(prng);
-    return { _key: `p${i}`, location: randomPlace(prng), longitude, latitude, n: prng.below(3) };
-  });
-  await TestDatabase.with(async (database) => {
-    await database.load('indexed', documents, [
-      { type: 'geo', fields: ['location'] },
-      { type: 'geo', fields: ['latitude', 'longitude'] },
-    ]);
-    await database.load('plain', documents);
-    for (let i = 0; i < queriesPerSeed; i++) {
-      const text = randomQuery(prng);
-      const options = { maxWarningCount: 0 };
-      const found = await database.query(text, { '@places': 'indexed' }, options);
-      const expected = await database.query(text, { '@places': 'plain' }, options);
-      expect(sorted(found), text).toEqual(sorted(expected));
-      expect(database.plan(text, { '@places': 'indexed' }), text).toMatch(/index idx_\d+ /);
-    }
-  });
-});
+test.each(sampleByEffort([1, 2, 3], 1))(
+  'a geo index does not change results (seed %i)',
+  async (seed) => {
+    const prng = new Prng(seed);
+    const documents = Array.from({ length: places }, (_, i) => {
+      const [longitude, latitude] = randomPosition(prng);
+      return { _key: `p${i}`, location: randomPlace(prng), longitude, latitude, n: prng.below(3) };
+    });
+    await TestDatabase.with(async (database) => {
+      await database.load('indexed', documents, [
+        { type: 'geo', fields: ['location'] },
+        { type: 'geo', fields: ['latitude', 'longitude'] },
+      ]);
+      await database.load('plain', documents);
+      for (let i = 0; i < queriesPerSeed; i++) {
+        const text = randomQuery(prng);
+        const options = { maxWarningCount: 0 };
+        const found = await database.query(text, { '@places': 'indexed' }, options);
+        const expected = await database.query(text, { '@places': 'plain' }, options);
+        expect(sorted(found), text).toEqual(sorted(expected));
+        expect(database.plan(text, { '@places': 'indexed' }), text).toMatch(/index idx_\d+ /);
+      }
+    });
+  },
+);
 
 /** Sorts the rows, by distance if the query orders them. */
 function sorted(rows: readonly unknown[]): readonly string[] {

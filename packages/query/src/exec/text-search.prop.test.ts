@@ -2,6 +2,7 @@ import { Prng } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import { expect, test } from 'vitest';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { TestDatabase, toValue } from '../testing/test-database.ts';
 
 /**
@@ -12,28 +13,30 @@ const documents = 150;
 const queriesPerRound = 12;
 const words = ['solar', 'panel', 'panels', 'roof', 'wind', 'the', 'of', 'power', 'house', 'houses'];
 
-test.each([
-  { seed: 1, shards: 1 },
-  { seed: 2, shards: 1 },
-  { seed: 3, shards: 5 },
-  { seed: 4, shards: 5 },
-])(
-  'a text index does not change results (seed $seed, $shards shards)',
-  async ({ seed, shards }) => {
-    const prng = new Prng(seed);
-    const body = async (database: TestDatabase): Promise<void> => {
-      await loadTexts(database, prng);
-      for (let round = 0; round < 4; round++) {
-        await compare(database, prng);
-        const transaction = database.store.begin();
-        for (let i = 0; i < 10; i++) await change(transaction, database, prng);
-        await compare(database, prng, transaction);
-        await transaction.commit();
-      }
-    };
-    await TestDatabase.with(body, {}, shards);
-  },
-);
+test.each(
+  sampleByEffort(
+    [
+      { seed: 1, shards: 1 },
+      { seed: 2, shards: 1 },
+      { seed: 3, shards: 5 },
+      { seed: 4, shards: 5 },
+    ],
+    2,
+  ),
+)('a text index does not change results (seed $seed, $shards shards)', async ({ seed, shards }) => {
+  const prng = new Prng(seed);
+  const body = async (database: TestDatabase): Promise<void> => {
+    await loadTexts(database, prng);
+    for (let round = 0; round < byEffort(2, 4); round++) {
+      await compare(database, prng);
+      const transaction = database.store.begin();
+      for (let i = 0; i < 10; i++) await change(transaction, database, prng);
+      await compare(database, prng, transaction);
+      await transaction.commit();
+    }
+  };
+  await TestDatabase.with(body, {}, shards);
+});
 
 test('scores are the same on one shard and on five', async () => {
   const rowsOn = async (shards: number): Promise<string[]> => {

@@ -51,7 +51,10 @@ runChannelContract('over TCP', async () => {
 runFarEndTests('another process', async (handlers) => {
   const child = spawnSource(new URL('../testing/channel-process.ts', import.meta.url), []);
   const ended = once(child, 'close').then(([code]) => code as number);
-  const [address] = (await once(createInterface(child.stdout), 'line')) as [string];
+  const [address] = (await Promise.race([
+    once(createInterface(child.stdout), 'line'),
+    ended.then((code) => Promise.reject(new Error(`the peer ended with code ${code}`))),
+  ])) as [string];
   const channel = await openChannel(await nodeNetwork.connect(address), {
     env: { clock: nodeClock, timers: nodeTimers, log: silentLog },
     identity: { nodeId: 1, clusterId: 'test', role: 'node' },

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { compareValues, hasCode, type Prng, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { IndexRange, StoredRecord, Transaction } from '../contract/transaction.ts';
 import { valueAt } from '../format/codec/path-reader.ts';
@@ -18,7 +19,7 @@ const specs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['u', 'b'], unique: true, sparse: true },
 ];
 
-test.each([1, 2, 3, 4])('indexes give what a scan gives, seed %i', (seed) =>
+test.each(sampleByEffort([1, 2, 3, 4], 1))('indexes give what a scan gives, seed %i', (seed) =>
   withStore(seed, async ({ store, env }) => {
     const world = makeWorld(env.prng, 60);
     const made = await store.createCollection('default', { name: 'c' });

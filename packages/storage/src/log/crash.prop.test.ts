@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { CrashWorkload } from '../testing/crash-workload.ts';
 import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
@@ -38,7 +38,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
   },
 );
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
   'a full disk refuses writes, keeps reads, and passes; refused writes never come back, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
@@ -65,23 +65,26 @@ test.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-test.each([1, 2, 3, 4, 5, 6])('a failed sync stops the store for good, seed %i', async (seed) => {
-  const env = makeSimEnv(seed);
-  const workload = new CrashWorkload(env.prng.fork(), 4);
-  let test = await env.run(async () => {
-    const opened = await openTestStore(env);
-    await workload.prepare(opened.store);
-    return opened;
-  });
-  await env.run(async () => {
-    const workers = workload.start(test.store, env);
-    env.disk.fail({ operation: 'datasync', nth: 5 + seed });
-    await Promise.all(workers);
-    expect(() => test.store.begin()).toThrow(expect.objectContaining({ code: 'STORE_FAILED' }));
-  });
-  test = await crashAndReopen(env, test);
-  await env.run(() => workload.check(test.store));
-});
+test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
+  'a failed sync stops the store for good, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const workload = new CrashWorkload(env.prng.fork(), 4);
+    let test = await env.run(async () => {
+      const opened = await openTestStore(env);
+      await workload.prepare(opened.store);
+      return opened;
+    });
+    await env.run(async () => {
+      const workers = workload.start(test.store, env);
+      env.disk.fail({ operation: 'datasync', nth: 5 + seed });
+      await Promise.all(workers);
+      expect(() => test.store.begin()).toThrow(expect.objectContaining({ code: 'STORE_FAILED' }));
+    });
+    test = await crashAndReopen(env, test);
+    await env.run(() => workload.check(test.store));
+  },
+);
 
 function fail(error: unknown): void {
   throw error;

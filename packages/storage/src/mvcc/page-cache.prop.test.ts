@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
@@ -26,7 +27,7 @@ async function scanEqualsGets(
   expect(scanned).toEqual(expected);
 }
 
-test.each([1, 2, 3, 4, 5, 6])(
+test.each(sampleByEffort([1, 2, 3, 4, 5, 6], 1))(
   'scans of old and new views are right under writers, seed %i',
   (seed) =>
     withStore(

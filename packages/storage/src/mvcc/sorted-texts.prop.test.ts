@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { KeyText } from '../format/keys.ts';
 import { SortedTexts } from './sorted-texts.ts';
 
-test.each([1, 2, 3, 4])('equals a sorted array, seed %i', (seed) => {
+test.each(sampleByEffort([1, 2, 3, 4], 1))('equals a sorted array, seed %i', (seed) => {
   const prng = new Prng(seed);
   const map = new SortedTexts<number>();
   const model = new Map<KeyText, number>();

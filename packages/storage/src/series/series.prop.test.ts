@@ -2,6 +2,7 @@ import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { Prng } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { rangeOf, space, type KeySpace } from '../format/keys.ts';
@@ -124,7 +125,7 @@ function copyOf(model: Model): Model {
   return new Map([...model].map(([host, points]) => [host, new Map(points)]));
 }
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each(sampleByEffort([1, 2, 3], 1))('seed %i', (seed) => {
   test('holds what was written, across seals and crashes', async () => {
     const env = makeSimEnv(seed);
     const prng = new Prng(seed);

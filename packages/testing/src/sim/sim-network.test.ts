@@ -1,6 +1,7 @@
 import type { NetworkConnection, ThemisError } from '@themisdb/base';
 import { openChannel, type ShardChannel } from '@themisdb/channel';
 import { describe, expect, test } from 'vitest';
+import { sampleByEffort } from '../effort.ts';
 import { runChannelContract } from '../channel-contract.ts';
 import { runNetworkContract } from '../network-contract.ts';
 import { makeSimEnv, SimNetwork, type SimEnv, type SimNetworkOptions } from './index.ts';
@@ -20,7 +21,7 @@ runNetworkContract('SimNetwork', async () => {
   };
 });
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each(sampleByEffort([1, 2, 3], 1))('seed %i', (seed) => {
   runChannelContract('over the simulated network', async () => {
     const env = makeSimEnv(seed);
     const network = makeNetwork(env);

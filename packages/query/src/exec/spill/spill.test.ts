@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import type { QueryLimits, QueryRun } from '../../contract/query-engine.ts';
 import { spillDocuments, spillQueries } from '../../testing/spill-cases.ts';
 import { TestDatabase } from '../../testing/test-database.ts';
@@ -31,7 +32,7 @@ async function expectNoFiles(database: TestDatabase): Promise<void> {
   expect(database.engine.memory.used).toBe(0);
 }
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'a query that spills returns the same rows in the same order, on %i shards',
   async (shards) => {
     const expected: Value[][] = [];
@@ -100,21 +101,23 @@ test('open cursors of sorts leave room for the rows that each has in flight', ()
     { memoryBytesTotalMax: 8_000_000 },
   ));
 
-test.each([1, 3])('the large values of a batch do not add up, on %i shards', (shards) =>
-  withDocuments(
-    async (database) => {
-      const list = 'RANGE(LENGTH(d._key), 20000)';
-      const count = 'COLLECT WITH COUNT INTO n RETURN n';
-      for (const text of [
-        `FOR d IN docs FILTER LAST(${list}) > 0 ${count}`,
-        `FOR d IN docs LIMIT 600 FILTER LAST(${list}) > 0 ${count}`,
-        `FOR d IN docs LET l = ${list} COLLECT AGGREGATE n = SUM(l[-1] > l[0] ? 1 : 0) RETURN n`,
-      ])
-        expect(await database.query(text, {}, { memoryLimit: 20_000_000 }), text).toEqual([600]);
-    },
-    {},
-    shards,
-  ),
+test.each(byEffort([3], [1, 3]))(
+  'the large values of a batch do not add up, on %i shards',
+  (shards) =>
+    withDocuments(
+      async (database) => {
+        const list = 'RANGE(LENGTH(d._key), 20000)';
+        const count = 'COLLECT WITH COUNT INTO n RETURN n';
+        for (const text of [
+          `FOR d IN docs FILTER LAST(${list}) > 0 ${count}`,
+          `FOR d IN docs LIMIT 600 FILTER LAST(${list}) > 0 ${count}`,
+          `FOR d IN docs LET l = ${list} COLLECT AGGREGATE n = SUM(l[-1] > l[0] ? 1 : 0) RETURN n`,
+        ])
+          expect(await database.query(text, {}, { memoryLimit: 20_000_000 }), text).toEqual([600]);
+      },
+      {},
+      shards,
+    ),
 );
 
 test('rows that were delivered no longer count, whatever the size of the batches', () =>
@@ -123,28 +126,30 @@ test('rows that were delivered no longer count, whatever the size of the batches
     expect(await database.query(text, {}, { memoryLimit: 100_000 })).toHaveLength(99_900);
   }));
 
-test.each([1, 3])('the result of a strict read waits on disk, on %i shards', (shards) =>
-  withDocuments(
-    async (database) => {
-      const text = 'FOR d IN docs FOR i IN 1..20 RETURN [d._key, d.text, i]';
-      const options = { memoryLimit: 1_000_000, batchSize: 70 };
-      const strict = { consistency: { maxLagMs: 0, isStrict: true } };
-      const run = await database.start(text, {}, options, strict);
-      expect(await run.all()).toEqual(await (await database.start(text)).all());
-      expect(run.stats.spilledBytes).toBeGreaterThan(0);
+test.each(byEffort([3], [1, 3]))(
+  'the result of a strict read waits on disk, on %i shards',
+  (shards) =>
+    withDocuments(
+      async (database) => {
+        const text = 'FOR d IN docs FOR i IN 1..20 RETURN [d._key, d.text, i]';
+        const options = { memoryLimit: 1_000_000, batchSize: 70 };
+        const strict = { consistency: { maxLagMs: 0, isStrict: true } };
+        const run = await database.start(text, {}, options, strict);
+        expect(await run.all()).toEqual(await (await database.start(text)).all());
+        expect(run.stats.spilledBytes).toBeGreaterThan(0);
 
-      const abandoned = await database.start(text, {}, options, strict);
-      expect((await abandoned.batches().next()).value).toHaveLength(70);
-      await abandoned.close();
-      const endless = 'FOR i IN 1..1e9 RETURN i';
-      await expect(
-        (await database.start(endless, {}, { ...options, maxRows: 50_000 }, strict)).all(),
-      ).rejects.toMatchObject({ code: 'QUERY_ROWS' });
-      await expectNoFiles(database);
-    },
-    {},
-    shards,
-  ),
+        const abandoned = await database.start(text, {}, options, strict);
+        expect((await abandoned.batches().next()).value).toHaveLength(70);
+        await abandoned.close();
+        const endless = 'FOR i IN 1..1e9 RETURN i';
+        await expect(
+          (await database.start(endless, {}, { ...options, maxRows: 50_000 }, strict)).all(),
+        ).rejects.toMatchObject({ code: 'QUERY_ROWS' });
+        await expectNoFiles(database);
+      },
+      {},
+      shards,
+    ),
 );
 
 test('a value that all rows share is not written', () =>

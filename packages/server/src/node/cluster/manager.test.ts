@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { Operator } from '../../testing/operator.ts';
 
 const slowly = { bytes_per_second: 1 };
@@ -31,7 +32,9 @@ test('a job is paused, outlives its manager, and is undone', async () => {
 test('a query that changes a whole collection ends while ranges move, also on another node than the manager', async () => {
   const operator = await Operator.simulate({ 'cluster.shards': 2 });
   await operator.addNode();
-  await operator.node.aql('FOR n IN 1..3000 INSERT {pad: REPEAT("x", 2000)} INTO items');
+  await operator.node.aql(
+    `FOR n IN 1..${byEffort(300, 3000)} INSERT {pad: REPEAT("x", 2000)} INTO items`,
+  );
   const manager = await operator.cluster.leader();
   const other = operator.cluster.nodes.find((node) => node !== manager)!;
   await operator.order('/api/v1/reshard/merge', {

@@ -8,6 +8,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { NdjsonReader, stringifyJson, type NdjsonLine } from '@themisdb/protocol';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { findAttributes } from './find-attributes.ts';
 import type { RowBatch } from './encoded-rows.ts';
 import { decodeText } from '../../format/codec/text.ts';
@@ -21,32 +22,34 @@ import { withStore } from '../../testing/test-store.ts';
 const rounds = 1500;
 const wanted = ['a', 'b', '_key', 'n1'];
 
-test.each([1, 2, 3, 4])('encodes accepted rows exactly like the general encoder, seed %i', (seed) =>
-  withStore(seed, async ({ store, env }) => {
-    const { prng } = env;
-    const made = await store.createCollection('default', { name: 'c' });
-    await store.createIndex(made, { type: 'persistent', fields: wanted });
-    const c = store.catalog().byId(made.id)!;
-    const [fast, slow] = [store.rowEncoder(c)!, store.rowEncoder(c)!];
-    let taken = 0;
-    for (let round = 0; round < rounds; round++) {
-      const text = damaged(prng, textOf(prng, randomDocument(prng)));
-      const padded = utf8Encode(`{"a":${text}},`);
-      const start = 5;
-      const end = padded.length - 2;
-      if (!fast.tryAddJson(padded, start, end)) {
-        expect(fast.count).toBe(0);
-        continue;
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
+  'encodes accepted rows exactly like the general encoder, seed %i',
+  (seed) =>
+    withStore(seed, async ({ store, env }) => {
+      const { prng } = env;
+      const made = await store.createCollection('default', { name: 'c' });
+      await store.createIndex(made, { type: 'persistent', fields: wanted });
+      const c = store.catalog().byId(made.id)!;
+      const [fast, slow] = [store.rowEncoder(c)!, store.rowEncoder(c)!];
+      let taken = 0;
+      for (let round = 0; round < rounds; round++) {
+        const text = damaged(prng, textOf(prng, randomDocument(prng)));
+        const padded = utf8Encode(`{"a":${text}},`);
+        const start = 5;
+        const end = padded.length - 2;
+        if (!fast.tryAddJson(padded, start, end)) {
+          expect(fast.count).toBe(0);
+          continue;
+        }
+        taken++;
+        const line = parse(padded.subarray(start, end));
+        expect(line, text).toHaveProperty('value');
+        slow.addDocument((line as { value: ValueObject }).value);
+        compare(fast.take() as RowBatch, slow.take() as RowBatch, text);
       }
-      taken++;
-      const line = parse(padded.subarray(start, end));
-      expect(line, text).toHaveProperty('value');
-      slow.addDocument((line as { value: ValueObject }).value);
-      compare(fast.take() as RowBatch, slow.take() as RowBatch, text);
-    }
-    expect(taken).toBeGreaterThan(rounds / 10);
-    expect(taken).toBeLessThan(rounds);
-  }),
+      expect(taken).toBeGreaterThan(rounds / 10);
+      expect(taken).toBeLessThan(rounds);
+    }),
 );
 
 test('takes usual documents, whatever their order, and leaves the others', () =>

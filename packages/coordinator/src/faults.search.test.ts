@@ -256,7 +256,7 @@ async function runFaults(env: SimEnv): Promise<Outcome> {
   return { committed, steps, unknown: attempts.filter(({ told }) => told === 'unknown').length };
 }
 
-test.each(seedsByEffort(1, 4, 20))(
+test.each(seedsByEffort(1, 2, 20))(
   'transactions over shards are whole and serializable under faults, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

@@ -103,7 +103,7 @@ const splitSteps: readonly Step[] = [
   ]),
 ];
 
-test.each(sampleByEffort([1, 2, 3], 1))(
+test.each(sampleByEffort([1, 2, 3], 1, 2))(
   'a split survives the death of node %i at each of its steps',
   (node) =>
     underLoad({ seed: node, shards: 1 }, async (cluster, operator) => {

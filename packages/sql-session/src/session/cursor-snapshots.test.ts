@@ -1,0 +1,30 @@
+import { withDatabase } from '@themisdb/database/testing';
+import { describe, expect, test } from 'vitest';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+/** The first 4,000 rows read only row 1 of the table, and so one shard. The last eight read the others. */
+const openCursor = `DECLARE c CURSOR FOR
+  SELECT (SELECT n FROM t WHERE id = greatest(1, i - 3999)) FROM generate_series(1, 4008) i;
+  FETCH 1 FROM c`;
+
+describe.each([1, 3])('an open cursor on %i shards', (shards) => {
+  test.each([
+    { writer: 'its own', level: 'READ COMMITTED' },
+    { writer: 'its own', level: 'REPEATABLE READ' },
+    { writer: 'another', level: 'READ COMMITTED' },
+  ])('is not affected by a later write of $writer transaction at $level', ({ writer, level }) =>
+    withDatabase({ shards }, async ({ open }) => {
+      const [own, other] = [new TestConnection(open), new TestConnection(open)];
+      await own.must(
+        'CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (id int PRIMARY KEY)',
+      );
+      await own.must('INSERT INTO t SELECT i, 0 FROM generate_series(1, 9) i');
+      // Until its first write, a block at READ COMMITTED reads outside a transaction.
+      await own.must(`BEGIN ISOLATION LEVEL ${level}; INSERT INTO log VALUES (1)`);
+      expect(await own.must(openCursor)).toBe('0');
+      await (writer === 'another' ? other : own).must('UPDATE t SET n = 1');
+      expect(await own.query('MOVE 3999 IN c; FETCH ALL FROM c')).toBe('0, 0, 0, 0, 0, 0, 0, 0');
+      expect(await own.must('COMMIT; SELECT sum(n) FROM t')).toBe('9');
+    }),
+  );
+});

@@ -1,4 +1,4 @@
-import { assert, hasCode, throwIfAborted, type ThemisError } from '@themisdb/base';
+import { assert, hasCode, throwIfAborted, type Awaitable, type ThemisError } from '@themisdb/base';
 import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
 import {
   emptyWriteSet,
@@ -67,9 +67,12 @@ const migrationPollMs = 20;
  *
  * Invariants:
  * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
- * P2. A write set commits only while the transaction holds all its locks on that shard.
+ * P2. A write set commits only while the transaction holds all its locks on that shard, and its session holds all
+ *     its advisory locks.
  * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is
  *     held on all shards. One shard is enough for exclusion, and more could deadlock with a waiting table lock.
+ * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
+ *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
  *
  * `docs/internals/locks.md` describes the model that checks these rules.
  */
@@ -89,6 +92,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   /** The rows of `lockRow` that are not locked yet. */
   readonly #requested = new Map<WaitPolicy, WantedLocks>();
   #requestedCount = 0;
+  /** The tables of these rows. */
+  #requestedTables: Set<number> | undefined;
   readonly #skipped = new Set<KeyText>();
   /** The ranges that have passed step 3 since the last new lock. */
   readonly #settled = new Set<string>();
@@ -119,7 +124,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#view.overlay = this.schema.overlay;
   }
 
-  async runStatement<Result>(work: () => Promise<Result>, wait: LockWait): Promise<Result> {
+  async runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Promise<Result> {
     const state = this.transactionState;
     assert(this.#unlocked === undefined, 'statements do not nest');
     state.mustBeOpen();
@@ -162,6 +167,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     return this.#holder.onTable(collectionId);
   }
 
+  get lockCount(): number {
+    return this.#holder.mark;
+  }
+
   get awaitsRow(): boolean {
     return this.#holder.awaited.some(({ key }) => spaceOf(keyBytes(key)) !== space.meta);
   }
@@ -179,6 +188,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       throw themisError('TRANSACTION_TOO_LARGE', {
         message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
       });
+    (this.#requestedTables ??= new Set()).add(collection.id);
     if (!this.#requested.has(policy)) this.#requested.set(policy, new WantedLocks());
     this.#requested.get(policy)!.add(keyText(state.recordKey(collection, uuid)), lockModes[mode]);
   }
@@ -207,8 +217,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   override async commit(): Promise<Timestamp> {
     this.transactionState.mustBeOpen();
     try {
+      // No write set presents the grants, but the client has relied on its locks all the same.
+      if (this.isEmpty && this.#essential.size > 0) await this.#holder.confirm(this.#grants.keys());
       return await super.commit();
     } finally {
+      super.rollback();
       this.#holder.close();
     }
   }
@@ -222,15 +235,23 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     return super.isEmpty && !this.schema.hasChanges;
   }
 
+  get #grants(): ReadonlyMap<number, number> {
+    return new Map([...this.#holder.grants].filter(([shard]) => this.#essential.has(shard)));
+  }
+
   protected override async send(): Promise<Timestamp> {
-    const grants = new Map(
-      [...this.#holder.grants].filter(([shard]) => this.#essential.has(shard)),
-    );
+    const grants = this.#grants;
+    const advisoryGrant = this.transactionState.options.advisoryLocks?.grant;
     for (let attempt = 1; ; attempt++) {
       if (this.#isReadCommitted) this.#advance();
       for (const [id, version] of this.#expectedVersions()) this.#view.schema.set(id, version);
       try {
-        const extras = { grants, isPessimistic: true, publication: this.schema.publication() };
+        const extras = {
+          grants,
+          advisoryGrant,
+          isPessimistic: true,
+          publication: this.schema.publication(),
+        };
         const timestamp = await this.#deps.committer.commit(this.transactionState, extras);
         // The session's next statement must see its own schema change.
         if (extras.publication !== undefined)
@@ -251,7 +272,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   /** @param isPinned Whether to read a snapshot of all shards, whose reads cannot conflict. */
   async #attempt<Result>(
-    work: () => Promise<Result>,
+    work: () => Awaitable<Result>,
     isPinned: boolean,
   ): Promise<{ readonly result: Result } | { readonly error: unknown }> {
     const state = this.transactionState;
@@ -291,6 +312,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const state = this.transactionState;
     this.#requested.clear();
     this.#requestedCount = 0;
+    this.#requestedTables = undefined;
     state.guards.clear();
     state.constraintReads = undefined;
   }
@@ -323,6 +345,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const [skippedBefore, view] = [this.#skipped.size, this.#view];
     let isChanged = false;
     try {
+      if (hasRemoved && this.schema.hasChanges) await this.#lockReferrers(wanted);
       // A statement must not wait to write a row that it is going to skip.
       isChanged = await this.#lockRows('skip locked');
       if (this.#skipped.size > skippedBefore && !isChanged) throw restart('skipped');
@@ -341,6 +364,21 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     await this.validate();
   }
 
+  /** Establishes invariant P4. */
+  async #lockReferrers(wanted: WantedLocks): Promise<void> {
+    const { catalog, schema } = this;
+    const copies = new Set<CollectionInfo>();
+    for (const [key, modes] of wanted.modes) {
+      const id = (modes & lockModes.remove) === 0 ? undefined : this.#view.useKey(keyBytes(key));
+      const copy = id !== undefined && schema.isPrivate(id) ? catalog.byId(id) : undefined;
+      if (copy !== undefined) copies.add(copy);
+    }
+    for (const { namespace, name } of copies)
+      for (const other of catalog.collections(namespace))
+        if (other.foreignKeys?.some(({ references }) => references.collection === name) === true)
+          await this.lockTable(other, 'share');
+  }
+
   /** Returns whether one of the rows has changed since the snapshot. */
   async #lockRows(policy: WaitPolicy): Promise<boolean> {
     const wanted = this.#requested.get(policy);
@@ -350,7 +388,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     for (const key of wanted.modes.keys()) {
       const id = view.useKey(keyBytes(key));
       if (id === undefined || !this.schema.needsRowLocks(id)) wanted.modes.delete(key);
-      else if (wanted.modes.get(key) !== lockModes['key share']) tableOf.set(key, id);
+      else if (
+        wanted.modes.get(key) !== lockModes['key share'] ||
+        this.#requestedTables?.has(id) === true
+      )
+        tableOf.set(key, id);
     }
     let isChanged = false;
     for (const [shard, locks] of wanted.byShard((token) => view.shardOf(token))) {

@@ -69,6 +69,11 @@ export class FrameReader {
     return { type: isStartup ? '' : String.fromCharCode(buffer[start]!), body };
   }
 
+  /** The type of the next message, if its beginning has arrived. */
+  get nextType(): string | undefined {
+    return this.#gather(1) ? String.fromCharCode(this.#buffer[this.#at]!) : undefined;
+  }
+
   /** Whether a Sync has arrived that only Flush messages precede. */
   get isSyncNext(): boolean {
     for (let offset = 0; this.#gather(offset + 5); offset += 5) {

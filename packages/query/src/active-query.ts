@@ -263,6 +263,8 @@ export class ActiveQuery implements QueryRun {
     const { settings, request } = this.#deps;
     const prepared = this.#prepared;
     const transaction = this.#deps.begin(prepared, begin);
+    const { definitions, modifies } = prepared.plan;
+    if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
     this.#execution?.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;

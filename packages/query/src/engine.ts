@@ -57,6 +57,8 @@ export const defaultQueryLimits: QueryLimits = {
 
 /** How long planning may run before it yields to the event loop. */
 const planSliceMs = 5;
+/** After schema changes have overtaken this many plans, the next one is made without a pause. */
+const slicedPlansMax = 3;
 
 /**
  * Creates a query engine for one store.
@@ -135,7 +137,13 @@ class Engine implements QueryEngine {
 
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
+    let prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
+    // Planning can yield to a schema change. Nothing may yield between this check and the start of the transaction.
+    for (let attempt = 1; !this.#planner.isCurrent(prepared, request); attempt++)
+      prepared =
+        attempt < slicedPlansMax
+          ? await this.#prepare(request, settings)
+          : this.#prepareAtOnce(request);
     // The signal may have aborted during the waits above, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
     const { commitEvery } = prepared.plan;

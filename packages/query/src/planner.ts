@@ -66,6 +66,16 @@ interface CachedPlan {
   }[];
 }
 
+/** The content of `SqlSource.kept`. */
+interface KeptPlan {
+  readonly plan: CachedPlan;
+  readonly variant: string;
+  readonly flags: number;
+  /** The `catalogKey`, if the caller sees only a part of the catalog. */
+  readonly visible: string | undefined;
+  readonly generation: number;
+}
+
 /** Compiles query text to executable programs, and caches the plans. */
 export class Planner {
   readonly statistics: Statistics;
@@ -77,6 +87,7 @@ export class Planner {
   readonly #trees: SyntaxTreeCache;
   /** Keyed by `planKey`. */
   readonly #cache: LRUCache<string, CachedPlan[]>;
+  #generation = 0;
   #last: { text: string; namespace: string; variant: string | undefined; key: string } | undefined;
 
   constructor(
@@ -110,16 +121,43 @@ export class Planner {
   /** Returns a cached plan for this request, if one is still valid. */
   findCached(request: StepRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
-    const variants = this.#cache.get(forCatalog(this.#keyOf(request), catalog));
-    if (variants === undefined) return undefined;
     const params = engineParams(request);
-    const hit = variants.find((entry) =>
-      this.#fits(entry, catalog, params, request.sql !== undefined),
-    );
+    const hit =
+      request.sql === undefined
+        ? this.#lookUp(request, catalog, params)
+        : this.#keptPlan(request, catalog, params);
     if (hit === undefined) return undefined;
     const { ast, plan, applied, program, catalogVersion, unsampled } = hit;
     const all = allParams(params, hit, request);
     return { ast, plan, applied, program, catalogVersion, unsampled, params: all, cached: true };
+  }
+
+  /** Whether the request would be planned with the same catalog now. */
+  isCurrent({ catalogVersion }: Prepared, { transaction }: QueryRequest): boolean {
+    return catalogVersion === (transaction?.catalog ?? this.#store.catalog()).version;
+  }
+
+  #lookUp(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
+    return this.#cache
+      .get(forCatalog(this.#keyOf(request), catalog))
+      ?.find((entry) => this.#fits(entry, catalog, params, request.sql !== undefined));
+  }
+
+  #keptPlan(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
+    const { kept, variant } = request.sql!;
+    const last = kept.plan as KeptPlan | undefined;
+    const flags = flagsOf(request);
+    const visible = catalog.isPartial === true ? catalogKey(catalog) : undefined;
+    const generation = this.#generation;
+    const isSame =
+      last?.variant === variant &&
+      last.flags === flags &&
+      last.visible === visible &&
+      last.generation === generation;
+    if (isSame && this.#fits(last.plan, catalog, params, true)) return last.plan;
+    const plan = this.#lookUp(request, catalog, params);
+    kept.plan = plan && ({ plan, variant, flags, visible, generation } satisfies KeptPlan);
+    return plan;
   }
 
   /** Builds and caches a new plan. Yields between phases so that the caller can release the event loop. */
@@ -136,6 +174,7 @@ export class Planner {
 
   /** Discards all cached plans and samples. */
   clear(): void {
+    this.#generation++;
     this.#cache.clear();
     this.samples.clear();
   }
@@ -289,13 +328,19 @@ function forCatalog(key: string, catalog: Catalog): string {
 /** The maximum number of plans cached per query text, for different parameters. */
 const variantsMax = 4;
 
-export function planKey(request: StepRequest): string {
-  const { text, namespace, options } = request;
-  const flags =
+function flagsOf(request: StepRequest): number {
+  const { options } = request;
+  return (
     (options?.fullCount === true ? 1 : 0) +
     (indexesReadable(request) ? 2 : 0) +
     (canRunOnShards(request) ? 4 : 0) +
-    (request.joinsSubqueries === true ? 8 : 0);
+    (request.joinsSubqueries === true ? 8 : 0)
+  );
+}
+
+export function planKey(request: StepRequest): string {
+  const { text, namespace, options } = request;
+  const flags = flagsOf(request);
   const language = request.sql === undefined ? '' : `sql ${request.sql.variant}`;
   return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${language}\u0000${text}`;
 }

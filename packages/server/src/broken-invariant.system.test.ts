@@ -6,7 +6,7 @@ import { afterAll, expect, test } from 'vitest';
 import { makeConfig } from './config/config.ts';
 import { open } from './node/storage/open.ts';
 import { bugExitCode } from './node/bug-exit.ts';
-import { brokenInvariant } from './http/routing/broken-invariant.ts';
+import { brokenInvariant } from './requests/broken-invariant.ts';
 import { startServer } from './server.ts';
 import { startServerProcess } from './testing/server-process.ts';
 import { testClient } from './testing/test-server.ts';

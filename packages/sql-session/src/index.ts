@@ -1,9 +1,13 @@
-export type { Portal, SqlColumns, SqlRow } from './statement/portal.ts';
-export { SqlSession, type ResultSink, type RowSink } from './session/session.ts';
-export type { SchemaChangeRequest, SqlSessionOptions } from './session/session-options.ts';
-export { isSchemaChange, runEmbeddedSql, runSql, withPosition } from './session/run-sql.ts';
+export { SqlEngine } from './session/engine.ts';
 export {
   dropTemporarySchema,
-  temporarySchemasOf,
-  type TemporarySchema,
-} from './session/temporary-objects.ts';
+  embeddedSql,
+  isSchemaChange,
+  runJsonStatement,
+} from './session/json-statement.ts';
+export { SqlSession, type ResultSink, type RowSink } from './session/session.ts';
+export type { ForwardedStatement, SqlSessionOptions } from './session/session-options.ts';
+export { temporarySchemasOf } from './session/temporary-objects.ts';
+export type { Portal, SessionStatement } from './statement/portal.ts';
+export type { SqlRow } from './statement/statement.ts';
+export type { ErasedObject } from './system-catalog/scope.ts';

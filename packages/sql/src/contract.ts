@@ -32,6 +32,8 @@ export interface ParsedStatement {
   readonly text: string;
   /** The byte offset of `text` in the whole text. */
   readonly offset: number;
+  /** The approximate size of the tree in memory, if it was measured. */
+  readonly treeBytes?: number;
 }
 
 export interface SqlParser {

@@ -58,6 +58,7 @@ export function sqlstateOf(error: unknown): string {
   if (!isThemisError(error)) return isStackOverflow(error) ? '54001' : 'XX000';
   const named = error.details['sqlstate'];
   if (typeof named === 'string') return named;
+  if (error.details['limit'] === 'memory') return '53200';
   return isErrorCode(error.code) ? sqlstates[error.code] : 'XX000';
 }
 

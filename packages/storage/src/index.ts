@@ -85,3 +85,4 @@ export { publicVersionOf } from './catalog/schema-version.ts';
 export { readsGlobalEntries } from './index/range.ts';
 
 export type { CopyReport, CopyRequest } from './participant/splits.ts';
+export { advisoryGraceMs } from './participant/lock-table.ts';

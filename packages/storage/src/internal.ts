@@ -1,6 +1,11 @@
 // The parts of a shard that `@themisdb/coordinator` reuses to run a transaction over many shards.
 // No other package imports this entry point.
-export { followsCatalog, moved, schemaChanged } from './participant/preconditions.ts';
+export {
+  followsCatalog,
+  moved,
+  mustMatchSchema,
+  schemaChanged,
+} from './participant/preconditions.ts';
 export { decodeAnalyzers } from './catalog/analyzers.ts';
 export { decodeEntry } from './catalog/catalog-codec.ts';
 export { type CatalogEntry, CatalogView } from './catalog/catalog.ts';
@@ -99,7 +104,7 @@ export { checkInsert } from './transaction/check-insert.ts';
 export { BuildPositions } from './log/build-positions.ts';
 export { beingChanged } from './catalog/migrations.ts';
 export { afterInternalStep } from './catalog/schema-version.ts';
-export { lockLeaseMs, tableKey } from './participant/lock-table.ts';
+export { advisoryLeaseMs, lockLeaseMs, tableKey } from './participant/lock-table.ts';
 export { lockModes, modeOfWrite, type LockModes } from './transaction/lock-modes.ts';
 export {
   bufferedRecordsOf,

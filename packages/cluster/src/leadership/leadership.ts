@@ -24,6 +24,7 @@ export class Leadership {
   #isVoter = false;
   #isCatchingUp = false;
   #term = 0;
+  #changedMs = 0;
   /** The last term in which this node was the leader and had applied all entries of earlier terms. */
   #readyTerm: number | undefined;
   #isFailed = false;
@@ -80,6 +81,11 @@ export class Leadership {
 
   get isLeading(): boolean {
     return this.#leader === this.nodeId && !this.#isFailed;
+  }
+
+  /** The time since this node has learned of the present leader. Infinite if that leader had no predecessor elsewhere. */
+  get sinceTakeoverMs(): number {
+    return this.#term <= 1 || this.replica.isAlone ? Infinity : this.#now() - this.#changedMs;
   }
 
   /** Whether a request is waiting for a change of leader. */
@@ -211,6 +217,7 @@ export class Leadership {
     this.#isVoter = isMember && role !== 'learner';
     this.#hasCaughtUp &&= isMember;
     if (leader !== undefined && leader !== this.#leader) this.#changes++;
+    if (leader !== this.#leader || term !== this.#term) this.#changedMs = this.#now();
     this.#leader = leader;
     this.#term = term;
     this.#isFailed = role === 'failed';

@@ -84,6 +84,11 @@ export interface NodeService {
   logins?(): UsedLogins;
   /** Returns a report for operators, such as sizes or statement statistics. Both values are JSON. */
   report?(request: unknown): Promise<unknown>;
+  /** Runs an SQL statement that another node has forwarded. */
+  statement?(
+    request: unknown,
+    from: { readonly node: number; readonly signal: AbortSignal },
+  ): Promise<unknown>;
   /** Handles `callShard` and `streamShard`. If absent, both are rejected with NOT_IMPLEMENTED. */
   readonly shard?: ShardService | undefined;
 }
@@ -101,6 +106,7 @@ const forMembersOnly: ReadonlySet<string> = new Set([
   'report',
   'snapshot',
   'split',
+  'statement',
   shardCall,
   shardStream,
 ]);
@@ -414,6 +420,11 @@ export class ClusterNodes {
     return parsed(await this.#mustPeer(node).call('report', jsonOf(request), { deadlineMs }));
   }
 
+  /** Has another node run an SQL statement, without a time limit. */
+  async statementAt(node: number, request: unknown, signal: AbortSignal): Promise<unknown> {
+    return parsed(await this.#mustPeer(node).call('statement', jsonOf(request), { signal }));
+  }
+
   #takeIntroduction(body: Uint8Array, { peer }: CallContext): Uint8Array {
     this.#mustServe();
     if (this.#members === undefined) {
@@ -525,6 +536,8 @@ export class ClusterNodes {
         clock: async (body) => jsonOf(await this.#readClock(body[0] === 1)),
         logins: async () => jsonOf(await this.loginsAt(nodeId)),
         report: async (body) => jsonOf(await this.#mustServe().report?.(parsed(body))),
+        statement: async (body, { peer, signal }) =>
+          jsonOf(await this.#mustServe().statement?.(parsed(body), { node: peer.nodeId, signal })),
         introduce: (body, context) => this.#takeIntroduction(body, context),
         peers: () => jsonOf(this.#mustServe().peers()),
         leads: (body) =>

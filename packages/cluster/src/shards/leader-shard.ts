@@ -1,26 +1,35 @@
 import { hasCode } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
-import type {
-  BackfillRequest,
-  DecideRequest,
-  Freshness,
-  IndexedBatch,
-  LockRequest,
-  LockResult,
-  Outcome,
-  participantOf,
-  ReadRequest,
-  ReadResult,
-  SchemaVersions,
-  Shard,
-  ShardSnapshot,
-  ShardWriteSet,
-  SnapshotHead,
-  Timestamp,
-  WaitReport,
+import {
+  advisoryGraceMs,
+  type BackfillRequest,
+  type DecideRequest,
+  type Freshness,
+  type IndexedBatch,
+  type LockRequest,
+  type LockResult,
+  type Outcome,
+  type participantOf,
+  type ReadRequest,
+  type ReadResult,
+  type SchemaVersions,
+  type Shard,
+  type ShardSnapshot,
+  type ShardWriteSet,
+  type SnapshotHead,
+  type Timestamp,
+  type WaitReport,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { pinLost } from './remote-state.ts';
+
+const notYet: LockResult = {
+  status: 'waiting',
+  grant: 0,
+  blockers: [],
+  waitedMs: 250,
+  skipped: [],
+};
 
 type Participant = ReturnType<typeof participantOf>;
 
@@ -156,6 +165,11 @@ export class LeaderShard implements Shard {
   /** A row lock needs no leadership check, because only the leader that granted it accepts the commit. */
   lock(request: LockRequest): Promise<LockResult> {
     this.calls++;
+    // The advisory locks of the previous leader may still be in use.
+    const isFirstLease =
+      request.isConfirmed && request.grant === undefined && request.locks.length > 0;
+    if (isFirstLease && this.isLocal && this.#leadership.sinceTakeoverMs < advisoryGraceMs)
+      return this.#leadership.awaitChange(notYet.waitedMs).then(() => notYet);
     const lock = (): Promise<LockResult> => this.#participant.lock(request);
     return request.isConfirmed ? this.#confirmed(lock) : lock();
   }

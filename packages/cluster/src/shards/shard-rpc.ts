@@ -264,6 +264,7 @@ export const methods: {
       status: c.text as c.Codec<LockResult['status']>,
       grant: c.count,
       blockers: texts,
+      waitedMs: c.count,
       skipped: c.list(key),
     }),
   ],

@@ -47,6 +47,8 @@ export interface Publication {
 export interface CommitExtras {
   /** By shard, the grants of the locks on which the transaction relies. */
   readonly grants: ReadonlyMap<number, number>;
+  /** The grant of the session's advisory locks, which are on shard 1. */
+  readonly advisoryGrant?: number | undefined;
   readonly isPessimistic: boolean;
   readonly publication?: Publication | undefined;
 }
@@ -118,11 +120,13 @@ export function splitByShard(
   );
   addReads(view, state, at);
   for (const shard of extras?.grants.keys() ?? []) at(shard);
+  if (extras?.advisoryGrant !== undefined) at(1);
   for (const [shard, draft] of drafts)
     if (extras !== undefined || (writesRows && !writers.has(shard)))
       draft.locking = {
         isPessimistic: extras?.isPessimistic ?? false,
         grant: extras?.grants.get(shard),
+        advisoryGrant: shard === 1 ? extras?.advisoryGrant : undefined,
       };
   return drafts;
 }

@@ -98,6 +98,7 @@ export class TransactionCommitter {
     const locking = extras && {
       isPessimistic: extras.isPessimistic,
       grant: extras.grants.get(virtualShard),
+      advisoryGrant: extras.advisoryGrant,
     };
     const effects = {
       view: seen,

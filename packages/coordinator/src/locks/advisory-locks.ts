@@ -11,6 +11,9 @@ export function openAdvisoryLocks(
   const holder = new LockHolder(deps, { session, onLost });
   const keyOf = (name: string): KeyText => namedKey(`advisory ${name}`);
   return {
+    get grant() {
+      return holder.grants.get(1);
+    },
     async acquire(name, mode, wait) {
       const { mark } = holder;
       try {

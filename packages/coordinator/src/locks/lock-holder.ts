@@ -19,6 +19,7 @@ import type {
   WaitPolicy,
 } from '@themisdb/storage';
 import {
+  advisoryLeaseMs,
   KeySpace,
   keyText,
   lockLeaseMs,
@@ -42,7 +43,7 @@ export interface LockHolderOptions {
   readonly session?: string | undefined;
   /** Whether the caller retries after a deadlock, which makes it the preferred victim. */
   readonly isRestartable?: boolean | undefined;
-  /** Called if a heartbeat finds that the locks on a shard are gone. */
+  /** Makes the locks a lease on both sides. Called once they are gone, or unconfirmed for `advisoryLeaseMs`. */
   readonly onLost?: ((error: Error) => void) | undefined;
 }
 
@@ -86,6 +87,7 @@ export class LockHolder {
   #log: (KeyLock & { readonly shard: number })[] = [];
   #sequence = 0;
   #heartbeat: TimerHandle | undefined;
+  #lease: { readonly sinceMs: number; readonly timer: TimerHandle } | undefined;
   #isVictim = false;
   #isClosed = false;
 
@@ -174,6 +176,11 @@ export class LockHolder {
     await allOrFirstError([...this.#deps.shards.keys()].map(lock));
   }
 
+  /** @throws WRITE_CONFLICT if the locks on one of the shards are lost. */
+  confirm(shards: Iterable<number>): Promise<void> {
+    return allOrFirstError([...shards].map((shard) => this.#send(shard, { isConfirmed: true })));
+  }
+
   /** Releases the locks that were requested after `mark`, except for those that `keeps` selects. */
   releaseTo(mark: number, keeps?: (key: KeyText) => boolean): void {
     this.#release(this.#log.splice(mark).filter(({ key }) => keeps?.(key) !== true));
@@ -188,6 +195,7 @@ export class LockHolder {
   close(): void {
     this.#isClosed = true;
     this.#heartbeat?.cancel();
+    this.#lease?.timer.cancel();
     for (const shard of this.#shards.keys())
       this.#deps.shards
         .get(shard)!
@@ -220,7 +228,7 @@ export class LockHolder {
       here = { grant: undefined, held: new Map(), releasing: undefined, blockers: [] };
       this.#shards.set(shard, here);
     }
-    this.#heartbeat ??= this.#deps.env.timers.after(lockLeaseMs / 4, () => this.#renew());
+    this.#heartbeat ??= this.#scheduleHeartbeat();
     return here;
   }
 
@@ -228,7 +236,7 @@ export class LockHolder {
   async #poll(
     shard: number,
     request: Partial<LockRequest>,
-    { signal, timeoutMs }: LockWait,
+    { signal, timeoutMs, onWait }: LockWait,
   ): Promise<LockResult & Acquired> {
     const here = this.#on(shard);
     const limit = new WaitLimit(this.#deps.env, signal, timeoutMs);
@@ -237,7 +245,8 @@ export class LockHolder {
       for (;;) {
         const result = await limit.race(this.#send(shard, request));
         if (this.#isClosed) throw ended();
-        const { status, grant, blockers } = result;
+        const { status, grant, blockers, waitedMs } = result;
+        if (waitedMs > 0) onWait?.(blockers, waitedMs);
         if (status !== 'waiting') {
           here.grant = grant;
           return { ...result, status };
@@ -254,7 +263,10 @@ export class LockHolder {
     } finally {
       limit.end();
       here.requested = undefined;
-      if (here.blockers.length > 0) this.#report(here, []);
+      if (here.blockers.length > 0) {
+        this.#report(here, []);
+        onWait?.([], 0);
+      }
     }
   }
 
@@ -276,7 +288,9 @@ export class LockHolder {
 
   async #send(shard: number, request: Partial<LockRequest>): Promise<LockResult> {
     if (this.#isClosed) throw ended();
-    return await this.#deps.shards.get(shard)!.lock({
+    const isLeased = this.#options.onLost !== undefined;
+    const sentMs = isLeased ? this.#deps.env.clock.monotonicMs() : 0;
+    const sending = this.#deps.shards.get(shard)!.lock({
       holder: this.#id,
       session: this.#session,
       grant: this.#shards.get(shard)?.grant,
@@ -287,18 +301,41 @@ export class LockHolder {
       since: sinceWithoutReads,
       schema: noSchema,
       policy: 'wait',
-      isConfirmed: this.#options.onLost !== undefined,
+      isConfirmed: isLeased,
       ...request,
     });
+    return await (isLeased ? this.#extendLease(sending, sentMs) : sending);
   }
 
-  #renew(): void {
-    const shards = [...this.grants.keys()];
-    for (const shard of shards)
-      this.#send(shard, {}).catch((error: unknown) => {
-        if (areLocksLost(error) && this.grants.has(shard)) this.#options.onLost?.(error as Error);
-      });
-    this.#heartbeat = this.#deps.env.timers.after(lockLeaseMs / 4, () => this.#renew());
+  /** The lease counts from before the request, so it ends earlier here than at the leader. */
+  async #extendLease(sending: Promise<LockResult>, sinceMs: number): Promise<LockResult> {
+    const { clock, timers } = this.#deps.env;
+    const giveUp = (error: Error): void => {
+      if (this.grants.size > 0) this.#options.onLost!(error);
+    };
+    const result = await sending.catch((error: unknown) => {
+      if (areLocksLost(error)) giveUp(error as Error);
+      throw error;
+    });
+    const leftMs = sinceMs + advisoryLeaseMs - clock.monotonicMs();
+    // A grant that arrives this late is requested again, which starts a new lease.
+    if (leftMs < advisoryLeaseMs / 2 && result.status !== 'waiting')
+      return { ...result, status: 'waiting' };
+    if (this.#isClosed || sinceMs <= (this.#lease?.sinceMs ?? -Infinity)) return result;
+    this.#lease?.timer.cancel();
+    this.#lease = {
+      sinceMs,
+      timer: timers.after(Math.max(0, leftMs), () => giveUp(leaseExpired())),
+    };
+    return result;
+  }
+
+  #scheduleHeartbeat(): TimerHandle {
+    const leaseMs = this.#options.onLost === undefined ? lockLeaseMs : advisoryLeaseMs;
+    return this.#deps.env.timers.after(leaseMs / 4, () => {
+      for (const shard of this.grants.keys()) this.#send(shard, {}).catch(() => undefined);
+      this.#heartbeat = this.#scheduleHeartbeat();
+    });
   }
 }
 
@@ -352,6 +389,13 @@ export function isLockError(error: unknown, sqlstate: '40P01' | '55P03'): boolea
 
 function lockError(sqlstate: '40P01' | '55P03', message: string): Error {
   return themisError('SQL_INVALID_STATE', { message, details: { sqlstate } });
+}
+
+function leaseExpired(): Error {
+  return themisError('WRITE_CONFLICT', {
+    message: 'no leader has confirmed the locks in time',
+    details: { locks: 'lost' },
+  });
 }
 
 function ended(): Error {

@@ -58,7 +58,7 @@ export function lockedKeyOf(error: unknown): KeyText | undefined {
  */
 export async function queueForLocks(
   deps: LockHolderDeps,
-  { writeBuffer, view }: TransactionState,
+  { writeBuffer, view, options }: TransactionState,
   lockedKey: KeyText,
   wait: LockWait,
 ): Promise<LockHolder> {
@@ -77,7 +77,8 @@ export async function queueForLocks(
   for (;;) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
-      for (const [shard, locks] of groups) await holder.acquire(shard, locks, wait);
+      for (const [shard, locks] of groups)
+        await holder.acquire(shard, locks, { ...wait, onWait: options.onLockWait });
       return holder;
     } catch (error) {
       holder.close();

@@ -23,6 +23,7 @@ import {
   keyText,
   metaName,
   moved,
+  mustMatchSchema,
   onShard,
   ownerOf,
   partsOfRange,
@@ -122,6 +123,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #cache: Map<KeyText, Uint8Array | undefined> | undefined;
   #timestamp: Timestamp = 0n;
   #hasUnvalidatedReads = false;
+  #hasUncheckedDefinitions = false;
   /**
    * The shard snapshots that serve all further reads. They are either a snapshot of the whole cluster, or the
    * snapshot of a shard that owns all data.
@@ -238,6 +240,11 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (entry?.isDropped === false) this.schema.set(collectionId, entry.info.schemaVersion);
   }
 
+  useDefinitions(collections: readonly { readonly id: number }[], mustCheck: boolean): void {
+    for (const { id } of collections) this.use(id);
+    this.#hasUncheckedDefinitions ||= mustCheck && (this.#options.maxLagMs ?? 0) === 0;
+  }
+
   /** Notes the collection to which a key belongs, and returns its id. */
   useKey(key: Uint8Array): number | undefined {
     const where = spaceOf(key);
@@ -309,6 +316,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   validate(): Promise<void> | undefined {
     if (this.#conflict !== undefined) return Promise.reject(this.#conflict as Error);
+    if (this.#hasUncheckedDefinitions && this.#fixed === undefined && this.#joined.size === 0)
+      return this.#checkDefinitions();
     if (!this.#hasUnvalidatedReads) return undefined;
     if (this.#snapshot === undefined && this.#joined.size <= 1) {
       const [sole] = this.#joined.values();
@@ -556,6 +565,13 @@ export class DistributedView implements TransactionView, KvSnapshot {
     }
     this.#hasUnvalidatedReads = false;
     return this.adopt(snapshot);
+  }
+
+  #checkDefinitions(): Promise<void> | undefined {
+    return this.#deps.syncCatalog()?.then(() => {
+      mustMatchSchema(this.#deps.catalog(), this.schema);
+      this.#hasUncheckedDefinitions = false;
+    });
   }
 
   async #validate(): Promise<void> {

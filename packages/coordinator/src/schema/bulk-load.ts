@@ -46,7 +46,7 @@ export function beginBulkLoad(
     settle(): Promise<void>;
     refresh(): Promise<void>;
   },
-  collection: CollectionInfo,
+  currentTable: () => CollectionInfo,
   schema: BulkLoadSchema,
 ): BulkLoad {
   const { transaction, state } = host;
@@ -62,7 +62,7 @@ export function beginBulkLoad(
 
   const copyInto = async (target: CollectionInfo): Promise<void> => {
     let [rows, bytes] = [[] as StoredRecord[], 0];
-    for await (const part of transaction.scan(collection))
+    for await (const part of transaction.scan(currentTable()))
       for (const row of part) {
         if (rows.push(row) < batch.rows && (bytes += row.byteLength) < batch.bytes) continue;
         await staging(storeRecords(context, target, rows));
@@ -76,7 +76,7 @@ export function beginBulkLoad(
     if (share >= lateShare) return true;
     if (rows < retryRows || (rows < early.rows && bytes < early.bytes && share < early.share))
       return false;
-    const count = async (): Promise<number> => await transaction.count(collection);
+    const count = async (): Promise<number> => await transaction.count(currentTable());
     rowsBefore ??= (await transaction.locks!.runStatement(count, wait)) - rows;
     return rowsBefore <= rows * (bytes < large.bytes ? 1 : large.tableRatio);
   };
@@ -118,7 +118,7 @@ export function beginBulkLoad(
       if (!hasPostponed) return;
       await transaction.locks!.runStatement(async () => {
         const { catalog } = state.view;
-        const table = catalog.byId((copy ?? collection).id)!;
+        const table = currentTable();
         const { afterWrite } = context.rulesOf(table, catalog)!;
         for await (const rows of loadedRows()) {
           const statement = beginStatement(table);

@@ -5,6 +5,7 @@ import {
   type BulkLoad,
   type CollectionInfo,
   type CollectionSpec,
+  type Erasure,
   type IndexInfo,
   type IndexSpec,
   type LockMode,
@@ -133,6 +134,12 @@ export class SchemaTransaction implements TransactionSchema {
     );
   }
 
+  get erasures(): readonly Erasure[] {
+    return [...this.#changes.values()].flatMap(({ entry, end }) =>
+      end === 'drop' || end === 'truncate' ? { collection: entry.info, operation: end } : [],
+    );
+  }
+
   hasChanged(id: number): boolean {
     return this.#changes.has(id) || this.#staged.has(id);
   }
@@ -241,11 +248,13 @@ export class SchemaTransaction implements TransactionSchema {
     await this.#host.refresh();
   }
 
-  beginBulkLoad(collection: CollectionInfo, mayRewrite: boolean): BulkLoad {
-    return beginBulkLoad(this.#deps.context, this.#host, collection, {
+  beginBulkLoad({ namespace, name }: CollectionInfo, mayRewrite: boolean): BulkLoad {
+    // Another transaction can replace the table while the first batch waits for its locks.
+    const table = (): CollectionInfo => this.catalog().find(namespace, name)!;
+    return beginBulkLoad(this.#deps.context, this.#host, table, {
       mayRewrite,
       rewrite: async (copyInto) => {
-        const old = this.catalog().byId(collection.id)!;
+        const old = table();
         if (!this.isPrivate(old.id)) await this.#host.lockTable(old.id, 'nowait');
         const copy = await this.#cloneOf(old);
         const entry = this.catalog().entry(old.id)!;

@@ -49,6 +49,7 @@ const required: Record<
   pin: null,
   isDistributed: null,
   refreshCatalog: null,
+  useDefinitions: null,
   savepoint: null,
   commit: null,
   rollback: null,

@@ -325,6 +325,10 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.savepoint();
   }
 
+  useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void {
+    this.inner.useDefinitions(collections, mustCheck);
+  }
+
   refreshCatalog(): void {
     this.inner.refreshCatalog();
   }

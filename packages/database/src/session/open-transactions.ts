@@ -112,8 +112,14 @@ export class OpenTransactions {
     this.#options = options;
   }
 
+  /** Includes the transactions of SQL sessions. */
   get count(): number {
-    return this.#open.size;
+    return this.#slots.used;
+  }
+
+  /** Counts a transaction against `limits.transactionsMax` until the lease is closed. @throws TOO_MANY_REQUESTS */
+  takeSlot(principal: Owner['principal']): Lease {
+    return takeSlot(this.#slots, principal, 'transactions', 'commit or roll back some');
   }
 
   /**
@@ -148,7 +154,7 @@ export class OpenTransactions {
     turn?: PriorityLock,
   ): Promise<OpenTransaction> {
     const { lifeMs, store, makeId, env } = this.#options;
-    const slot = takeSlot(this.#slots, principal, 'transactions', 'commit or roll back some');
+    const slot = this.takeSlot(principal);
     const all = {
       ...options,
       namespace,
@@ -182,8 +188,7 @@ export class OpenTransactions {
       state: 'open',
       commitTimestamp: undefined,
       expiresMs: 0,
-      // At READ COMMITTED, no snapshot outlasts a statement.
-      deadlineMs: options.isolation === 'read committed' ? Infinity : now + lifeMs,
+      deadlineMs: now + lifeMs,
       timer: undefined,
       users: 0,
       queueTail: Promise.resolve(),

@@ -9,7 +9,7 @@ import {
   type QueryLimits,
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
-import { openLocalShards } from '@themisdb/coordinator';
+import { openLocalShards, type LocalShards } from '@themisdb/coordinator';
 import type { RulesFactory, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
@@ -45,6 +45,8 @@ export interface TestDatabase {
   readonly env: SimEnv;
   readonly open: OpenDatabase;
   readonly files: TestFiles;
+  /** The replicas, by shard. */
+  readonly stores: LocalShards['stores'];
   /** The embedded API for the default namespace, with every permission. */
   readonly database: Database;
 }
@@ -96,7 +98,13 @@ export async function openTestDatabase(
       isAllowed,
     },
   );
-  return { env, open, files, database: makeDatabase(open, defaultNamespace) };
+  return {
+    env,
+    open,
+    files,
+    stores: storage.stores,
+    database: makeDatabase(open, defaultNamespace),
+  };
 }
 
 /** Runs `body` in simulated time with an empty database, which is closed afterwards. */

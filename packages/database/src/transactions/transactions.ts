@@ -4,10 +4,7 @@ import { formatTimestamp, type TransactionOptions } from '@themisdb/storage';
 import { replayed, type Session, type Written } from '../session/session.ts';
 import type { OpenTransaction } from '../session/open-transactions.ts';
 
-export interface BeginOptions extends Pick<
-  TransactionOptions,
-  'isolation' | 'readOnly' | 'lockSession'
-> {
+export interface BeginOptions extends Pick<TransactionOptions, 'isolation' | 'readOnly'> {
   /**
    * Idle time after which the transaction is rolled back; capped by the setting
    * limits.transactionIdleMs.

@@ -218,6 +218,8 @@ export interface QueryRequest {
 export interface SqlSource {
   /** Identifies everything besides the text, the namespace, the catalog and the parameters that `bind` depends on. */
   readonly variant: string;
+  /** The place in which the planner keeps the last plan of a prepared statement, to find it without a lookup. */
+  readonly kept: { plan?: unknown };
   /** Called unless a plan is cached. See `bindStatement`. */
   bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;

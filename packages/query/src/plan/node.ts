@@ -432,6 +432,8 @@ export interface Plan {
   readonly parameters: readonly string[];
   readonly reads: readonly CollectionInfo[];
   readonly writes: readonly CollectionInfo[];
+  /** In SQL, the tables, views and sequences whose definitions the plan relies on. */
+  readonly definitions?: readonly CollectionInfo[];
   readonly warnings: readonly PlanWarning[];
 }
 export interface PlanWarning {

@@ -44,8 +44,9 @@ export function resolveCall(
     location,
   );
   const operands = given.map((operand, i) => coerce(operand, routine.parameterTypes[i]!, context));
-  const isOfSession =
-    routine.volatility === 'stable' && functions.some((each) => each.name === name);
+  if (routine.volatility !== 'immutable' && functions.some((each) => each.name === name))
+    context.sessionCalls.add(name);
+  const isOfSession = routine.volatility === 'stable' && context.sessionCalls.has(name);
   return { routine, operands, isOfSession };
 }
 

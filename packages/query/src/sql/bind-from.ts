@@ -226,6 +226,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
     );
   const collection = mustRelation(range, context.schema);
   if (context.viewDepth === 0) context.named.add(collection);
+  context.definitions.add(collection);
   if (collection.sql?.view !== undefined)
     return fromSelect(bindView(collection, context), name, alias, context);
   if (collection.sql?.sequence !== undefined)

@@ -44,6 +44,8 @@ export interface BoundStatement extends BoundPlan {
   readonly named: readonly CollectionInfo[];
   /** Whether the statement has a clause such as FOR UPDATE. */
   readonly locksRows: boolean;
+  /** The names of the functions of `SqlSchema.functions` that it calls. */
+  readonly sessionCalls: ReadonlySet<string>;
 }
 
 export interface BindOptions {
@@ -99,6 +101,7 @@ export function bindStatement(
       parameters,
       reads: [...reads],
       writes: [...writes],
+      definitions: [...new Set([...context.definitions, ...reads, ...writes])],
       warnings: [],
     },
     id: () => context.id(),
@@ -117,6 +120,7 @@ export function bindStatement(
     })),
     named: [...named],
     locksRows: context.locksRows,
+    sessionCalls: context.sessionCalls,
   };
 }
 

@@ -202,6 +202,8 @@ function literalAs(
     const value = text === null ? null : type.input(text as string, context.schema.context);
     if (value !== null && context.viewDepth === 0)
       context.schema.onLiteral?.(type, value, location);
+    const relation = type === types.regclass && context.schema.collectionOf?.(value as number);
+    if (relation) context.definitions.add(relation);
     return constantOf(value, type, context, location);
   } catch (error) {
     if (!isThemisError(error)) throw error;

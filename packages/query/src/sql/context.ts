@@ -50,6 +50,7 @@ export interface SqlSchema {
   /** Returns the columns of a system table. */
   systemTable(schema: string, name: string): readonly RecordField[] | undefined;
   oidOf(collection: CollectionInfo): number;
+  collectionOf?(oid: number): CollectionInfo | undefined;
   /** Parses the stored text of a view, or of an expression after SELECT. Its names do not depend on the search path. */
   parse(text: string): pg.Node;
 }
@@ -150,6 +151,10 @@ export class BindContext {
   readonly scans: Map<string, CollectionInfo> = new Map();
   /** The tables and views that the text of the statement names. */
   readonly named: Set<CollectionInfo> = new Set();
+  /** The relations that it uses, also through views and `regclass` literals. */
+  readonly definitions: Set<CollectionInfo> = new Set();
+  /** The names of the functions of `SqlSchema.functions` that it calls. */
+  readonly sessionCalls: Set<string> = new Set();
   readonly writeQueries: WriteQuery[] = [];
   /** The WITH clause of the statement itself, which is the only one that may write. */
   topWithClause: pg.WithClause | undefined;

@@ -1,3 +1,5 @@
+import type { Socket } from 'node:net';
+import type { Principal } from '@themisdb/database';
 import type { CancelKey } from '@themisdb/pgwire';
 
 /** The open PostgreSQL connections of a process, by process ID, as a CancelRequest addresses them. */
@@ -30,4 +32,16 @@ export function nodesOfConnection(processId: number, members: readonly number[])
 /** Returns the names of the temporary schemas that the open connections would use. */
 export function temporarySchemasInUse(connections: SqlConnections): string[] {
   return Array.from(connections.values(), ({ temporarySchema }) => temporarySchema);
+}
+
+export interface PostgresSocket {
+  /** It is paused, and may hold data already. */
+  readonly socket: Socket;
+  /** The holder of the client certificate. */
+  readonly principal?: Principal | undefined;
+  /**
+   * Starts the TLS handshake, after which the encrypted socket arrives as a new `PostgresSocket`. Missing if
+   * the server has no certificates, or if the socket is encrypted.
+   */
+  readonly startTls?: (() => void) | undefined;
 }

@@ -1,15 +1,32 @@
 // The worker thread of `ThreadedSqlParser`.
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import { isThemisError } from '@themisdb/base';
-import { loadSqlParser, sqlstateOf } from '@themisdb/sql';
+import { loadSqlParser, sqlstateOf, sqlTokens } from '@themisdb/sql';
 import type { ParserReply } from './sql-parser.ts';
 
 /** The main thread builds and binds a tree in one step, so its size bounds the time for which other clients wait. */
 const treeLengthMax = 16 * 2 ** 20;
 const parser = await loadSqlParser();
 
+/** The measured peak memory of the parser for a character, and for a token that becomes a node of the tree. */
+const parserBytes = { character: 12, token: 1000 };
+
+function fitsInMemory(text: string): boolean {
+  let leftBytes = (workerData as number) - parserBytes.character * text.length;
+  if (leftBytes >= parserBytes.token * text.length) return true;
+  for (const token of sqlTokens(text))
+    if (!'(),;'.includes(token.text) && (leftBytes -= parserBytes.token) < 0) break;
+  return leftBytes >= 0;
+}
+
 function reply(text: string): ParserReply {
   try {
+    if (!fitsInMemory(text))
+      return {
+        sqlstate: '53200',
+        message: 'out of memory for parsing the text',
+        hint: 'Send smaller statements one by one, or use COPY. The server setting memoryBytes determines the limit.',
+      };
     const parsed = parser.parse(text);
     const statements = parsed.map((statement) => JSON.stringify(statement));
     if (statements.every(({ length }, i) => length <= treeLengthMax + 4 * parsed[i]!.text.length))

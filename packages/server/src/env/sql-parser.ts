@@ -2,7 +2,6 @@ import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Serial, type Awaitable } from '@themisdb/base';
 import { sqlError, type ParsedStatement, type SqlErrorFacts, type SqlParser } from '@themisdb/sql';
-import { LRUCache } from 'lru-cache';
 import { loadPrecompiledParser, precompileParser } from './sql-parser-code.ts';
 
 /** Longer texts would block the event loop for more than a few milliseconds. */
@@ -22,12 +21,13 @@ export class ThreadedSqlParser {
   #parser: SqlParser | undefined;
   #worker: Worker | undefined;
   #waiting = 0;
-  readonly #recent = new LRUCache<string, readonly ParsedStatement[]>({
-    max: 512,
-    maxSize: 4 * inlineLengthMax,
-    sizeCalculation: (_, text) => text.length + 1,
-  });
   readonly #queue = new Serial();
+  readonly #bytesMax: number;
+
+  /** @param bytesMax The memory that parsing one text may take. */
+  constructor(bytesMax: number = Infinity) {
+    this.#bytesMax = bytesMax;
+  }
 
   parse(text: string): Awaitable<readonly ParsedStatement[]> {
     // The worker thread shares the compiled code.
@@ -35,9 +35,7 @@ export class ThreadedSqlParser {
     if (text.length > inlineLengthMax) return this.#parseLong(text);
     if (this.#parser === undefined)
       return loadPrecompiledParser().then((parser) => (this.#parser = parser).parse(text));
-    let statements = this.#recent.get(text);
-    if (statements === undefined) this.#recent.set(text, (statements = this.#parser.parse(text)));
-    return statements;
+    return this.#parser.parse(text);
   }
 
   async #parseLong(text: string): Promise<readonly ParsedStatement[]> {
@@ -52,7 +50,7 @@ export class ThreadedSqlParser {
   }
 
   #ask(text: string): Promise<ParserReply> {
-    const worker = (this.#worker ??= startWorker().on('error', () => undefined));
+    const worker = (this.#worker ??= startWorker(this.#bytesMax).on('error', () => undefined));
     return new Promise((resolve) => {
       const finish = (reply: ParserReply): void => {
         worker.off('message', finish).off('exit', fail).unref();
@@ -78,7 +76,7 @@ async function decoded(texts: readonly string[]): Promise<ParsedStatement[]> {
   const statements: ParsedStatement[] = [];
   let length = 0;
   for (const text of texts) {
-    statements.push(JSON.parse(text) as ParsedStatement);
+    statements.push({ ...(JSON.parse(text) as ParsedStatement), treeBytes: text.length });
     if ((length += text.length) < sliceLength) continue;
     length = 0;
     await setImmediate();
@@ -87,8 +85,9 @@ async function decoded(texts: readonly string[]): Promise<ParsedStatement[]> {
 }
 
 /** A worker cannot load TypeScript, so the sources use the compiled file too, and pass on no flags. */
-function startWorker(): Worker {
+function startWorker(bytesMax: number): Worker {
   return new Worker(new URL('../../dist/env/sql-parser-worker.js', import.meta.url), {
     execArgv: [],
+    workerData: bytesMax,
   });
 }

@@ -1,4 +1,4 @@
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 
 const everyMs = 10_000;
 

@@ -35,7 +35,9 @@ import {
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
 import type { ReplicaStatus } from '@themisdb/replication';
-import { runEmbeddedSql } from '@themisdb/sql-session';
+import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
+import type { PostgresSocket } from '../contract/sql-connections.ts';
+import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
 import { openClock } from './open-clock.ts';
 import { BackupService } from '../backup/jobs/backup-service.ts';
 import { openRepository } from '../backup/repository/open-repository.ts';
@@ -55,16 +57,15 @@ import { reportForPeer } from '../http/routes/admin/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
-import { brokenInvariant } from '../http/routing/broken-invariant.ts';
+import { brokenInvariant } from '../requests/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
 import { withAvailableToken } from '../http/routing/record-placement.ts';
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
-import type { PostgresSocket } from '../http/transport/shared-port.ts';
 import { PostgresListener } from '../postgres/listener.ts';
 import { factsOf } from '../postgres/startup.ts';
-import { acceptTunnel, isTunnel } from '../postgres/tunnel.ts';
+import { acceptTunnel, isTunnel } from './postgres-tunnel.ts';
 import { LostNodes } from '../recovery/lost-nodes.ts';
 import { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
@@ -183,10 +184,12 @@ export class DatabaseNode {
       ),
       idPrefix: `${randomId(env, 5)}-`,
     });
-    this.#postgres = new PostgresListener(this.#services, (transport) =>
-      this.#listener.handle(transport),
+    this.#postgres = new PostgresListener(this.#services);
+    this.database = makeDatabase(
+      this.#services.database,
+      'default',
+      embeddedSql(this.#services.sql),
     );
-    this.database = makeDatabase(this.#services.database, 'default', runEmbeddedSql);
     const { access, database } = this.#services;
     if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
@@ -360,6 +363,8 @@ export class DatabaseNode {
       shard: this.#shardServer,
       routes: () => routingTableOf(this.#services),
       logins: () => this.#services.access.loginActivity.unsaved(),
+      statement: (request, from) =>
+        serveStatement(this.#services, request as StatementMessage, from),
       report: (request) => reportForPeer(this.#services, request),
     };
   }
@@ -627,6 +632,7 @@ function makeServices(
       );
     },
   });
+  const sqlParser = new ThreadedSqlParser(2 * database.queries.memory.max);
   let document: string | undefined;
   return {
     config,
@@ -647,7 +653,11 @@ function makeServices(
       firstPasswordMs: config.certs === '' ? 0 : limits.firstPasswordMs,
     }),
     traffic: new UserTraffic(audit, limits.userRequestsPerSecond),
-    sqlParser: new ThreadedSqlParser(),
+    sqlParser,
+    sql: new SqlEngine(database, {
+      parse: (text) => sqlParser.parse(text),
+      hasCatalogLeader: () => cluster.leadership.leader !== undefined,
+    }),
     sqlConnections: new Map(),
     keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
     backups,

@@ -1,5 +1,5 @@
 import { isThemisError } from '@themisdb/base';
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 
 const retryMs = 1000;
 

@@ -1,7 +1,7 @@
 import { allNodes, type NodeAddress } from '@themisdb/cluster';
 import { tokenText } from '@themisdb/sharding';
 import { refreshShardMapIfMoved, ownStatus } from '../http/routes/admin/topology.ts';
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 
 /**
  * A router's view of its cluster. A stale table only costs an extra hop, because every node can serve

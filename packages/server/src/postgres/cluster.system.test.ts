@@ -30,6 +30,21 @@ let ports: [first: number, second: number, router: number];
 beforeAll(async () => {
   cluster = await TestCluster.start(2, { 'cluster-shards': 2 });
   const [first, second] = cluster.nodes as [TestNode, TestNode];
+  // A node that stops leaves the temporary tables of its sessions behind.
+  for (const node of [first, second]) {
+    const lost = (await connectSql(portOf(node))).on('error', () => undefined);
+    await lost.query('create temp table lost (id serial)');
+    const { rows } = await lost.query<{ name: string }>(
+      "select pg_my_temp_schema()::regnamespace || '-lost' as name",
+    );
+    orphans.push(rows[0]!.name);
+    expect((await testClient(node.url).send('GET', `/collections/${rows[0]!.name}`)).status).toBe(
+      200,
+    );
+    await cluster.stopNode(node);
+    await cluster.startNode(node);
+    await cluster.untilReady(node);
+  }
   const router = await cluster.startUnlisted({
     roles: 'router',
     'cluster-peers': `1=${cluster.addressOf(first)}=${first.url}`,
@@ -39,12 +54,6 @@ beforeAll(async () => {
   // The periodic cleanup runs during the other tests.
   owners = await Promise.all(ports.slice(0, 2).map((port) => connectSql(port)));
   for (const owner of owners) await owner.query('create temp table kept as select 1 as a');
-  for (const node of [1, 2, 9]) {
-    const schema = `pg_temp_${node * 2 ** 16 + 1}_${'0'.repeat(16)}`;
-    const json = { query: 'create temp table lost (id serial)', temporary_schema: schema };
-    expect((await testClient(first.url).send('POST', '/query/sql', { json })).status).toBe(200);
-    orphans.push(`${schema}-lost`);
-  }
 });
 afterAll(() => cluster.stop());
 

@@ -1,5 +1,5 @@
-import { isThemisError } from '@themisdb/base';
-import { denial, nameOf, type Authorizer } from '@themisdb/database';
+import { andThen, isThemisError, type Abortable, type Awaitable } from '@themisdb/base';
+import { denial, type Authorizer, type Principal } from '@themisdb/database';
 import {
   decodeBind,
   decodeExecute,
@@ -12,10 +12,29 @@ import {
   type Frame,
 } from '@themisdb/pgwire';
 import { decodeText, sqlError, toSqlError, types, unsupported, type SqlType } from '@themisdb/sql';
-import type { Portal, ResultSink, RowSink, SqlRow, SqlSession } from '@themisdb/sql-session';
-import { brokenInvariant } from '../http/routing/broken-invariant.ts';
-import type { Services } from '../http/routing/services.ts';
-import type { RouteMetrics } from '../telemetry/metrics.ts';
+import {
+  SqlSession,
+  type Portal,
+  type ResultSink,
+  type RowSink,
+  type SessionStatement,
+  type SqlRow,
+  type SqlSessionOptions,
+} from '@themisdb/sql-session';
+import { brokenInvariant } from '../requests/broken-invariant.ts';
+import {
+  admit,
+  authorize,
+  recordEnd,
+  recordFailure,
+  type ClientRequest,
+  type Operation,
+  type RequestOrigin,
+} from '../requests/pipeline.ts';
+import { problemOf } from '../requests/problem.ts';
+import type { Services } from '../requests/services.ts';
+import { auditErasures, forwardStatement, sqlOperation } from '../requests/sql-requests.ts';
+import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import type { Wire } from './wire.ts';
 
 /** Output is sent before the client asks for it once this many bytes have accumulated. */
@@ -23,46 +42,77 @@ const flushBytes = 32_768;
 const sliceMs = 5;
 const knownTypes = 'QPBDECSHXFdcf';
 
+export type Login = Pick<SqlSessionOptions, 'principal' | 'namespace' | 'settings' | 'user'>;
+
 export interface ConnectionDeps {
   readonly services: Services;
   readonly wire: Wire;
-  readonly session: SqlSession;
+  readonly login: Login;
   readonly key: CancelKey;
   readonly address: string;
-  readonly metrics: RouteMetrics;
+  readonly operation: Operation;
 }
 
-/** Serves the simple and the extended query protocol to a client that has logged in, one message at a time. */
-export class Connection {
+/**
+ * Serves the simple and the extended query protocol to a client that has logged in, one message at a time. To the
+ * request pipeline, the connection stands for its current batch of messages.
+ */
+export class Connection implements ClientRequest {
   readonly key: CancelKey;
-  readonly temporarySchema: string;
-  readonly #services: Services;
+  readonly services: Services;
+  readonly session: SqlSession;
+  readonly principal: Principal;
+  readonly namespace: string;
+  readonly transport: RequestOrigin;
+  readonly method: string = sqlOperation.method;
+  readonly path: string = sqlOperation.path;
+  arrivedMs = 0;
   readonly #wire: Wire;
-  readonly #session: SqlSession;
-  readonly #address: string;
   readonly #results: ResultSink;
-  readonly #metrics: RouteMetrics;
+  readonly #portalRows: RowSink;
+  readonly #operation: Operation;
+  #batches = 0;
+  #handled = 0;
   #sliceEndMs = 0;
   /** After an error in the extended protocol, messages are ignored up to the next Sync. */
   #isSkipping = false;
-  /** The monotonic time at which the current batch of messages began. */
-  #batchStartMs: number | undefined;
+  #isInBatch = false;
+  /** The statement that this batch has parsed last, until it is executed. Both steps count as one request. */
+  #parsed: SessionStatement | undefined;
+  /** Whether that statement is unnamed and has not been described, so that its columns can follow a schema change. */
+  #isUndescribed = false;
+  /** A portal whose description is sent once it has started. */
+  #describing: Portal | undefined;
   #batchStatus = 200;
   /** The text to which the position of an error refers. */
   #source: string | undefined;
 
-  constructor({ services, wire, session, key, address, metrics }: ConnectionDeps) {
-    this.key = key;
-    this.temporarySchema = session.temporarySchema;
-    this.#services = services;
-    this.#wire = wire;
-    this.#session = session;
-    this.#address = address;
-    this.#metrics = metrics;
+  /** @throws The errors of SET for an invalid setting. */
+  constructor({ services, wire, login, key, address, operation }: ConnectionDeps) {
     const { out } = wire;
+    this.key = key;
+    this.services = services;
+    this.principal = login.principal;
+    this.namespace = login.namespace;
+    this.transport = { address };
+    this.#wire = wire;
+    this.#operation = operation;
+    const session = (this.session = new SqlSession(services.sql, {
+      ...login,
+      connection: {
+        backendPid: key.processId,
+        address,
+        terminate: (error) => wire.close(error),
+        forward: (statement, signal) => forwardStatement(this, statement, signal),
+      },
+      audited: auditErasures(this),
+      onNotice: (severity, sqlstate, message) => out.report(severity, { sqlstate, message }),
+    }));
+    const rows: RowSink['rows'] = (batch, portal) => this.#sendFrom(0, batch, portal);
+    this.#portalRows = { columns: () => this.#sendDescription(), rows };
     this.#results = {
       columns: (columns) => out.rowDescription(columns, []),
-      rows: this.#sendRows,
+      rows,
       complete: (tag) => (tag === '' ? out.empty('EmptyQueryResponse') : out.commandComplete(tag)),
     };
     session.copyChannel = {
@@ -72,18 +122,43 @@ export class Connection {
     wire.onGone = () => session.cancel(sqlError('57014', 'the client has closed the connection'));
   }
 
+  get temporarySchema(): string {
+    return this.session.temporarySchema!;
+  }
+
+  get requestId(): string {
+    return `${this.session.lockSession}-${this.#batches.toString(36)}`;
+  }
+
+  wait<Result>(turn: Promise<Result>): Promise<Result> {
+    return this.session.session.caller.wait(turn);
+  }
+
   /** Resolves when the connection has ended. It rejects with an error that must end it. */
   async serve(): Promise<void> {
-    const wire = this.#wire;
+    const { tracer } = this.services;
     await this.#ready();
-    for (let handled = 1; !wire.isClosed; handled++) {
-      const frame = wire.reader.next() ?? (await wire.read());
-      if (frame === undefined || frame.type === 'X') return;
+    for (let first: Frame | undefined; (first = await this.#wire.read()) !== undefined;)
+      await (tracer === undefined
+        ? this.#serveFrom(first)
+        : tracer.request(undefined, false, (report) => this.#serveFrom(first!, report)));
+  }
+
+  /** Serves messages until the connection ends. With tracing it serves one batch, because each has its own span. */
+  async #serveFrom(first: Frame, report?: (served: ServedRequest) => void): Promise<void> {
+    const wire = this.#wire;
+    for (
+      let frame: Frame | undefined = first;
+      !wire.isClosed;
+      frame = wire.reader.next() ?? (await wire.read())
+    ) {
+      if (frame === undefined || frame.type === 'X') return wire.close();
       if (!knownTypes.includes(frame.type))
         throw protocolViolation(`invalid frontend message type ${frame.type.charCodeAt(0)}`);
       // After an error in a COPY, the client may still send the rest of its data.
       if ('dcf'.includes(frame.type) || (this.#isSkipping && frame.type !== 'S')) continue;
-      this.#batchStartMs ??= this.#services.env.clock.monotonicMs();
+      if (!this.#isInBatch) this.arrivedMs = this.services.env.clock.monotonicMs();
+      this.#isInBatch = true;
       const endsBatch = frame.type === 'Q' || frame.type === 'S' || frame.type === 'F';
       let hasFailed = false;
       try {
@@ -95,10 +170,12 @@ export class Connection {
       }
       this.#isSkipping = hasFailed && !endsBatch;
       const mustFlush = hasFailed || frame.type === 'H' || wire.out.length >= flushBytes;
+      if (endsBatch) recordEnd(this, this.#operation, this.#batchStatus, report);
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) await flushing;
       // A long pipeline may never have to wait for I/O.
-      if (handled % 64 === 0 && wire.reader.buffered > 0) await this.#yieldIfDue();
+      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0) await this.#yieldIfDue();
+      if (endsBatch && this.services.tracer !== undefined) return;
     }
   }
 
@@ -107,7 +184,7 @@ export class Connection {
     switch (type) {
       case 'Q':
         this.#admit();
-        return this.#session.query((this.#source = decodeString(body)), this.#results);
+        return this.session.query((this.#source = decodeString(body)), this.#results);
       case 'P':
         return this.#parse(body);
       case 'B':
@@ -119,7 +196,7 @@ export class Connection {
       case 'C':
         return this.#close(body);
       case 'S':
-        return this.#session.finish();
+        return this.session.finish();
       case 'F':
         throw unsupported('the function call message', 'Call the function in a SELECT.');
       default:
@@ -128,37 +205,41 @@ export class Connection {
     }
   }
 
-  /** Applies the checks of an HTTP request to a statement. */
-  #admit(): void {
-    const { principal } = this.#session.session.caller;
-    const { access, traffic, cluster, env } = this.#services;
-    cluster.mustNotBeRemoved();
-    if (!('name' in principal)) return;
-    if (principal.endsMs !== undefined && principal.endsMs <= env.clock.nowMs()) {
+  #admit(isCounted = false): void {
+    const { principal, services } = this;
+    services.cluster.mustNotBeRemoved();
+    // Unlike an HTTP request, a statement is not authenticated again.
+    if ('endsMs' in principal && principal.endsMs <= services.env.clock.nowMs()) {
       const error = sqlError('28000', 'the credential of this connection has expired');
-      this.terminate(error);
+      this.session.terminate(error);
       throw error;
     }
-    if (principal.type === 'user') access.mustBeCurrent();
-    traffic.admit(principal, this.#address, env.clock.monotonicMs());
+    if (!isCounted) admit(this);
+    // Only a forwarded request can have to wait here.
+    void authorize(this, 'query:run');
   }
 
-  async #parse(body: Uint8Array): Promise<void> {
+  #parse(body: Uint8Array): Awaitable<void> {
+    const { session } = this;
     const { name, text, typeOids } = decodeParse(body);
     this.#source = text;
-    if (name === '') this.#session.statements.close(name);
-    this.#session.statements.add(
-      name,
-      await this.#session.prepare(
+    if (name === '') session.statements.close(name);
+    this.#admit();
+    this.#isUndescribed = name === '' && this.#wire.reader.nextType === 'B';
+    const preparing = andThen(this.#isUndescribed ? undefined : session.syncCatalog(), () =>
+      session.prepare(
         text,
-        typeOids.map((oid) => parameterType(oid, this.#session)),
+        typeOids.map((oid) => parameterType(oid, session)),
       ),
     );
-    this.#wire.out.empty('ParseComplete');
+    return andThen(preparing, (statement) => {
+      session.statements.add(name, (this.#parsed = statement));
+      this.#wire.out.empty('ParseComplete');
+    });
   }
 
   #bind(body: Uint8Array): void {
-    const session = this.#session;
+    const session = this.session;
     const {
       portal,
       statement: name,
@@ -199,44 +280,61 @@ export class Connection {
   #describe(body: Uint8Array): void {
     const { out } = this.#wire;
     const { isPortal, name } = decodeTarget(body);
-    const portal = isPortal ? this.#session.portals.named(name) : undefined;
-    const { columns, parameterTypes } = (portal?.statement ?? this.#session.statements.named(name))
+    const portal = isPortal ? this.session.portals.named(name) : undefined;
+    if (
+      portal?.columns !== undefined &&
+      this.#mayChangeColumns(portal) &&
+      this.#wire.reader.nextType === 'E'
+    )
+      return void (this.#describing = portal);
+    this.#isUndescribed = false;
+    const { columns, parameterTypes } = (portal?.statement ?? this.session.statements.named(name))
       .prepared;
     if (!isPortal) out.parameterDescription(parameterTypes);
     if (columns === undefined) out.empty('NoData');
     else out.rowDescription(columns, portal?.formats ?? []);
   }
 
-  async #execute(body: Uint8Array): Promise<void> {
-    const { portal: name, rowsMax } = decodeExecute(body);
-    const portal = this.#session.portals.named(name);
-    this.#admit();
-    this.#source = portal.statement.source;
-    const tag = await this.#session.execute(
-      portal,
-      rowsMax,
-      this.#wire.reader.isSyncNext,
-      this.#sendRows,
-    );
-    if (tag === undefined) this.#wire.out.empty('PortalSuspended');
-    else this.#results.complete(tag);
+  #mayChangeColumns({ statement, formats }: Portal): boolean {
+    return this.#isUndescribed && statement === this.#parsed && formats.length <= 1;
   }
+
+  #sendDescription(): void {
+    const portal = this.#describing;
+    this.#describing = undefined;
+    if (portal !== undefined) this.#wire.out.rowDescription(portal.columns!, portal.formats);
+  }
+
+  #execute(body: Uint8Array): Awaitable<void> {
+    const { portal: name, rowsMax } = decodeExecute(body);
+    const portal = this.session.portals.named(name);
+    portal.mayChangeColumns = portal === this.#describing;
+    if (!portal.mayChangeColumns) this.#sendDescription();
+    this.#admit(portal.statement === this.#parsed);
+    this.#parsed = undefined;
+    this.#source = portal.statement.source;
+    return andThen(
+      this.session.execute(portal, rowsMax, this.#wire.reader.isSyncNext, this.#portalRows),
+      this.#complete,
+    );
+  }
+
+  readonly #complete = (tag: string | undefined): void =>
+    tag === undefined ? this.#wire.out.empty('PortalSuspended') : this.#results.complete(tag);
 
   #close(body: Uint8Array): void {
     const { isPortal, name } = decodeTarget(body);
-    if (isPortal) this.#session.portals.close(name);
-    else this.#session.statements.close(name);
+    if (isPortal) this.session.portals.close(name);
+    else this.session.statements.close(name);
     this.#wire.out.empty('CloseComplete');
   }
-
-  readonly #sendRows: RowSink = (rows, portal) => this.#sendFrom(0, rows, portal);
 
   #sendFrom(start: number, rows: readonly SqlRow[], portal: Portal): Promise<void> | undefined {
     const wire = this.#wire;
     const { columns, formats } = portal;
     if (wire.isClosed) throw sqlError('57014', 'the client has closed the connection');
     for (let i = start; i < rows.length && columns !== undefined; i++) {
-      wire.out.dataRow(rows[i]!, columns, formats, this.#session.context);
+      wire.out.dataRow(rows[i]!, columns, formats, this.session.context);
       if (wire.out.length < flushBytes) continue;
       const pause = wire.flush() ?? this.#yieldIfDue();
       if (pause !== undefined) return pause.then(() => this.#sendFrom(i + 1, rows, portal));
@@ -244,11 +342,18 @@ export class Connection {
     return undefined;
   }
 
-  async *#receiveCopy(columns: number, asBinary: boolean): AsyncGenerator<Uint8Array, void> {
+  async *#receiveCopy(
+    columns: number,
+    asBinary: boolean,
+    signal: Abortable,
+  ): AsyncGenerator<Uint8Array, void> {
     const wire = this.#wire;
     wire.out.copyResponse('in', columns, asBinary);
     await wire.flush();
-    for (let frame = await wire.read(); frame?.type !== 'c'; frame = await wire.read()) {
+    for (
+      let frame;
+      (frame = wire.reader.next() ?? (await this.#awaitCopyData(signal)))?.type !== 'c';
+    ) {
       if (frame === undefined) throw sqlError('57014', 'the client has closed the connection');
       if (frame.type === 'f')
         throw sqlError('57014', `COPY from stdin failed: ${decodeString(frame.body)}`);
@@ -261,6 +366,21 @@ export class Connection {
         await this.#yieldIfDue();
       }
     }
+  }
+
+  /** A client that stalls must not keep its locks for longer than an idle one. */
+  #awaitCopyData(signal: Abortable): Promise<Frame | undefined> {
+    const { env, config } = this.services;
+    const timer = env.timers.after(config.limits.transactionIdleMs, () =>
+      this.session.abort(
+        sqlError(
+          '25P03',
+          'the transaction was rolled back, because COPY received no data for too long',
+          { hint: 'The limit is the server setting limits.transactionIdleMs.' },
+        ),
+      ),
+    );
+    return this.#wire.read(false, signal).finally(() => timer.cancel());
   }
 
   async #sendCopy(
@@ -281,71 +401,64 @@ export class Connection {
 
   /** Lets other clients run once this one has had its time slice. */
   #yieldIfDue(): Promise<void> | undefined {
-    const { clock, timers } = this.#services.env;
+    const { clock, timers } = this.services.env;
     if (clock.monotonicMs() < this.#sliceEndMs) return undefined;
     return timers.yield().then(() => void (this.#sliceEndMs = clock.monotonicMs() + sliceMs));
   }
 
   #fail(error: unknown): void {
-    const { audit, env, metrics } = this.#services;
     if (brokenInvariant(error) !== undefined) throw error;
     const fields = toSqlError(error, this.#source);
-    this.#session.fail();
+    this.#sendDescription();
+    this.session.fail();
     this.#wire.out.report('ERROR', fields);
-    metrics.failed(isThemisError(error) ? error.code : 'INTERNAL');
-    this.#batchStatus = fields.sqlstate.startsWith('XX') ? 500 : 400;
-    const facts = {
-      who: nameOf(this.#session.session.caller.principal),
-      address: this.#address,
-      method: 'SQL',
-    };
-    if (fields.sqlstate === '42501') audit.count('ACCESS_DENIED', facts);
-    else if (fields.sqlstate === '53000' && !this.#services.access.snapshot.isOpen)
-      audit.count('RATE_LIMITED', facts);
-    else if (this.#batchStatus === 500)
-      env.log.write('error', 'an SQL statement failed', {
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-      });
+    // A stack overflow is the fault of the statement.
+    const { problem } = problemOf(
+      isThemisError(error) ? error : sqlError(fields.sqlstate, fields.message),
+      this.requestId,
+    );
+    this.#batchStatus = problem.status;
+    recordFailure(this, error, problem);
   }
 
   readonly #reportSetting = (name: string, value: string): void =>
     this.#wire.out.parameterStatus(name, value);
 
   #ready(): Promise<void> | undefined {
-    const { env, stopping } = this.#services;
-    if (this.#batchStartMs !== undefined)
-      this.#metrics.recordResponse(this.#batchStatus, env.clock.monotonicMs() - this.#batchStartMs);
-    this.#batchStartMs = undefined;
+    const { stopping } = this.services;
+    this.#isInBatch = false;
+    this.#parsed = undefined;
+    this.#batches++;
     this.#batchStatus = 200;
-    this.#session.parameters.reportChanges(this.#reportSetting);
-    this.#wire.out.readyForQuery(this.#session.status);
+    this.session.parameters.reportChanges(this.#reportSetting);
+    this.#wire.out.readyForQuery(this.session.status);
     if (stopping.aborted) this.terminateIfIdle(shuttingDown());
     return this.#wire.flush();
   }
 
   cancel(): void {
-    this.#session.cancel(sqlError('57014', 'canceling statement due to user request'));
+    this.session.cancel(sqlError('57014', 'canceling statement due to user request'));
   }
 
   /** Applies a change of users or permissions. */
   reauthorize(isAllowed: Authorizer, mayContinue: Authorizer): void {
-    const { principal, namespace } = this.#session.session.caller;
+    const { principal, namespace, session } = this;
     const request = { permission: 'query:run', namespace } as const;
-    if (!isAllowed(principal, request)) this.terminate(denial(principal, request));
-    else if (mayContinue(principal, request)) this.#session.invalidate();
-    else
-      this.#session.invalidate(
-        sqlError('42501', 'a permission was revoked while the statement was running'),
-      );
+    if (!isAllowed(principal, request)) return this.terminate(denial(principal, request));
+    const revoked = (): Error =>
+      sqlError('42501', 'a permission was revoked while the transaction was running');
+    if (!mayContinue(principal, request)) session.cancelAll(revoked());
+    const use = { permission: 'transaction:use', namespace } as const;
+    if (session.block.hasBegun && !(isAllowed(principal, use) && mayContinue(principal, use)))
+      session.abort(revoked());
   }
 
   terminateIfIdle(error: Error): void {
-    if (this.#batchStartMs === undefined && this.#session.status === 'I') this.terminate(error);
+    if (!this.#isInBatch && this.session.status === 'I') this.terminate(error);
   }
 
   terminate(error: Error): void {
-    this.#session.cancel(error);
-    this.#wire.close(error);
+    this.session.terminate(error);
   }
 }
 

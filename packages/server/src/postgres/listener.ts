@@ -3,21 +3,20 @@ import { hasCode, isThemisError } from '@themisdb/base';
 import { holderOf, mustBeAllowed, nameOf, type Authorizer } from '@themisdb/database';
 import { settingsInOptions, type CancelKey, type StartupMessage } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import { SqlSession, type SqlSessionOptions } from '@themisdb/sql-session';
 import {
   cancelStatement,
   idsPerNode,
   nodesOfConnection,
   nodeTag,
+  type PostgresSocket,
 } from '../contract/sql-connections.ts';
-import { brokenInvariant } from '../http/routing/broken-invariant.ts';
-import type { Services } from '../http/routing/services.ts';
-import type { PostgresSocket } from '../http/transport/shared-port.ts';
-import type { RouteMetrics } from '../telemetry/metrics.ts';
-import { Connection, shuttingDown } from './connection.ts';
+import { brokenInvariant } from '../requests/broken-invariant.ts';
+import type { Operation } from '../requests/pipeline.ts';
+import type { Services } from '../requests/services.ts';
+import { sqlOperation } from '../requests/sql-requests.ts';
+import { Connection, shuttingDown, type Login } from './connection.ts';
 import { logIn, namespaceOf } from './login.ts';
 import { keepDroppingOrphanedSchemas } from './orphaned-schemas.ts';
-import { changeSchema, type HandleRequest } from './schema-change.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
 
@@ -26,17 +25,20 @@ const cancelDeadlineMs = 5_000;
 /** The PostgreSQL connections of a node. */
 export class PostgresListener {
   readonly #services: Services;
-  readonly #handle: HandleRequest;
   readonly #loggingIn = new Set<Wire>();
   readonly #connections = new Set<Connection>();
   readonly #serving = new Set<Promise<void>>();
-  readonly #metrics: RouteMetrics;
+  readonly #operation: Operation;
   #lastId = 0;
 
-  constructor(services: Services, handle: HandleRequest) {
-    this.#handle = handle;
+  constructor(services: Services) {
     this.#services = services;
-    this.#metrics = services.metrics.forRoute('SQL', 'postgres');
+    const { method, path } = sqlOperation;
+    this.#operation = {
+      name: `${method} ${path}`,
+      metrics: services.metrics.forRoute(method, path),
+      isInteractive: true,
+    };
     services.stopping.addEventListener('abort', () => {
       for (const wire of this.#loggingIn) wire.close(notAccepting());
       for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
@@ -137,31 +139,15 @@ export class PostgresListener {
     // Permissions may have changed since the login, while the connection was in no list.
     mustBeAllowed(login, 'query:run', services.isAllowed);
     const key = this.#makeKey();
-    const session = new SqlSession({
-      ...login,
-      database,
-      backendPid: key.processId,
-      parse: (text) => services.sqlParser.parse(text),
-      changeSchema: (request) =>
-        changeSchema(services, this.#handle, { ...login, address }, request),
-      auditErasure: (text) =>
-        services.audit.record('COLLECTION_DROPPED', {
-          who: nameOf(login.principal),
-          address,
-          request: 'SQL',
-          change: { namespace: login.namespace, statement: text.slice(0, 1_000) },
-        }),
-      onFatal: (error) => connection.terminate(error),
-      onNotice: (severity, sqlstate, message) => wire.out.report(severity, { sqlstate, message }),
-    });
-    const connection: Connection = new Connection({
+    const connection = new Connection({
       services,
       wire,
-      session,
+      login,
       key,
       address,
-      metrics: this.#metrics,
+      operation: this.#operation,
     });
+    const { session } = connection;
     wire.reader.bytesMax = config.limits.bodyBytesMax;
     wire.memory = database.queries.memory.lease(holderOf(login.principal));
     wire.out.backendKeyData(key);
@@ -225,8 +211,6 @@ export class PostgresListener {
     await Promise.all(this.#serving);
   }
 }
-
-type Login = Pick<SqlSessionOptions, 'principal' | 'namespace' | 'settings' | 'user'>;
 
 function notAccepting(): Error {
   return sqlError('57P03', 'the database system is shutting down');

@@ -92,7 +92,7 @@ test('a viewer cannot write, and a DROP is in the audit log', async () => {
   expect(outcomes).toEqual(['ok', '42501', '42501', '42501']);
   await owner.query('drop table kept');
   expect((await admin.send('GET', '/api/admin/audit')).text).toMatch(
-    /operator admin[^\n]*drop table kept/,
+    /operator admin[^\n]*collection\W+kept\W+operation\W+drop/,
   );
 });
 

@@ -4,7 +4,7 @@ import { systemNamespace, type Principal } from '@themisdb/database';
 import { decodeSaslInitialResponse, decodeString, protocolViolation } from '@themisdb/pgwire';
 import { defaultNamespace, isName } from '@themisdb/protocol';
 import { decodeText, sqlError } from '@themisdb/sql';
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 import type { ClientFacts } from './startup.ts';
 import type { Wire } from './wire.ts';
 

@@ -1,6 +1,6 @@
 import { dropTemporarySchema, temporarySchemasOf } from '@themisdb/sql-session';
 import { nodesOfConnection, temporarySchemasInUse } from '../contract/sql-connections.ts';
-import type { Services } from '../http/routing/services.ts';
+import type { Services } from '../requests/services.ts';
 
 const everyMs = 10_000;
 const reportDeadlineMs = 5_000;
@@ -25,6 +25,7 @@ export function keepDroppingOrphanedSchemas(services: Services): void {
 export async function dropOrphanedSchemas({
   cluster: { nodes, leadership },
   database,
+  sql,
   sqlConnections,
 }: Services): Promise<void> {
   if (!leadership.isLeading) return;
@@ -41,6 +42,6 @@ export async function dropOrphanedSchemas({
       inUse.set(id, (await report.catch(() => undefined)) as readonly string[] | undefined);
     }
     if (owners.every((id) => inUse.get(id)?.includes(each.schema) === false))
-      await dropTemporarySchema(database, each);
+      await dropTemporarySchema(sql, each);
   }
 }

@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import type { Principal } from '@themisdb/database';
 import { decodeStartup, protocolViolation, type StartupPacket } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import type { PostgresSocket } from '../http/transport/shared-port.ts';
+import type { PostgresSocket } from '../contract/sql-connections.ts';
 import type { Wire } from './wire.ts';
 
 /** The time within which a client must log in. */

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import type { Lease, Timers } from '@themisdb/base';
+import { throwIfAborted, type Abortable, type Lease, type Timers } from '@themisdb/base';
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
 import { memoryExhausted } from '@themisdb/protocol';
 import { toSqlError } from '@themisdb/sql';
@@ -13,7 +13,7 @@ const lingerMs = 1_000;
 export class Wire {
   readonly reader: FrameReader = new FrameReader();
   readonly out: MessageWriter = new MessageWriter();
-  /** Called when the client has gone, and has left no message to process. */
+  /** Called when the client has gone. Messages that it has left get a moment to be processed first. */
   onGone: () => void = () => undefined;
   /** Pays for long messages. */
   memory: Lease | undefined;
@@ -49,6 +49,10 @@ export class Wire {
   readonly #end = (): void => {
     this.#hasEnded = true;
     if (this.reader.buffered === 0 || this.#socket.destroyed) this.onGone();
+    else {
+      const timer = this.#timers.after(lingerMs, () => this.#socket.destroy());
+      this.#socket.once('close', () => timer.cancel());
+    }
     this.#resume();
   };
 
@@ -71,15 +75,18 @@ export class Wire {
   }
 
   /** Waits for the next message. Returns undefined once the connection has ended. */
-  async read(isStartup = false): Promise<Frame | undefined> {
+  async read(isStartup = false, signal?: Abortable): Promise<Frame | undefined> {
     this.#charge(0);
     while (!this.isClosed) {
+      throwIfAborted(signal);
       const frame = this.reader.next(isStartup);
       if (frame !== undefined || this.#hasEnded) return frame;
       const { buffered } = this.reader;
       this.#charge(buffered > readAheadBytes ? 2 * buffered : 0);
       if (this.#socket.isPaused()) this.#socket.resume();
+      signal?.addEventListener('abort', this.#resume);
       await this.#event(buffered === 0);
+      signal?.removeEventListener('abort', this.#resume);
     }
     return undefined;
   }

@@ -1,6 +1,12 @@
 // COPY FROM STDIN runs as a series of INSERTs in one transaction, and COPY TO STDOUT as a SELECT.
 
-import { isThemisError, throwIfAborted, type Abortable, type Value } from '@themisdb/base';
+import {
+  isThemisError,
+  throwIfAborted,
+  type Abortable,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
 import { sqlSchemaOf } from '@themisdb/models';
 import { mustRelation, sqlTree, tableColumns, type TableColumn } from '@themisdb/query';
 import {
@@ -15,6 +21,8 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
+import type { Executor } from '../statement/executor.ts';
+import type { SqlRow } from '../statement/statement.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { binaryHeader, BinaryReader, binaryRow, binaryTrailer } from './copy-binary.ts';
@@ -27,12 +35,12 @@ import {
   type Fields,
 } from './copy-format.ts';
 import { optionsOf } from '../ddl/ddl-context.ts';
-import { Portal, type SessionStatement, type SqlRow } from '../statement/portal.ts';
+import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 
 /** The COPY subprotocol of a connection. */
 export interface CopyChannel {
-  receive(columns: number, isBinary: boolean): AsyncIterable<Uint8Array>;
+  receive(columns: number, isBinary: boolean, signal: Abortable): AsyncIterable<Uint8Array>;
   send(
     columns: number,
     isBinary: boolean,
@@ -44,18 +52,14 @@ export interface CopyChannel {
 export interface CopyTarget extends Pick<SqlScope, 'context' | 'session'> {
   readonly catalog: SessionCatalog;
   readonly block: TransactionBlock;
-  /** Whether the running statement shares an implicit transaction with others. */
-  readonly isInBatch: boolean;
   readonly copyChannel: CopyChannel | undefined;
-  prepare(text: string, declared: readonly (SqlType | undefined)[]): Promise<SessionStatement>;
+  prepare(text: string, declared: readonly (SqlType | undefined)[]): Awaitable<SessionStatement>;
   prepareParsed(
     source: string,
     parsed: ParsedStatement,
     declared: readonly (SqlType | undefined)[],
-  ): Promise<SessionStatement>;
-  /** Starts a portal on behalf of the running one. */
-  start(portal: Portal): Promise<void>;
-  fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined>;
+  ): Awaitable<SessionStatement>;
+  readonly executor: Executor;
 }
 
 type FormatFor = (columns: readonly { readonly name: string }[]) => CopyFormat;
@@ -148,7 +152,8 @@ async function* batchesOf(
   const cancel = (): void => portal.cancellation.abort(signal.reason);
   signal.addEventListener('abort', cancel);
   try {
-    for (let rows; (rows = await target.fetch(portal, batchRowsMax)) !== undefined;) yield rows;
+    for (let rows; (rows = await target.executor.fetch(portal, batchRowsMax)) !== undefined;)
+      yield rows;
   } finally {
     signal.removeEventListener('abort', cancel);
     portal.close();
@@ -251,11 +256,10 @@ async function copyFrom(
       throw at(error, first === last ? `line ${first}` : `lines ${first} to ${last}`);
     }
   };
-  if (!target.block.hasBegun)
-    await target.block.begin(target.block.state === 'none' && !target.isInBatch);
+  if (!target.block.hasBegun) await target.block.begin(target.executor.isAlone);
   // An empty batch checks the permissions before the client sends anything.
   await write([]);
-  const load = await target.block.beginBulkLoad(collection, signal);
+  const load = await target.block.beginBulkLoad(collection);
   const flush = async (): Promise<void> => {
     [count, bytes] = [count + batch.length, 0];
     await write(batch.splice(0));
@@ -279,7 +283,7 @@ async function copyFrom(
     if (bytes >= batchBytesMax || chunk === undefined) await flush();
   };
   try {
-    for await (const chunk of target.copyChannel!.receive(columns.length, format.isBinary))
+    for await (const chunk of target.copyChannel!.receive(columns.length, format.isBinary, signal))
       await take(chunk);
     await take(undefined);
     await load.finish();

@@ -80,6 +80,10 @@ export class Ddl {
     return bindingSchema(this.#running, this.session.catalog);
   }
 
+  get scope(): RunningStatement['scope'] {
+    return this.#running.scope;
+  }
+
   get relations(): Relations {
     return this.names.relations;
   }

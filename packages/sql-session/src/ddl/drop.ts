@@ -3,7 +3,6 @@ import { sqlKindOf, sqlNameOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { CollectionInfo, ForeignKeySpec } from '@themisdb/storage';
-import { sequencesOf } from '../system-catalog/sequences.ts';
 import type { Ddl } from './ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, viewsOn } from './dependencies.ts';
 
@@ -103,7 +102,10 @@ export async function truncate(
         order.every(({ name }) => name !== owner.name),
       );
       if (other === undefined)
-        await sequencesOf(ddl.session).restart(sequence, BigInt(sequence.sql!.sequence!.start));
+        await ddl.scope.sequences.restart(
+          await ddl.redefine(sequence, {}),
+          BigInt(sequence.sql!.sequence!.start),
+        );
       else
         ddl.notice(
           `sequence "${sqlNameOf(sequence)}" is not restarted, because ${ddl.shown(other)} uses it too`,
@@ -113,7 +115,7 @@ export async function truncate(
 }
 
 /** Ignores the error for a namespace without collections, which is not stored. */
-export async function ignoringEmpty(drop: Promise<void>): Promise<void> {
+export async function ignoringEmpty(drop: Promise<unknown>): Promise<void> {
   await drop.catch((error: unknown) => {
     if (!hasCode(error, 'NAMESPACE_NOT_FOUND')) throw error;
   });

@@ -166,5 +166,8 @@ async function createDatabase({ dbname, options }: pg.CreatedbStmt, ddl: Ddl): P
 async function dropDatabase({ dbname }: pg.DropdbStmt, ddl: Ddl): Promise<void> {
   if (dbname === ddl.session.namespace)
     throw sqlError('55006', 'cannot drop the currently open database');
-  await ignoringEmpty(collectionsIn(dbname!, ddl).dropAll());
+  const collections = collectionsIn(dbname!, ddl);
+  await ignoringEmpty(
+    ddl.scope.audited([{ namespace: dbname!, operation: 'drop' }], () => collections.dropAll()),
+  );
 }

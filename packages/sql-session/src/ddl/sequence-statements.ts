@@ -2,7 +2,6 @@ import { sqlNameOf, sqlSchemaOf } from '@themisdb/models';
 import { sqlTree } from '@themisdb/query';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/storage';
-import { sequencesOf } from '../system-catalog/sequences.ts';
 import type { QualifiedName } from '../system-catalog/stored-text.ts';
 import { optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from './ddl-context.ts';
 import { ownersOf, withSequenceRenamed } from './dependencies.ts';
@@ -77,6 +76,6 @@ export async function changeSequence(
       ? definition
       : defineSequence(undefined, types.int8, { ...definition, start: restart });
   const changed = await ddl.redefine(old, { sql: { sequence: definition } });
-  if (restart !== undefined) await sequencesOf(ddl.session).restart(changed, BigInt(start));
+  if (restart !== undefined) await ddl.scope.sequences.restart(changed, BigInt(start));
   return changed;
 }

@@ -2,50 +2,12 @@
 // `interleavings.system.test.ts` has the rest.
 import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import type { Coordinator } from '@themisdb/coordinator';
-import {
-  withDatabase,
-  type TestDatabase,
-  type TestDatabaseOptions,
-} from '@themisdb/database/testing';
-import { tokenOf, uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import type { Change } from '@themisdb/storage';
+import { bump, withAccounts, type Fixture } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
-interface Fixture extends TestDatabase {
-  readonly a: TestConnection;
-  readonly b: TestConnection;
-  readonly c: TestConnection;
-  readonly store: Coordinator;
-  shardOf(id: number): number;
-}
-
-function withAccounts(
-  options: TestDatabaseOptions,
-  body: (fixture: Fixture) => Promise<void>,
-): Promise<void> {
-  return withDatabase(options, async (database) => {
-    const { open } = database;
-    const [a, b, c] = [
-      new TestConnection(open),
-      new TestConnection(open),
-      new TestConnection(open),
-    ];
-    const store = open.store as Coordinator;
-    await a.must(
-      'CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t SELECT generate_series(1, 20), 0',
-    );
-    const table = store.catalog().find('default', 't')!;
-    const shardOf = (id: number): number =>
-      store.shardMap.shardOf(tokenOf(table, uuidOfKey(table, String(id))));
-    await body({ ...database, a, b, c, store, shardOf });
-    for (const { session } of [a, b, c]) session.close();
-  });
-}
-
 const ids = Array.from({ length: 20 }, (_, i) => i + 1);
-const bump = (id: number): string => `UPDATE t SET n = n + 1 WHERE id = ${id}`;
 
 test('a deadlock over three shards aborts the youngest transaction, and the others commit', () =>
   withAccounts({ shards: 3 }, async ({ a, b, c, env, shardOf }) => {

@@ -1,5 +1,5 @@
 /** The statements that concern only the session: settings, transaction control, prepared statements and cursors. */
-import type { Abortable, Awaitable, Value } from '@themisdb/base';
+import { andFinally, andThen, type Abortable, type Awaitable, type Value } from '@themisdb/base';
 import {
   arrayTypeOf,
   findCast,
@@ -13,16 +13,11 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { copy, type CopyTarget } from '../copy/copy.ts';
-import {
-  fixedRows,
-  Portal,
-  type RowSource,
-  type SessionStatement,
-  type SqlColumns,
-} from '../statement/portal.ts';
+import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
 import { unknownSetting, type SqlSettings } from '../settings/settings.ts';
-import type { PreparedStatement, SqlScope } from '../statement/statement.ts';
-import type { PortalRegistry } from './portal-registry.ts';
+import { fixedRows, type PreparedStatement, type StatementResult } from '../statement/statement.ts';
+import type { SqlScope } from '../system-catalog/scope.ts';
+import type { PortalRegistry } from '../statement/portal-registry.ts';
 import type { StatementRegistry } from './statement-registry.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 
@@ -33,12 +28,13 @@ export interface CommandTarget extends CopyTarget, Pick<SqlScope, 'notice' | 'ad
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   commit(): Awaitable<void>;
   rollback(): void;
+  syncCatalog(): Awaitable<void>;
   discardTemporary(): Promise<void>;
   readonly statements: StatementRegistry;
   readonly portals: PortalRegistry;
 }
 
-type Run = (params: readonly Value[], signal: Abortable) => Awaitable<string | RowSource>;
+type Run = (params: readonly Value[], signal: Abortable) => Awaitable<string | StatementResult>;
 
 function command(
   run: Run,
@@ -49,10 +45,10 @@ function command(
     kind: 'utility',
     parameterTypes,
     columns,
-    async execute(params, { signal }) {
-      const result = await run(params, signal);
-      return typeof result === 'string' ? fixedRows(result) : result;
-    },
+    execute: (params, { signal }) =>
+      andThen(run(params, signal), (result) =>
+        typeof result === 'string' ? fixedRows(result) : result,
+      ),
   };
 }
 
@@ -93,7 +89,7 @@ function setModes(target: CommandTarget, modes: readonly pg.Node[] = [], prefix 
 }
 
 function warnOutsideBlock(target: CommandTarget, statement: string): void {
-  if (target.block.state === 'none' && !target.isInBatch)
+  if (!target.block.isExplicit && !target.executor.isInBatch)
     target.notice('WARNING', '25P01', `${statement} can only be used in transaction blocks`);
 }
 
@@ -139,30 +135,29 @@ function show({ parameters }: CommandTarget, name: string): PreparedStatement {
 }
 
 function mustBeInBlock({ block }: CommandTarget, statement: string): TransactionBlock {
-  if (block.state !== 'none') return block;
+  if (block.isExplicit) return block;
   throw sqlError('25P01', `${statement} can only be used in transaction blocks`);
 }
 
-async function endTransaction(
+function endTransaction(
   target: CommandTarget,
   wanted: 'COMMIT' | 'ROLLBACK',
   isChained: boolean,
-): Promise<string> {
+): Awaitable<string> {
   const { block, parameters } = target;
   if (isChained) mustBeInBlock(target, `${wanted} AND CHAIN`);
-  if (block.state === 'none')
-    target.notice('WARNING', '25P01', 'there is no transaction in progress');
+  if (!block.isExplicit) target.notice('WARNING', '25P01', 'there is no transaction in progress');
   const modes = isChained
     ? ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'].map(
         (name) => [name, parameters.get(name)] as const,
       )
     : [];
   const outcome = block.state === 'failed' ? 'ROLLBACK' : wanted;
-  if (outcome === 'COMMIT') await target.commit();
-  else target.rollback();
-  if (isChained) block.state = 'explicit';
-  for (const [name, value] of modes) target.changeSetting(name, value, true);
-  return outcome;
+  return andThen(outcome === 'COMMIT' ? target.commit() : target.rollback(), () => {
+    if (isChained) block.makeExplicit();
+    for (const [name, value] of modes) target.changeSetting(name, value, true);
+    return outcome;
+  });
 }
 
 function controlTransaction(
@@ -174,7 +169,7 @@ function controlTransaction(
     case 'TRANS_STMT_START':
       if (target.block.state === 'explicit')
         target.notice('WARNING', '25001', 'there is already a transaction in progress');
-      target.block.state = 'explicit';
+      target.block.makeExplicit();
       setModes(target, options);
       return kind === 'TRANS_STMT_BEGIN' ? 'BEGIN' : 'START TRANSACTION';
     case 'TRANS_STMT_COMMIT':
@@ -197,11 +192,11 @@ function controlTransaction(
 
 async function discard(target: CommandTarget, what: string): Promise<string> {
   if (what === 'ALL') {
-    if (target.block.state !== 'none')
+    if (target.block.isExplicit)
       throw sqlError('25001', 'DISCARD ALL cannot run inside a transaction block');
     target.portals.close();
     target.statements.close();
-    target.advisoryLocks?.releaseAll('session');
+    target.advisoryLocks.releaseSessionLocks();
     target.parameters.resetAll();
   }
   if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
@@ -224,12 +219,13 @@ function rowsOf(
   signal: Abortable,
   tag: (count: number) => string,
   close?: () => void,
-): RowSource {
+): StatementResult {
   let count = 0;
   signal.addEventListener('abort', () => portal.cancellation.abort(signal.reason));
   return {
     async next() {
-      const rows = count < rowsMax ? await target.fetch(portal, rowsMax - count) : undefined;
+      const rows =
+        count < rowsMax ? await target.executor.fetch(portal, rowsMax - count) : undefined;
       count += rows?.length ?? 0;
       return rows;
     },
@@ -278,10 +274,10 @@ async function execute(
   return command(async (_, signal) => {
     const values = new Portal(select, []);
     const [row] =
-      (await target
-        .start(values)
-        .then(() => target.fetch(values, 1))
-        .finally(() => values.close())) ?? [];
+      (await andFinally(
+        () => target.executor.fetch(values, 1),
+        () => values.close(),
+      )) ?? [];
     const portal = new Portal(
       statement,
       row!.map((value, i) =>
@@ -298,7 +294,7 @@ async function execute(
       () => portal.commandTag,
       () => portal.close(),
     );
-    await target.start(portal);
+    await target.executor.start(portal);
     return rows;
   }, columns);
 }
@@ -307,7 +303,7 @@ const cursorOptions = { binary: 0x1, scroll: 0x2, hold: 0x20 };
 
 async function declareCursor(
   target: CommandTarget,
-  query: Promise<SessionStatement>,
+  query: Awaitable<SessionStatement>,
   { portalname = '', options = 0 }: pg.DeclareCursorStmt,
 ): Promise<PreparedStatement> {
   const statement = await query;
@@ -319,12 +315,13 @@ async function declareCursor(
     throw sqlError('0A000', 'DECLARE CURSOR must not contain data-modifying statements');
   const isHeld = (options & cursorOptions.hold) !== 0;
   return command(
-    async (params) => {
-      if (!isHeld && !target.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
+    async (params, signal) => {
+      if (!isHeld && !target.executor.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
       const portal = new Portal(statement, params);
       if (isHeld) portal.hold = 'wanted';
       target.portals.add(portalname, portal);
-      await target.start(portal);
+      signal.addEventListener('abort', () => portal.cancellation.abort(signal.reason));
+      await target.executor.start(portal);
       return 'DECLARE CURSOR';
     },
     undefined,
@@ -388,6 +385,7 @@ export function prepareCommand(
   if ('PrepareStmt' in tree) {
     const { name, query, argtypes = [] } = tree.PrepareStmt;
     return command(async () => {
+      await target.syncCatalog();
       target.statements.add(
         name!,
         await target.prepareParsed(source, { ...parsed, tree: query! }, argtypes.map(declaredType)),

@@ -1,29 +1,35 @@
-import type { Awaitable } from '@themisdb/base';
-import type { OpenDatabase, Owner } from '@themisdb/database';
+import type { Caller, Owner } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
-import type { ParsedStatement } from '@themisdb/sql';
+import type { SqlScope } from '../system-catalog/scope.ts';
 
-export interface SchemaChangeRequest {
+/** A statement that must run on the leader of the catalog shard. See `isImmediate`. */
+export interface ForwardedStatement {
   readonly text: string;
   readonly timeZone: string;
   readonly searchPath: string;
-  readonly temporarySchema: string;
-  readonly signal: AbortSignal;
+  readonly temporarySchema: string | undefined;
+}
+
+/** The connection to which a session belongs. */
+export interface SessionConnection {
+  readonly backendPid: number;
+  readonly address?: string;
+  /** Closes the connection with a fatal error. */
+  terminate(error: Error): void;
+  /** Default: this node is the leader of the catalog shard. */
+  forward?(statement: ForwardedStatement, signal: AbortSignal): Promise<SqlResponse>;
 }
 
 export interface SqlSessionOptions extends Owner {
-  readonly database: OpenDatabase;
   /** The name under which the client has logged in. */
   readonly user: string;
-  readonly backendPid: number;
   /** The settings with which the session starts. */
   readonly settings: Iterable<readonly [string, string]>;
-  readonly parse: (text: string) => Awaitable<readonly ParsedStatement[]>;
-  /** Runs a statement on the leader of shard 1. See `isImmediate`. */
-  readonly changeSchema: (request: SchemaChangeRequest) => Promise<SqlResponse>;
-  /** Awaited before a statement that drops or truncates something. */
-  readonly auditErasure: (text: string) => Promise<void>;
-  /** Must close the connection, because the session has lost an advisory lock. */
-  readonly onFatal: (error: Error) => void;
+  readonly connection?: SessionConnection;
+  /** Without a connection: the request that determines the deadline and the consistency. */
+  readonly request?: Caller;
+  /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
+  readonly temporarySchema?: string | undefined;
+  readonly audited?: SqlScope['audited'] | undefined;
   readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
 }

@@ -1,47 +1,56 @@
 /**
- * The SQL session of one connection: its settings, transaction, statements and portals.
+ * An SQL session: its settings, transaction, statements and portals.
  *
- * A client sends statements in batches: one simple query, or the messages up to a Sync. A batch ends with
- * `finish`, or with `fail` after an error. Outside a transaction block, it is atomic:
- *
- * - If only its last statement writes, that statement runs in autocommit mode, and is retried after a conflict.
- * - Otherwise the first write begins an implicit transaction, which `finish` commits.
- * - DDL, and a statement that takes locks, always run in a transaction.
+ * A client sends statements in batches: one simple query, or the messages up to a Sync. A batch ends with `finish`, or
+ * with `fail` after an error. A method returns a promise only if it has to wait, so it can throw as well as reject.
  */
 import {
-  hasCode,
+  andFinally,
+  andThen,
+  Cancellation,
   isThemisError,
+  orElse,
+  repeatWhile,
+  throwIfAborted,
   toHex,
   type Awaitable,
   type Lease,
   type TimerHandle,
 } from '@themisdb/base';
-import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
+import { holderOf, Session, TimeSlice, tryConsistencyLevel } from '@themisdb/database';
 import { temporarySchemaName } from '@themisdb/models';
-import { memoryExhausted } from '@themisdb/protocol';
+import type { SqlResponse } from '@themisdb/protocol';
 import {
   sqlError,
   sqlstateOf,
   toSqlError,
+  types,
   type ParsedStatement,
-  type pg,
   type SqlContext,
 } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
-import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
-import { lockOwnersOf } from '../system-catalog/pg-locks.ts';
+import type { LockWait, Transaction } from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
-import { isImmediate } from '../ddl/run-ddl.ts';
-import { PortalRegistry } from './portal-registry.ts';
+import { SessionMemory } from '../settings/session-memory.ts';
+import { messageLevels, SqlSettings } from '../settings/settings.ts';
+import { Executor, type ExecutorOwner } from '../statement/executor.ts';
+import { withLiteralParameters } from '../statement/literal-parameters.ts';
+import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
+import { PortalRegistry } from '../statement/portal-registry.ts';
 import {
   fixedRows,
-  Portal,
-  type RowSource,
-  type SessionStatement,
-  type SqlColumns,
+  prepareStatement,
+  type Declared,
+  type PreparedStatement,
   type SqlRow,
-} from '../statement/portal.ts';
+  type StatementResult,
+  type StatementScope,
+} from '../statement/statement.ts';
+import { TransactionBlock } from '../statement/transaction-block.ts';
+import { SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
+import type { ErasedObject } from '../system-catalog/scope.ts';
+import { SessionSequences } from '../system-catalog/sequences.ts';
+import { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import type { SqlEngine } from './engine.ts';
 import {
   emptyStatement,
   endsFailure,
@@ -49,101 +58,95 @@ import {
   type CommandTarget,
 } from './session-commands.ts';
 import type { SqlSessionOptions } from './session-options.ts';
-import { durationMs, messageLevels, SqlSettings } from '../settings/settings.ts';
-import { StatementCache, type Declared } from '../statement/statement-cache.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
-import {
-  prepareStatement,
-  sqlCatalogOf,
-  type PreparedStatement,
-  type SqlScope,
-} from '../statement/statement.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
-import { TransactionBlock } from '../statement/transaction-block.ts';
 
-/** Receives rows. It returns a promise to make the statement wait for a slow client. */
-export type RowSink = (rows: readonly SqlRow[], portal: Portal) => Promise<void> | undefined;
+/** Receives the result of a portal. */
+export interface RowSink {
+  /** Called before the rows, if the statement returns any. */
+  columns?(columns: NonNullable<SqlColumns>, portal: Portal): void;
+  /** Returns a promise to make the statement wait for a slow client. */
+  rows(rows: readonly SqlRow[], portal: Portal): Awaitable<void>;
+}
 
 /** Receives the results of the statements of a simple query. */
-export interface ResultSink {
-  columns(columns: NonNullable<SqlColumns>): void;
-  readonly rows: RowSink;
+export interface ResultSink extends RowSink {
   /** The tag of an empty query is empty. */
   complete(commandTag: string): void;
 }
 
-export class SqlSession implements SqlScope, CommandTarget {
+export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget {
+  readonly engine: SqlEngine;
   readonly session: Session;
   readonly backendPid: number;
-  readonly temporarySchema: string;
+  readonly temporarySchema: string | undefined;
+  readonly memory: SessionMemory;
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
   readonly context: SqlContext;
   readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly sequences: SessionSequences;
   readonly statements: StatementRegistry;
-  readonly portals: PortalRegistry = new PortalRegistry(() => this.#lease());
+  readonly portals: PortalRegistry;
+  readonly executor: Executor = new Executor(this);
   copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
-  readonly #cache: StatementCache;
-  readonly #memory: Lease;
-  /** Whether the transaction has changed data or the schema. */
-  #hasWritten = false;
-  #isLast = false;
-  #executed = 0;
-  /** Whether the transaction has run a statement other than a session command. */
-  #hasQueried = false;
+  #lockSession: string | undefined;
+  /** Whether the server is working for the client, instead of waiting for it. */
+  #isBusy = false;
+  #timeout: TimerHandle | undefined;
+  /** The memory that is released when that work ends. */
+  #transientBytes = 0;
+  /** The start of the transaction. */
   #startMs: number | undefined;
 
   /** @throws The errors of SET for an invalid setting. */
-  constructor(options: SqlSessionOptions) {
-    const { database, user, settings } = options;
-    const { clock, random } = database.env;
-    const parameters = (this.parameters = new SqlSettings(user, settings));
-    const startMs = (): number => (this.#startMs ??= Math.floor(clock.nowMs()));
+  constructor(engine: SqlEngine, options: SqlSessionOptions) {
+    const { database } = engine;
+    const { connection } = options;
+    this.engine = engine;
     this.#options = options;
-    this.#caller = new StatementCaller(options);
-    this.#memory = this.#lease();
-    this.statements = new StatementRegistry(this.#memory);
-    this.#cache = new StatementCache({
-      parse: options.parse,
-      prepare: (text, parsed, declared) => this.prepareParsed(text, parsed, declared),
-      searchPath: () => parameters.get('search_path'),
-      isCurrent: ({ catalogVersion }) =>
-        catalogVersion === this.session.schema.catalog().version && this.block.state !== 'failed',
-    });
-    this.backendPid = options.backendPid;
+    this.#caller = new StatementCaller(options, options.request);
     this.session = new Session(database, this.#caller);
-    this.temporarySchema = temporarySchemaName(options.backendPid, toHex(random.bytes(8)));
-    this.catalog = sqlCatalogOf(this);
-    this.advisoryLocks = new SessionAdvisoryLocks(() => {
-      return database.store.openAdvisoryLocks!(this.block.lockSession, () =>
-        options.onFatal(
-          sqlError(
-            '57P01',
-            'terminating connection because its advisory locks were lost in a change of leader',
-          ),
+    this.backendPid = connection?.backendPid ?? 0;
+    this.temporarySchema =
+      connection === undefined
+        ? options.temporarySchema
+        : temporarySchemaName(this.backendPid, toHex(database.env.random.bytes(8)));
+    this.memory = new SessionMemory(this.lease());
+    try {
+      this.parameters = new SqlSettings(options.user, options.settings, this.memory);
+    } catch (error) {
+      this.memory.close();
+      throw error;
+    }
+    this.statements = new StatementRegistry(this.memory);
+    this.portals = new PortalRegistry(this.lease);
+    this.catalog = new SessionCatalog(this);
+    this.sequences = new SessionSequences(engine.sequences, this);
+    this.advisoryLocks = new SessionAdvisoryLocks(
+      () =>
+        database.store.openAdvisoryLocks!(this.lockSession, () =>
+          this.terminate(advisoryLocksLost()),
         ),
-      );
-    });
-    this.block = new TransactionBlock({
-      session: this.session,
-      settings: parameters,
-      advisoryLocks: this.advisoryLocks,
-      beforeErasure:
-        database.beforeErasure &&
-        (() =>
-          options.changeSchema({
-            text: 'CHECKPOINT',
-            timeZone: 'UTC',
-            searchPath: '',
-            temporarySchema: this.temporarySchema,
-            signal: database.closing,
-          })),
-    });
-    this.context = {
+      this.memory,
+    );
+    this.block = new TransactionBlock(this);
+    this.context = this.#makeContext();
+    if (connection !== undefined) engine.sessions.add(this);
+  }
+
+  #makeContext(): SqlContext {
+    const { parameters } = this;
+    const {
+      env: { clock, random },
+      queries,
+    } = this.engine.database;
+    const startMs = (): number => (this.#startMs ??= Math.floor(clock.nowMs()));
+    return {
       get timeZone() {
         return parameters.get('timezone')!;
       },
@@ -156,20 +159,27 @@ export class SqlSession implements SqlScope, CommandTarget {
       clockMs: () => clock.nowMs(),
       random: () => random.float(),
       charge: (bytes) => {
-        if (bytes > this.#memory.quota.leaseMax) throw memoryExhausted(this.#memory);
+        if (bytes > queries.memory.leaseMax)
+          throw sqlError('53200', 'out of memory', {
+            detail: `A value would take ${bytes} bytes.`,
+          });
       },
       catalog: this.catalog,
     };
-    lockOwnersOf(database).add(this);
+  }
+
+  get isConnection(): boolean {
+    return this.#options.connection !== undefined;
+  }
+
+  /** Identifies the session in the wait-for graph. It begins with the process ID. */
+  get lockSession(): string {
+    return (this.#lockSession ??= `${this.backendPid}-${toHex(this.engine.database.env.random.bytes(8))}`);
   }
 
   /** As ReadyForQuery reports it: idle, in a transaction block, or in a failed one. */
   get status(): 'I' | 'T' | 'E' {
-    return this.block.state === 'none' ? 'I' : this.block.state === 'explicit' ? 'T' : 'E';
-  }
-
-  get isInBatch(): boolean {
-    return !this.#isLast || this.#executed > 1;
+    return !this.block.isExplicit ? 'I' : this.block.state === 'explicit' ? 'T' : 'E';
   }
 
   setting(name: string): string | undefined {
@@ -196,7 +206,7 @@ export class SqlSession implements SqlScope, CommandTarget {
       parameters.set('transaction_isolation', isolation, true);
       parameters.set('transaction_read_only', readOnly, true);
     }
-    if (!this.#hasQueried) return;
+    if (!this.executor.hasQueried) return;
     if (parameters.get('transaction_isolation') !== isolation)
       throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
     if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
@@ -205,82 +215,193 @@ export class SqlSession implements SqlScope, CommandTarget {
 
   notice(severity: string, sqlstate: string, message: string): void {
     const level = messageLevels.indexOf(severity.toLowerCase());
-    if (level < 0 || level >= messageLevels.indexOf(this.parameters.get('client_min_messages')!))
-      this.#options.onNotice(severity, sqlstate, message);
+    if (level >= 0 && level < messageLevels.indexOf(this.parameters.get('client_min_messages')!))
+      return;
+    this.#chargeTransient(64 + 2 * message.length, 'notices');
+    this.#options.onNotice(severity, sqlstate, message);
+  }
+
+  lockWait(): LockWait {
+    return {
+      signal: this.#caller.cancellation,
+      timeoutMs: this.parameters.timeoutMs('lock_timeout'),
+    };
+  }
+
+  /** Returns an empty lease on the memory of the session's user. */
+  readonly lease = (): Lease =>
+    this.engine.database.queries.memory.lease(holderOf(this.#options.principal));
+
+  /** Works for the client. Meanwhile the session is not idle, and `cancel` and the statement timeout end its waits. */
+  work<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    if (this.#isBusy) return work();
+    this.#isBusy = true;
+    this.block.stopIdling();
+    const result = andFinally(work, this.#endWork);
+    if (result instanceof Promise && this.#timeout === undefined) this.#restartTimeout();
+    return result;
+  }
+
+  readonly #endWork = (): void => {
+    this.#isBusy = false;
+    this.#timeout?.cancel();
+    this.#timeout = undefined;
+    if (this.#caller.cancellation.aborted) this.#caller.cancellation = new Cancellation();
+    this.memory.release(this.#transientBytes);
+    this.#transientBytes = 0;
+    this.block.startIdling();
+  };
+
+  #restartTimeout(): void {
+    const timeoutMs = this.parameters.timeoutMs('statement_timeout');
+    this.#timeout?.cancel();
+    if (timeoutMs !== undefined)
+      this.#timeout = this.engine.database.env.timers.after(timeoutMs, () =>
+        this.cancel(sqlError('57014', 'canceling statement due to statement timeout')),
+      );
+  }
+
+  #chargeTransient(bytes: number, what: string): void {
+    this.memory.charge(bytes, what);
+    this.#transientBytes += bytes;
   }
 
   /** Runs the statements of a simple query, and finishes the batch. */
-  async query(text: string, sink: ResultSink): Promise<void> {
+  query(text: string, sink: ResultSink): Awaitable<void> {
     this.statements.close('');
     this.portals.close('');
-    const cached = this.#cache.forQuery(text);
-    const { statement: known, params } = cached instanceof Promise ? await cached : cached;
-    const all = known === undefined ? await this.#options.parse(text) : [known.parsed];
-    if (all.length === 0) sink.complete('');
-    for (let i = 0; i < all.length; i++) {
-      const statement = known ?? (await this.prepareParsed(text, all[i]!, []));
-      if (statement.prepared.parameterTypes.length > params.length)
-        throw sqlError('42P02', 'there is no parameter $1');
-      if (known === undefined && all.length === 1) this.#cache.addQuery(text, statement);
-      const portal = new Portal(statement, params);
-      const isLast = i === all.length - 1;
-      try {
-        const tag = await this.execute(portal, Infinity, isLast, sink.rows, sink);
-        // A failure of the commit takes the place of the last result.
-        if (isLast && this.block.hasBegun) await this.finish();
-        sink.complete(tag!);
-      } finally {
-        portal.close();
-      }
+    return this.work(() =>
+      andThen(this.#withLiteralParameters(text), (portal) =>
+        portal !== undefined
+          ? this.#runPortal(portal, true, sink)
+          : andThen(this.parse(text), (all) =>
+              all.length > 1
+                ? this.#runScript(text, all, sink)
+                : this.#runParsed(text, all[0], true, sink),
+            ),
+      ),
+    );
+  }
+
+  /** If the text with parameters is invalid, the original text is prepared instead and reports its own error. */
+  #withLiteralParameters(text: string): Awaitable<Portal | undefined> {
+    const shape = withLiteralParameters(text);
+    if (shape === undefined) return undefined;
+    const declared = shape.params.map(() => types.int4);
+    return orElse<Portal | undefined>(
+      () =>
+        andThen(
+          this.prepare(shape.text, declared),
+          (statement) => new Portal(statement, shape.params),
+        ),
+      (error) => {
+        if (isThemisError(error)) return undefined;
+        throw error;
+      },
+    );
+  }
+
+  async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
+    const slice = new TimeSlice(this.session);
+    for (const [i, parsed] of all.entries()) {
+      this.#restartTimeout();
+      if (slice.isOver) await slice.next();
+      await this.#runParsed(text, parsed, i === all.length - 1, sink);
     }
-    const finishing = this.finish();
-    if (finishing !== undefined) await finishing;
+  }
+
+  #runParsed(
+    text: string,
+    parsed: ParsedStatement | undefined,
+    isLast: boolean,
+    sink: ResultSink,
+  ): Awaitable<void> {
+    return andThen(this.prepareParsed(text, parsed, []), (statement) => {
+      if (statement.prepared.parameterTypes.length > 0)
+        throw sqlError('42P02', 'there is no parameter $1');
+      return this.#runPortal(new Portal(statement, []), isLast, sink);
+    });
+  }
+
+  #runPortal(portal: Portal, isLast: boolean, sink: ResultSink): Awaitable<void> {
+    portal.mayChangeColumns = true;
+    const running = andFinally(
+      () => this.execute(portal, Infinity, isLast, sink),
+      () => portal.close(),
+    );
+    // A failure of the commit takes the place of the last result.
+    return andThen(running, (tag) =>
+      andThen(isLast ? this.finish() : undefined, () => sink.complete(tag!)),
+    );
+  }
+
+  /** The trees of a long text are charged until the present work ends. */
+  parse(
+    text: string,
+    parsing: Awaitable<readonly ParsedStatement[]> = this.engine.cache.parse(text),
+  ): Awaitable<readonly ParsedStatement[]> {
+    if (!(parsing instanceof Promise)) return parsing;
+    return this.#caller.wait(parsing).then((all) => {
+      this.#chargeTransient(
+        all.reduce((sum, { treeBytes = 0 }) => sum + treeBytes, 0),
+        'syntax trees',
+      );
+      return all;
+    });
   }
 
   /** Prepares a text of at most one statement. */
-  prepare(text: string, declared: Declared): Promise<SessionStatement> {
-    return this.#cache.prepare(text, declared);
+  prepare(text: string, declared: Declared): Awaitable<SessionStatement> {
+    return this.work(() =>
+      andThen(this.parse(text), (all) => {
+        if (all.length > 1)
+          throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
+        return this.prepareParsed(text, all[0], declared);
+      }),
+    );
   }
 
-  async prepareParsed(
+  prepareParsed(
     source: string,
     parsed: ParsedStatement | undefined,
     declared: Declared,
-  ): Promise<SessionStatement> {
+  ): Awaitable<SessionStatement> {
     this.mustBeUsable(parsed);
-    this.#arrive();
-    let catalogVersion = this.session.schema.catalog().version;
     const command =
-      parsed === undefined ? emptyStatement : await prepareCommand(this, source, parsed, declared);
-    const prepare = (transaction: Transaction | undefined): Promise<PreparedStatement> => {
-      catalogVersion = transaction?.catalog.version ?? catalogVersion;
-      return prepareStatement(this, parsed!, declared, transaction);
-    };
+      parsed === undefined ? emptyStatement : prepareCommand(this, source, parsed, declared);
+    const prepare = (transaction: Transaction | undefined): Awaitable<PreparedStatement> =>
+      prepareStatement(this, parsed!, declared, transaction);
     // At READ COMMITTED, the statement is going to see this node's newest catalog.
     const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
-    const prepared = command ?? (await (isNewest ? prepare(undefined) : this.block.use(prepare)));
-    return { source, parsed, prepared, isSessionCommand: command !== undefined, catalogVersion };
+    return andThen(
+      command ?? (isNewest ? prepare(undefined) : this.block.use(prepare)),
+      (prepared) => ({ source, parsed, prepared, isSessionCommand: command !== undefined }),
+    );
+  }
+
+  /** Call this before preparing a statement whose columns the client learns before it runs. */
+  syncCatalog(): Awaitable<void> {
+    const syncing = this.engine.trySyncCatalog();
+    return syncing && this.work(() => this.#caller.wait(syncing));
   }
 
   /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
   mustBeUsable(parsed: ParsedStatement | undefined): void {
-    if (this.block.state === 'failed' && !endsFailure(parsed))
-      throw sqlError(
-        '25P02',
-        'current transaction is aborted, commands ignored until end of transaction block',
-      );
+    this.block.admitStatement(endsFailure(parsed));
   }
 
   /** Notes the start of the transaction, and lets the next reads share any snapshot that is taken from now on. */
-  #arrive(mayLag = false): void {
-    const { clock } = this.session.database.env;
+  arrive(mayLag: boolean): void {
+    const { clock } = this.engine.database.env;
+    const { request } = this.#options;
     const arrivedMs = clock.monotonicMs();
     const level = mayLag ? this.parameters.get('themis.consistency')! : undefined;
     this.#startMs ??= Math.floor(clock.nowMs());
-    this.#caller.consistency =
-      level === undefined
-        ? { arrivedMs }
-        : level === 'strong'
+    if (request !== undefined) this.#caller.consistency = request.consistency;
+    else if (level === undefined) this.#caller.consistency = { arrivedMs };
+    else
+      this.#caller.consistency =
+        level === 'strong'
           ? { arrivedMs, maxLagMs: 0 }
           : { arrivedMs, ...tryConsistencyLevel(level) };
   }
@@ -291,251 +412,149 @@ export class SqlSession implements SqlScope, CommandTarget {
    * @param isLast Whether the batch is known to end with this statement.
    * @returns The command tag, or undefined if the portal has more than `rowsMax` rows.
    */
-  async execute(
+  execute(
     portal: Portal,
     rowsMax: number,
     isLast: boolean,
     sink: RowSink,
-    header?: Pick<ResultSink, 'columns'>,
-  ): Promise<string | undefined> {
+  ): Awaitable<string | undefined> {
     this.mustBeUsable(portal.statement.parsed);
+    throwIfAborted(this.#caller.cancellation);
+    if (portal.hasStarted && portal.columns === undefined)
+      throw sqlError('55000', 'the portal has already been run');
     this.portals.running = portal;
-    this.#caller.cancellation = portal.cancellation;
-    this.#isLast = isLast;
-    this.#executed++;
-    const timer = this.#startTimer(portal);
-    try {
-      if (!portal.hasStarted) await this.start(portal);
-      else if (portal.columns === undefined)
-        throw sqlError('55000', 'the portal has already been run');
-      if (portal.columns !== undefined) header?.columns(portal.columns);
-      let count = 0;
-      while (count < rowsMax && (portal.isLive || portal.hasBufferedRows)) {
-        if (!portal.hasBufferedRows) {
-          await this.#fill(portal);
-          continue;
-        }
-        const rows = portal.take(rowsMax - count);
-        count += rows.length;
-        const draining = sink(rows, portal);
-        if (draining !== undefined) await draining;
-      }
-      if (count === rowsMax) return undefined;
-      return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
-        ? `SELECT ${count}`
-        : portal.commandTag;
-    } catch (error) {
+    this.executor.beginStatement(isLast);
+    let isDescribed = false;
+    const send = (): Awaitable<string | undefined> => {
+      isDescribed = true;
+      if (portal.columns !== undefined) sink.columns?.(portal.columns, portal);
+      return this.#sendRows(portal, rowsMax, sink);
+    };
+    const fail = (error: unknown): never => {
+      this.portals.running = undefined;
+      if (!isDescribed && portal.hasStarted && portal.columns !== undefined)
+        sink.columns?.(portal.columns, portal);
       // The engine reports a cancellation in its own words.
       throw portal.cancellation.aborted && sqlstateOf(error) === '57014'
         ? portal.cancellation.reason
         : error;
-    } finally {
-      timer?.cancel();
-      this.portals.running = undefined;
-    }
-  }
-
-  #startTimer({ cancellation }: Portal): TimerHandle | undefined {
-    const timeout = this.parameters.get('statement_timeout')!;
-    if (timeout === '0') return undefined;
-    return this.session.database.env.timers.after(durationMs(timeout), () =>
-      cancellation.abort(sqlError('57014', 'canceling statement due to statement timeout')),
-    );
-  }
-
-  async start(portal: Portal): Promise<void> {
-    const { statement } = portal;
-    const { kind } = statement.prepared;
-    const { block } = this;
-    this.#arrive(kind === 'read' && block.state === 'none');
-    if (statement.isSessionCommand)
-      return portal.start(
-        await statement.prepared.execute(portal.params, {
-          transaction: undefined,
-          signal: portal.cancellation,
-        }),
-      );
-    const { tree } = statement.parsed!;
-    const isAlone = block.state === 'none' && !this.isInBatch && !block.hasBegun;
-    if ('LockStmt' in tree && isAlone)
-      throw sqlError('25P01', 'LOCK TABLE can only be used in transaction blocks');
-    if (kind !== 'read' && kind !== 'utility') {
-      this.#mustBeWritable(tree);
-      this.#hasWritten = true;
-    }
-    if (kind === 'ddl' && isImmediate(tree, this.catalog, isAlone))
-      return portal.start(await this.#changeSchema(portal));
-    if (kind === 'ddl' && ('DropStmt' in tree || 'TruncateStmt' in tree))
-      await this.#options.auditErasure(statement.parsed!.text);
-    this.#hasQueried ||= !('LockStmt' in tree);
-    const isOutside =
-      kind === 'utility' ||
-      (kind === 'read' && block.isTransparent) ||
-      (!block.hasBegun && !this.#needsTransaction(statement.prepared));
-    if (!isOutside) return await this.#startInTransaction(portal, isAlone);
-    try {
-      portal.start(
-        await statement.prepared.execute(portal.params, {
-          transaction: undefined,
-          signal: portal.cancellation,
-        }),
-      );
-    } catch (error) {
-      // Optimistic retries can run out on a hot row, but READ COMMITTED promises no serialization failures.
-      if (kind !== 'write' || !hasCode(error, 'WRITE_CONFLICT') || !block.isReadCommitted)
-        throw error;
-      return await this.#startInTransaction(portal, true);
-    }
-    // A write takes its full effect, however few of its rows the client fetches.
-    if (kind !== 'read') await portal.materialize(() => this.#lease());
-  }
-
-  async #startInTransaction(portal: Portal, isAlone: boolean): Promise<void> {
-    const { block } = this;
-    const { params, cancellation: signal, statement } = portal;
-    const { kind } = statement.prepared;
-    if (!block.hasBegun) {
-      this.#arrive();
-      await block.begin(isAlone);
-    }
-    const start = async (transaction: Transaction | undefined): Promise<void> =>
-      portal.start(await statement.prepared.execute(params, { transaction, signal }));
-    if (kind === 'read' && !block.isReadCommitted) {
-      portal.usesTransaction = true;
-      return await block.use(start);
-    }
-    // Open cursors must see neither the writes nor the snapshot of this statement.
-    await this.#materialize(({ usesTransaction }) => usesTransaction);
-    portal.usesTransaction = true;
-    const attempt = async (transaction: Transaction): Promise<void> => {
-      await start(transaction);
-      if (kind !== 'read') return await portal.materialize(() => this.#lease());
-      for (let batches = 0; batches < 2 && portal.isLive; batches++) await portal.fill();
-      // The statement cannot be repeated once rows have been sent, so its remaining reads must not conflict.
-      if (portal.isLive) await transaction.pin();
     };
-    await block.run(attempt, { signal, isDdl: kind === 'ddl' });
-  }
-
-  #needsTransaction({ kind, locksRows }: PreparedStatement): boolean {
-    if (this.block.state !== 'none' || kind === 'ddl' || kind === 'lock' || locksRows === true)
-      return true;
-    if (kind === 'read')
-      return !this.#isLast && this.parameters.get('transaction_isolation') === 'serializable';
-    // Only the waits of a transaction observe lock_timeout, and take part in the session's deadlocks.
-    return (
-      !this.#isLast || this.parameters.get('lock_timeout') !== '0' || !this.advisoryLocks.isEmpty
+    return this.work(() =>
+      orElse(() => andThen(portal.hasStarted ? undefined : this.executor.open(portal), send), fail),
     );
   }
 
-  #mustBeWritable(tree: pg.Node): void {
-    if (this.parameters.get('transaction_read_only') !== 'on') return;
-    const [verb = 'a write'] =
-      /^(Insert|Update|Delete)/.exec(Object.keys(tree)[0]!)?.map((word) => word.toUpperCase()) ??
-      [];
-    throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
+  #sendRows(portal: Portal, rowsMax: number, sink: RowSink): Awaitable<string | undefined> {
+    let count = 0;
+    const sending = repeatWhile(
+      () => count < rowsMax && (portal.isLive || portal.hasBufferedRows),
+      () => {
+        if (!portal.hasBufferedRows) return this.executor.fill(portal);
+        const rows = portal.take(rowsMax - count);
+        count += rows.length;
+        return sink.rows(rows, portal);
+      },
+    );
+    return andThen(sending, () => {
+      this.portals.running = undefined;
+      if (count === rowsMax) return undefined;
+      return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
+        ? `SELECT ${count}`
+        : portal.commandTag;
+    });
   }
 
-  async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
-    for (const portal of this.portals.values()) {
-      if (!portal.isLive || portal === this.portals.running || !matches(portal)) continue;
-      const { cancellation } = this.#caller;
-      cancellation.addEventListener('abort', () => portal.cancellation.abort(cancellation.reason));
-      const materialize = (): Promise<void> => portal.materialize(() => this.#lease());
-      await (portal.usesTransaction ? this.block.use(materialize) : materialize());
-    }
+  forward({ text, offset }: ParsedStatement): Promise<StatementResult> | undefined {
+    return this.#forward(text, this.#caller.signal)?.then(
+      async ({ notices, command_tag: tag }) => {
+        for (const { severity, sqlstate, message } of notices)
+          this.notice(severity, sqlstate, message);
+        // The next statement must see the change, although this node may not have made it.
+        await this.engine.trySyncCatalog();
+        return fixedRows(tag);
+      },
+      (error: unknown) => {
+        if (!isThemisError(error) || typeof error.details['location'] !== 'number') throw error;
+        const fields = toSqlError(error);
+        throw sqlError(fields.sqlstate, fields.message, {
+          ...fields,
+          location: error.details['location'] + offset,
+        });
+      },
+    );
   }
 
-  async #changeSchema({ statement, cancellation: { signal } }: Portal): Promise<RowSource> {
-    const { text, offset } = statement.parsed!;
-    try {
-      const response = await this.#options.changeSchema({
-        text,
-        timeZone: this.context.timeZone,
-        searchPath: this.parameters.get('search_path')!,
-        temporarySchema: this.temporarySchema,
-        signal,
-      });
-      for (const { severity, sqlstate, message } of response.notices)
-        this.notice(severity, sqlstate, message);
-      // The next statement must see the change, although this node may not have made it.
-      await this.session.database.store.syncCatalog();
-      return fixedRows(response.command_tag);
-    } catch (error) {
-      if (!isThemisError(error) || typeof error.details['location'] !== 'number') throw error;
-      const fields = toSqlError(error);
-      throw sqlError(fields.sqlstate, fields.message, {
-        ...fields,
-        location: error.details['location'] + offset,
-      });
-    }
+  #forward(text: string, signal: AbortSignal): Promise<SqlResponse> | undefined {
+    const {
+      context: { timeZone },
+      parameters,
+      temporarySchema,
+    } = this;
+    return this.#options.connection?.forward?.(
+      { text, timeZone, searchPath: parameters.get('search_path')!, temporarySchema },
+      signal,
+    );
   }
 
-  #fill(portal: Portal): Promise<void> {
-    return portal.usesTransaction && this.block.hasBegun
-      ? this.block.use(() => portal.fill())
-      : portal.fill();
+  beforeErasure(): Promise<unknown> | undefined {
+    const { beforeErasure } = this.engine.database;
+    return beforeErasure && (this.#forward('CHECKPOINT', this.#caller.signal) ?? beforeErasure());
   }
 
-  async fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined> {
-    if (!portal.hasStarted) await this.start(portal);
-    while (portal.isLive && !portal.hasBufferedRows) await this.#fill(portal);
-    return portal.hasBufferedRows ? portal.take(rowsMax) : undefined;
+  audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown> {
+    return (erased.length === 0 ? undefined : this.#options.audited?.(erased, commit)) ?? commit();
   }
 
   /** Ends a batch without an error. Outside a transaction block, this commits. */
   finish(): Awaitable<void> {
-    this.#executed = 0;
-    return this.block.state === 'none' ? this.commit() : undefined;
+    this.executor.endBatch();
+    return this.block.isExplicit ? undefined : this.work(this.commit);
   }
 
   /** Ends a batch after an error. */
   fail(): void {
-    this.#executed = 0;
-    if (this.block.state === 'none') this.rollback();
-    else {
-      this.portals.closeWhere((portal) => portal.cancellation.aborted);
-      this.block.fail();
-    }
+    this.executor.endBatch();
+    if (this.block.isExplicit) this.portals.closeWhere((portal) => portal.cancellation.aborted);
+    else this.#endTransaction(false);
+    this.block.fail();
   }
 
-  commit(): Awaitable<void> {
-    // If the commit fails, the transaction block has ended all the same.
-    this.block.state = 'none';
-    const actions = this.#hasWritten ? commitActions(this.catalog) : [];
-    let hasWork = this.block.hasBegun || actions.length > 0;
-    for (const { hold } of this.portals.values()) hasWork ||= hold === 'wanted';
-    return hasWork ? this.#commitTransaction(actions) : this.#endTransaction(true);
-  }
+  readonly commit = (): Awaitable<void> =>
+    andThen(this.block.commit(this.#beforeCommit), () => this.#endTransaction(true));
 
-  async #commitTransaction(actions: readonly string[]): Promise<void> {
-    for (const text of actions) await this.#runInternal(text);
-    await this.#materialize(({ hold }) => hold === 'wanted');
-    this.portals.closeWhere(({ hold }) => hold === 'no');
-    await this.block.commit();
-    for (const portal of this.portals.values()) if (portal.hold === 'wanted') portal.hold = 'held';
-    this.#endTransaction(true);
-  }
+  readonly #beforeCommit = (): Awaitable<void> => {
+    const actions = this.executor.hasWritten ? commitActions(this.catalog) : [];
+    const acting = repeatWhile(
+      () => actions.length > 0,
+      () => this.#runInternal(actions.shift()!),
+    );
+    const holding = andThen(acting, () =>
+      this.executor.materialize(({ hold }) => hold === 'wanted'),
+    );
+    return andThen(holding, () => this.portals.closeWhere(({ hold }) => hold === 'no'));
+  };
 
   rollback(): void {
-    this.block.state = 'none';
     this.#endTransaction(false);
     this.block.rollback();
   }
 
   #endTransaction(isCommitted: boolean): void {
+    for (const portal of this.portals.values())
+      if (isCommitted && portal.hold === 'wanted') portal.hold = 'held';
     this.portals.closeWhere(({ hold }) => hold !== 'held');
     this.parameters.endTransaction(isCommitted);
+    this.executor.endTransaction();
     this.#startMs = undefined;
-    this.#hasQueried = false;
-    this.advisoryLocks.releaseAll('transaction');
-    this.#hasWritten = false;
   }
 
   /** Runs a statement without results as part of the running one. */
   async #runInternal(text: string): Promise<void> {
     const portal = new Portal(await this.prepare(text, []), []);
-    await this.start(portal).finally(() => portal.close());
+    await andFinally(
+      () => this.executor.start(portal),
+      () => portal.close(),
+    );
   }
 
   async discardTemporary(): Promise<void> {
@@ -544,44 +563,48 @@ export class SqlSession implements SqlScope, CommandTarget {
 
   /** Drops the temporary objects of a session that has been closed. */
   async dropTemporaryObjects(signal: AbortSignal): Promise<void> {
-    const { temporarySchema } = this;
-    if (signal.aborted || this.catalog.usedTemporarySchema === undefined) return;
-    await this.#options.changeSchema({
-      text: discardTemporary,
-      timeZone: 'UTC',
-      searchPath: '',
-      temporarySchema,
-      signal,
-    });
-  }
-
-  #lease(): Lease {
-    return this.#options.database.queries.memory.lease(holderOf(this.#options.principal));
+    if (!signal.aborted && this.catalog.usedTemporarySchema !== undefined)
+      await this.#forward(discardTemporary, signal);
   }
 
   /** Cancels the running statement, if any. */
   cancel(reason: Error): void {
+    if (!this.#isBusy) return;
     this.portals.running?.cancellation.abort(reason);
+    this.#caller.cancellation.abort(reason);
   }
 
-  /**
-   * Forgets the cached statements, because permissions have changed.
-   *
-   * @param denial If the caller has lost a permission, the error with which all portals end.
-   */
-  invalidate(denial?: Error): void {
-    this.#cache.clear();
-    if (denial === undefined) return;
-    this.cancel(denial);
-    for (const portal of this.portals.values()) portal.cancellation.abort(denial);
+  /** Cancels the running statement and all cursors. */
+  cancelAll(reason: Error): void {
+    this.cancel(reason);
+    for (const portal of this.portals.values()) portal.cancellation.abort(reason);
+  }
+
+  /** Rolls back the transaction. Its running statement, or else the next one, fails with `reason`. */
+  abort(reason: Error): void {
+    this.cancel(reason);
+    // A statement in autocommit mode reports its own outcome, which can be a commit.
+    if (this.block.isExplicit || this.block.hasBegun) this.block.abort(reason);
+  }
+
+  /** Rolls back, and closes the connection. */
+  terminate(reason: Error): void {
+    this.abort(reason);
+    this.#options.connection?.terminate(reason);
   }
 
   /** Rolls back, and releases everything. No statement may be running. */
   close(): void {
     this.portals.close();
-    this.rollback();
+    this.block.close();
     this.advisoryLocks.close();
-    this.#memory.close();
-    lockOwnersOf(this.session.database).delete(this);
+    this.memory.close();
+    this.engine.sessions.delete(this);
   }
+}
+
+function advisoryLocksLost(): Error {
+  return sqlError('57P01', 'terminating connection because its advisory locks were lost', {
+    detail: 'The leader of the catalog shard has changed, or cannot be reached.',
+  });
 }

@@ -9,9 +9,12 @@ export class StatementCaller implements Caller {
   readonly transactionId: undefined;
   readonly idempotency: undefined;
   consistency: Consistency | undefined;
+  readonly #request: Caller | undefined;
+  /** Statements share it until one of them is cancelled. */
   cancellation: Cancellation = new Cancellation();
 
-  constructor({ namespace, principal }: Owner) {
+  constructor({ namespace, principal }: Owner, request: Caller | undefined) {
+    this.#request = request;
     this.namespace = namespace;
     this.principal = principal;
   }
@@ -22,6 +25,7 @@ export class StatementCaller implements Caller {
 
   checkDeadline(): void {
     throwIfAborted(this.cancellation);
+    this.#request?.checkDeadline();
   }
 
   wait<Result>(turn: Promise<Result>): Promise<Result> {

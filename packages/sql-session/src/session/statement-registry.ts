@@ -1,27 +1,21 @@
-import type { Lease } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
-import type { SessionStatement } from '../statement/portal.ts';
-
-/** An estimate of the memory that the tree and the plan of a statement take. */
-const statementBytes = ({ source }: SessionStatement): number => 2_048 + 64 * source.length;
+import type { SessionMemory } from '../settings/session-memory.ts';
+import { statementBytes, type SessionStatement } from '../statement/portal.ts';
 
 /** The prepared statements of a session, by name. The unnamed statement has the empty name. */
 export class StatementRegistry {
   readonly #statements = new Map<string, SessionStatement>();
-  readonly #memory: Lease;
+  readonly #memory: SessionMemory;
 
-  constructor(memory: Lease) {
+  constructor(memory: SessionMemory) {
     this.#memory = memory;
   }
 
   add(name: string, statement: SessionStatement): void {
-    if (name === '') return void this.#statements.set(name, statement);
+    if (name === '') this.close(name);
     if (this.#statements.has(name))
       throw sqlError('42P05', `prepared statement "${name}" already exists`);
-    if (!this.#memory.tryAdd(statementBytes(statement) + 2 * name.length))
-      throw sqlError('53200', 'out of memory for prepared statements', {
-        hint: 'Close some with DEALLOCATE.',
-      });
+    this.#memory.charge(statementBytes(statement) + 2 * name.length, 'prepared statements');
     this.#statements.set(name, statement);
   }
 
@@ -39,8 +33,7 @@ export class StatementRegistry {
     if (name === undefined)
       return this.#statements.forEach((_, each) => each === '' || this.close(each));
     const statement = this.#statements.get(name);
-    if (statement !== undefined && name !== '')
-      this.#memory.add(-statementBytes(statement) - 2 * name.length);
+    if (statement !== undefined) this.#memory.release(statementBytes(statement) + 2 * name.length);
     this.#statements.delete(name);
   }
 }

@@ -3,11 +3,10 @@
  * They are left out of listings and backups. The session drops the schema when it ends. If it cannot, for example
  * after a crash, the server finds the schema with `temporarySchemasOf` and drops it.
  */
-import { embeddedCaller, Session, unrestricted, type OpenDatabase } from '@themisdb/database';
+import type { OpenDatabase } from '@themisdb/database';
 import { sqlNameOf, temporaryOwnerOf } from '@themisdb/models';
 import { qualifiedName } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
-import { runSql } from './run-sql.ts';
 
 export const discardTemporary = 'DROP SCHEMA IF EXISTS pg_temp CASCADE';
 
@@ -46,14 +45,4 @@ export function temporarySchemasOf({ store }: OpenDatabase): TemporarySchema[] {
       if (owner !== undefined) found.set(`${namespace} ${owner.schema}`, { namespace, ...owner });
     }
   return [...found.values()];
-}
-
-/** Drops the temporary schema of a session that has ended. Call it on the leader of shard 1. */
-export async function dropTemporarySchema(
-  database: OpenDatabase,
-  { namespace, schema }: TemporarySchema,
-): Promise<void> {
-  const statements = (await database.sqlParser()).parse(discardTemporary);
-  const session = new Session(database, embeddedCaller(namespace, unrestricted));
-  await runSql(session, { text: discardTemporary, statements, temporarySchema: schema });
 }

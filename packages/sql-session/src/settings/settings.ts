@@ -1,5 +1,4 @@
 /** The settings of an SQL session, which SET and SHOW address. */
-import type { Abortable } from '@themisdb/base';
 import { tryConsistencyLevel } from '@themisdb/database';
 import {
   type OutputFormats,
@@ -9,7 +8,7 @@ import {
   tryTimeZone,
   unsupported,
 } from '@themisdb/sql';
-import type { LockWait } from '@themisdb/storage';
+import type { SessionMemory } from './session-memory.ts';
 
 /** Returns the usual spelling of a value, or undefined if it is invalid. */
 type Parse = (text: string) => string | undefined;
@@ -50,7 +49,7 @@ const millisPerUnit: Readonly<Record<string, number>> = {
   ms: 1,
 };
 
-export function durationMs(text: string): number {
+function durationMs(text: string): number {
   const [, count, unit = 'ms'] = /^\s*(\d+(?:\.\d*)?)\s*(d|h|min|s|ms)?\s*$/.exec(text) ?? [];
   return Math.round(Number(count) * millisPerUnit[unit]!);
 }
@@ -61,11 +60,6 @@ const duration: Parse = (text) => {
   const [unit, size] = Object.entries(millisPerUnit).find(([, millis]) => ms % millis === 0)!;
   return ms === 0 ? '0' : `${ms / size}${unit}`;
 };
-
-/** The limits of waiting for a lock, from the value of `lock_timeout`. */
-export function lockWaitOf(timeout: string, signal: Abortable | undefined): LockWait {
-  return { signal, timeoutMs: timeout === '0' ? undefined : durationMs(timeout) };
-}
 
 const isolation = oneOf(['read uncommitted', 'read committed', 'repeatable read', 'serializable']);
 
@@ -249,7 +243,19 @@ export interface SettingValues {
   readonly session: ReadonlyMap<string, string>;
   /** These end with the transaction. */
   readonly local: ReadonlyMap<string, string>;
+  /** The approximate size in memory. */
+  readonly bytes: number;
 }
+
+function valuesOf(session: SettingValues['session'], local: SettingValues['local']): SettingValues {
+  let bytes = 0;
+  for (const values of [session, local])
+    for (const [key, value] of values) bytes += 100 + 2 * (key.length + value.length);
+  return { session, local, bytes };
+}
+
+/** Copies a text, because a substring would keep all of the original in memory. */
+const detached = (text: string): string => ` ${text}`.slice(1);
 
 const none: ReadonlyMap<string, string> = new Map();
 
@@ -258,18 +264,39 @@ export function unknownSetting(name: string): Error {
 }
 
 export class SqlSettings {
-  values: SettingValues = { session: none, local: none };
+  #values = valuesOf(none, none);
+  readonly #memory: SessionMemory;
+  #chargedBytes = 0;
   readonly #startup: ReadonlyMap<string, string>;
-  #committed: SettingValues;
+  #committed = this.#values;
   #formats: readonly [SettingValues, OutputFormats] | undefined;
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
   /** @param startup The values to which RESET returns. */
-  constructor(user: string, startup: Iterable<readonly [string, string]>) {
+  constructor(user: string, startup: Iterable<readonly [string, string]>, memory: SessionMemory) {
+    this.#memory = memory;
     for (const [name, value] of startup) this.set(name, value, false);
     this.#startup = new Map(this.values.session).set('session_authorization', user);
-    this.#committed = this.values = { session: this.#startup, local: none };
+    this.restore((this.#committed = valuesOf(this.#startup, none)));
+  }
+
+  get values(): SettingValues {
+    return this.#values;
+  }
+
+  /** Returns to values that are already in memory, which cannot fail. */
+  restore(values: SettingValues): void {
+    const bytes = values.bytes + (values === this.#committed ? 0 : this.#committed.bytes);
+    this.#memory.release(this.#chargedBytes - bytes);
+    this.#chargedBytes = bytes;
+    this.#values = values;
+  }
+
+  /** Returns a timeout in milliseconds, or undefined if it is switched off. */
+  timeoutMs(name: `${string}_timeout`): number | undefined {
+    const text = this.get(name)!;
+    return text === '0' ? undefined : durationMs(text);
   }
 
   get(name: string): string | undefined {
@@ -329,26 +356,29 @@ export class SqlSettings {
         `a session can have ${changedMax} settings of up to ${valueLengthMax} characters`,
       );
     local.delete(key);
-    (isLocal || isOfTransaction(key) ? local : session).set(key, value);
-    this.values = { session, local };
+    (isLocal || isOfTransaction(key) ? local : session).set(detached(key), detached(value));
+    const values = valuesOf(session, local);
+    const bytes = values.bytes + this.#committed.bytes;
+    this.#memory.charge(bytes - this.#chargedBytes, 'settings');
+    this.#chargedBytes = bytes;
+    this.#values = values;
   }
 
   resetAll(): void {
-    this.values = {
-      session: this.#startup,
-      local: new Map([...this.values.local].filter(([key]) => isOfTransaction(key))),
-    };
+    this.restore(
+      valuesOf(
+        this.#startup,
+        new Map([...this.values.local].filter(([key]) => isOfTransaction(key))),
+      ),
+    );
   }
 
   /** Keeps or undoes the changes of a transaction. */
   endTransaction(isCommitted: boolean): void {
-    if (
-      isCommitted &&
-      this.values !== this.#committed &&
-      this.values.session !== this.#committed.session
-    )
-      this.#committed = { session: this.values.session, local: none };
-    this.values = this.#committed;
+    if (this.values === this.#committed) return;
+    if (isCommitted && this.values.session !== this.#committed.session)
+      this.#committed = valuesOf(this.values.session, none);
+    this.restore(this.#committed);
   }
 
   /** Visits the reported settings that have changed since the last call. */

@@ -1,12 +1,18 @@
-import { Cancellation, throwIfAborted, type Lease, type Value } from '@themisdb/base';
+import {
+  andThen,
+  Cancellation,
+  repeatWhile,
+  throwIfAborted,
+  type Awaitable,
+  type Lease,
+  type Value,
+} from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/query';
 import type { ParsedStatement } from '@themisdb/sql';
-import type { PreparedStatement } from './statement.ts';
+import type { PreparedStatement, SqlRow, StatementResult } from './statement.ts';
 
-export type SqlRow = readonly Value[];
 export type SqlColumns = PreparedStatement['columns'];
-export type RowSource = Awaited<ReturnType<PreparedStatement['execute']>>;
 
 /** A statement of a session. */
 export interface SessionStatement {
@@ -17,19 +23,18 @@ export interface SessionStatement {
   readonly prepared: PreparedStatement;
   /** Whether the session runs the statement itself, as it does SET and COMMIT. */
   readonly isSessionCommand: boolean;
-  /** The version of the catalog with which the result columns were determined. */
-  readonly catalogVersion: number;
 }
 
-/** Rows that are known in advance. */
-export function fixedRows(commandTag: string, rows: readonly SqlRow[] = []): RowSource {
-  const batches = rows.length === 0 ? [] : [rows];
-  return { commandTag, next: () => Promise.resolve(batches.pop()), close() {} };
+/** An estimate of the memory that the text, the tree and the plan of a statement take. */
+export function statementBytes({ source, parsed }: SessionStatement): number {
+  return 2_048 + 2 * source.length + (parsed?.treeBytes ?? 64 * (parsed?.text.length ?? 0));
 }
 
 /** A statement with its parameters, and the rows that it has yet to return. A cursor is a portal too. */
 export class Portal {
-  readonly statement: SessionStatement;
+  statement: SessionStatement;
+  /** Whether the client has not been told the columns yet, so that they can follow a schema change. */
+  mayChangeColumns = false;
   readonly params: readonly Value[];
   /** For each column, whether the client wants its binary form. */
   formats: readonly boolean[] = [];
@@ -39,8 +44,10 @@ export class Portal {
   commandTag = '';
   /** Whether the rows come from the session's transaction, instead of a snapshot of their own. */
   usesTransaction = false;
-  #source: RowSource | undefined;
+  #source: StatementResult | undefined;
   #hasStarted = false;
+  /** Once the statement has committed, it is too late to cancel it. */
+  #hasCommitted = false;
   #batches: (readonly SqlRow[])[] = [];
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
@@ -68,25 +75,29 @@ export class Portal {
     return this.#batches.length > 0;
   }
 
-  /** Charges the parameters of a named portal, of which a session can keep many. */
+  /** Charges the parameters of a portal that outlives its message. */
   keep(memory: Lease, extraBytes: number): void {
     this.#memory = memory;
     if (!memory.tryAdd(extraBytes + valueBytes(this.params))) throw memoryExhausted(memory);
   }
 
   /** A statement that is repeated starts its portal again, which discards the rows so far. */
-  start(source: RowSource): void {
+  start(source: StatementResult): void {
     this.#source?.close();
     if (this.#batches.length > 0) this.#batches = [];
     this.#hasStarted = true;
     this.#source = source;
+    this.#hasCommitted = source.commitTimestamp !== undefined;
   }
 
   /** Computes the next batch of a live portal. */
-  async fill(): Promise<void> {
-    throwIfAborted(this.cancellation);
+  fill(): Awaitable<void> {
+    if (!this.#hasCommitted) throwIfAborted(this.cancellation);
     const source = this.#source!;
-    const batch = await source.next();
+    return andThen(source.next(), (batch) => this.#add(source, batch));
+  }
+
+  #add(source: StatementResult, batch: readonly SqlRow[] | undefined): void {
     if (batch === undefined) {
       this.commandTag = source.commandTag;
       this.#source = undefined;
@@ -96,7 +107,7 @@ export class Portal {
 
   /** Removes at most `rowsMax` buffered rows. */
   take(rowsMax: number): readonly SqlRow[] {
-    throwIfAborted(this.cancellation);
+    if (!this.#hasCommitted) throwIfAborted(this.cancellation);
     const [batch, start] = [this.#batches[0]!, this.#offset];
     this.#offset += rowsMax;
     if (this.#offset >= batch.length) {
@@ -107,15 +118,19 @@ export class Portal {
   }
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
-  async materialize(lease: () => Lease): Promise<void> {
-    while (this.isLive) {
-      const count = this.#batches.length;
-      await this.fill();
-      if (this.#batches.length === count) continue;
-      this.#memory ??= lease();
-      if (!this.#memory.tryAdd(valueBytes(this.#batches.at(-1)!)))
-        throw memoryExhausted(this.#memory);
-    }
+  materialize(lease: () => Lease): Awaitable<void> {
+    let charged = this.#batches.length;
+    const charge = (): void => {
+      if (this.#batches.length === charged) return;
+      const memory = (this.#memory ??= lease());
+      const bytes = valueBytes(this.#batches[charged++]!);
+      if (this.#hasCommitted) memory.add(bytes);
+      else if (!memory.tryAdd(bytes)) throw memoryExhausted(memory);
+    };
+    return repeatWhile(
+      () => this.isLive,
+      () => andThen(this.fill(), charge),
+    );
   }
 
   close(): void {

@@ -1,105 +1,92 @@
-import { isThemisError, type Awaitable } from '@themisdb/base';
-import { sqlError, types, type ParsedStatement, type SqlType } from '@themisdb/sql';
 import { LRUCache } from 'lru-cache';
-import { withLiteralParameters } from './literal-parameters.ts';
-import type { SessionStatement } from './portal.ts';
+import { andThen, type Awaitable } from '@themisdb/base';
+import type { BoundStatement } from '@themisdb/query';
+import type { ParsedStatement, SqlParser } from '@themisdb/sql';
+import type { CollectionInfo } from '@themisdb/storage';
 
-/** The declared types of a statement's parameters. */
-export type Declared = readonly (SqlType | undefined)[];
-
-export interface StatementCacheDeps {
-  parse(text: string): Awaitable<readonly ParsedStatement[]>;
-  prepare(
-    text: string,
-    parsed: ParsedStatement | undefined,
-    declared: Declared,
-  ): Promise<SessionStatement>;
-  searchPath(): string | undefined;
-  /** Whether the session can run the statement without preparing it again. */
-  isCurrent(statement: SessionStatement): boolean;
+/** The facts about a query that hold for one catalog, search path and list of declared types. */
+export interface Description extends Pick<
+  BoundStatement,
+  'parameterTypes' | 'columns' | 'locksRows'
+> {
+  readonly modifies: boolean;
+  readonly takesAdvisoryLocks: boolean;
+  /** Whether the result depends on definitions that the plan does not name, and that no shard therefore checks. */
+  readonly readsCatalog: boolean;
+  /** The tables with encrypted columns that the statement reads. */
+  readonly encrypted: readonly CollectionInfo[];
+  /** The types of the parameters and the result columns. Only statements that agree in them share a plan. */
+  readonly signature: string;
+  /** The last plan, and the settings for which it was made. See `SqlSource`. */
+  kept: { readonly settings: string; readonly variant: string; plan?: unknown } | undefined;
 }
 
-/** A statement for a simple query, and the literals of the query that are its parameters. */
-interface QueryStatement {
-  readonly statement: SessionStatement | undefined;
-  readonly params: readonly number[];
+interface Entry {
+  statements?: readonly ParsedStatement[];
+  readonly descriptions: Map<string, Description>;
 }
 
-const cachedMax = 128;
-const cachedTextLengthMax = 8_192;
+/** A tree or a plan takes about a hundred bytes for each character. */
+const cachedLengthMax = 256 * 1024;
+const textLengthMax = 16 * 1024;
+const descriptionsMax = 64;
 
-/** The statements that a session has prepared recently, by their text. They are valid for one search path. */
+export type ParseSql = (text: string) => Awaitable<readonly ParsedStatement[]>;
+
+/** The syntax trees and descriptions of recent statements, by their text. All sessions of a node share it. */
 export class StatementCache {
-  readonly #deps: StatementCacheDeps;
-  readonly #cached = new LRUCache<string, SessionStatement>({
-    max: cachedMax,
-    maxSize: 8 * cachedTextLengthMax,
-    sizeCalculation: (_, key) => key.length + 1,
+  readonly #load: () => Promise<SqlParser>;
+  readonly #parse: ParseSql;
+  readonly #entries = new LRUCache<string, Entry>({
+    maxSize: cachedLengthMax,
+    sizeCalculation: ({ descriptions }, text) => (text.length + 16) * (descriptions.size + 1),
   });
-  #path: string | undefined;
+  #parser: SqlParser | undefined;
 
-  constructor(deps: StatementCacheDeps) {
-    this.#deps = deps;
+  /** @param parse Parses the texts of clients. Default: the parser that `load` returns. */
+  constructor(load: () => Promise<SqlParser>, parse?: ParseSql) {
+    this.#load = load;
+    this.#parse = parse ?? ((text) => this.parser.parse(text));
   }
 
-  /** Prepares a text of at most one statement. */
-  async prepare(text: string, declared: Declared): Promise<SessionStatement> {
-    const key = `${declared.map((type) => type?.oid ?? 0).join()} ${text}`;
-    const cached = this.#get(key);
-    if (cached !== undefined) return cached;
-    const all = await this.#deps.parse(text);
-    if (all.length > 1)
-      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
-    return this.#set(key, await this.#deps.prepare(text, all[0], declared));
+  /** Available once a text has been parsed. */
+  get parser(): SqlParser {
+    return this.#parser!;
   }
 
-  /** Finds the statement for a simple query. Queries that differ only in certain literals share one. */
-  forQuery(text: string): Awaitable<QueryStatement> {
-    const exact = (): QueryStatement => ({ statement: this.#get(` ${text}`), params: [] });
-    const shape = withLiteralParameters(text);
-    if (shape === undefined) return exact();
-    const { params } = shape;
-    const known = this.#get(`=${shape.text}`);
-    if (known !== undefined) return { statement: known, params };
-    return this.#tryPrepareShape(shape.text, params.length).then((statement) =>
-      statement === undefined ? exact() : { statement, params },
+  parse(text: string): Awaitable<readonly ParsedStatement[]> {
+    if (this.#parser === undefined)
+      return this.#load().then((parser) => {
+        this.#parser = parser;
+        return this.parse(text);
+      });
+    return (
+      this.#entries.get(text)?.statements ??
+      andThen(this.#parse(text), (statements) => {
+        this.#change(text, (entry) => (entry.statements = statements));
+        return statements;
+      })
     );
   }
 
-  /** Remembers the only statement of a simple query. */
-  addQuery(text: string, statement: SessionStatement): void {
-    this.#set(` ${text}`, statement);
+  /** @param variant Identifies everything besides the text on which the description depends. */
+  description(text: string, variant: string): Description | undefined {
+    return this.#entries.get(text)?.descriptions.get(variant);
   }
 
-  clear(): void {
-    this.#cached.clear();
+  addDescription(text: string, variant: string, description: Description): void {
+    this.#change(text, ({ descriptions }) => {
+      if (descriptions.set(variant, description).size > descriptionsMax)
+        descriptions.delete(descriptions.keys().next().value!);
+    });
   }
 
-  /** If the text with parameters is invalid, the original text is prepared instead and reports its own error. */
-  async #tryPrepareShape(text: string, count: number): Promise<SessionStatement | undefined> {
-    try {
-      const [parsed] = await this.#deps.parse(text);
-      const declared = Array.from({ length: count }, () => types.int4);
-      return this.#set(`=${text}`, await this.#deps.prepare(text, parsed, declared));
-    } catch (error) {
-      if (isThemisError(error)) return undefined;
-      throw error;
-    }
-  }
-
-  #get(key: string): SessionStatement | undefined {
-    const path = this.#deps.searchPath();
-    if (path !== this.#path) this.#cached.clear();
-    this.#path = path;
-    const statement = this.#cached.get(key);
-    return statement !== undefined && this.#deps.isCurrent(statement) ? statement : undefined;
-  }
-
-  #set(key: string, statement: SessionStatement): SessionStatement {
-    const isStable = statement.isSessionCommand
-      ? statement.parsed !== undefined && 'TransactionStmt' in statement.parsed.tree
-      : true;
-    if (isStable && key.length <= cachedTextLengthMax) this.#cached.set(key, statement);
-    return statement;
+  #change(text: string, change: (entry: Entry) => void): void {
+    if (text.length > textLengthMax) return;
+    const entry = this.#entries.get(text) ?? { descriptions: new Map() };
+    change(entry);
+    // The size is computed on insertion. The key is a copy, because a substring would keep its whole script in memory.
+    this.#entries.delete(text);
+    this.#entries.set(` ${text}`.slice(1), entry);
   }
 }

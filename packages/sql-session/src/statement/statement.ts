@@ -1,9 +1,8 @@
 // Prepares and executes the statements that read or change data or the schema. The session handles those that concern
 // only its own state, such as SET and BEGIN.
 
-import { LRUCache } from 'lru-cache';
-import { isThemisError, type Abortable, type Value } from '@themisdb/base';
-import { holderOf, mustBeAllowed, type OpenDatabase } from '@themisdb/database';
+import { andThen, isThemisError, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import { holderOf, mustBeAllowed } from '@themisdb/database';
 import {
   bindStatement,
   catalogKey,
@@ -17,22 +16,14 @@ import {
 } from '@themisdb/query';
 import {
   enumOf,
-  loadSqlParser,
   sqlError,
   types,
   unsupported,
   type ParsedStatement,
   type pg,
-  type SqlParser,
   type SqlType,
 } from '@themisdb/sql';
-import {
-  hasServerKeys,
-  type Catalog,
-  type CollectionInfo,
-  type Timestamp,
-  type Transaction,
-} from '@themisdb/storage';
+import { hasServerKeys, type Catalog, type Timestamp, type Transaction } from '@themisdb/storage';
 import { checkedOptions } from '../ddl/options.ts';
 import {
   bindingSchema,
@@ -41,17 +32,19 @@ import {
 } from '../system-catalog/binding-schema.ts';
 import { builtInExtensions } from '../system-catalog/extensions.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
-import {
-  SessionCatalog,
-  type NameScope,
-  type RunningStatement,
-} from '../system-catalog/session-catalog.ts';
+import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { Ddl, isOn, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { objectWord, schemaChangeOf } from '../ddl/run-ddl.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
+import type { Description, StatementCache } from './statement-cache.ts';
 
-export type { SqlScope };
+/** The declared types of a statement's parameters. */
+export type Declared = readonly (SqlType | undefined)[];
+
+export interface StatementScope extends SqlScope {
+  readonly engine: SqlScope['engine'] & { readonly cache: StatementCache };
+}
 
 export interface ExecuteOptions {
   /** Without one, the statement runs in autocommit mode, and is retried after a conflict. */
@@ -63,7 +56,7 @@ export type SqlRow = readonly Value[];
 
 export interface StatementResult {
   /** Returns the next batch of rows, or undefined at the end. */
-  next(): Promise<readonly SqlRow[] | undefined>;
+  next(): Awaitable<readonly SqlRow[] | undefined>;
   close(): void;
   /** Valid at the end. */
   readonly commandTag: string;
@@ -77,17 +70,10 @@ export interface PreparedStatement {
   readonly columns: readonly ResultColumn[] | undefined;
   /** A statement of the kind `lock` takes locks, but writes nothing. For `ddl`, see `TransactionBlock.run`. */
   readonly kind: 'read' | 'lock' | 'write' | 'ddl' | 'utility';
-  /** Whether the statement has a clause such as FOR UPDATE. */
-  readonly locksRows?: boolean;
-  execute(params: readonly Value[], options: ExecuteOptions): Promise<StatementResult>;
+  /** Whether the statement takes locks that its commit must still hold. */
+  readonly needsTransaction?: boolean;
+  execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult>;
 }
-
-/** Resolves the names in the text forms of `regclass` and similar types. */
-export function sqlCatalogOf(scope: NameScope): SessionCatalog {
-  return new SessionCatalog(scope);
-}
-
-let parser: SqlParser | undefined;
 
 const queryTags: Readonly<Partial<Record<sqlTree.NodeType, string>>> = {
   SelectStmt: 'SELECT',
@@ -102,13 +88,12 @@ const queryTags: Readonly<Partial<Record<sqlTree.NodeType, string>>> = {
  *
  * @throws A ThemisError that `toSqlError` turns into the error that PostgreSQL would raise.
  */
-export async function prepareStatement(
-  scope: SqlScope,
+export function prepareStatement(
+  scope: StatementScope,
   statement: ParsedStatement,
-  parameterTypes: readonly (SqlType | undefined)[],
+  parameterTypes: Declared,
   transaction: Transaction | undefined,
-): Promise<PreparedStatement> {
-  parser ??= await loadSqlParser();
+): Awaitable<PreparedStatement> {
   const { tree } = statement;
   const change = schemaChangeOf(tree);
   if (change !== undefined)
@@ -119,10 +104,10 @@ export async function prepareStatement(
   if ('ExplainStmt' in tree)
     return prepareExplain(scope, statement, tree.ExplainStmt, parameterTypes, transaction);
   if (queryTags[sqlTree.typeOfNode(tree)] === undefined) return prepareUtility(scope, tree);
-  return new Query(
-    scope,
+  return prepareQuery(
+    { scope, parser: scope.engine.cache.parser, transaction },
     statement,
-    await describe({ scope, parser, transaction }, statement, parameterTypes),
+    parameterTypes,
   );
 }
 
@@ -134,17 +119,18 @@ function withoutRows(
     kind,
     parameterTypes: [],
     columns: undefined,
-    execute: async (_, options) => resultOf([], await run(options)),
+    execute: async (_, options) => fixedRows(await run(options)),
   };
 }
 
-function resultOf(rows: readonly SqlRow[], commandTag: string): StatementResult {
+/** Rows that are known in advance. */
+export function fixedRows(commandTag: string, rows: readonly SqlRow[] = []): StatementResult {
   const batches = rows.length === 0 ? [] : [rows];
-  return { commandTag, next: () => Promise.resolve(batches.pop()), close() {} };
+  return { commandTag, next: () => batches.pop(), close() {} };
 }
 
 function ddlOf(
-  scope: SqlScope,
+  scope: StatementScope,
   statement: ParsedStatement,
   { signal, transaction }: ExecuteOptions,
 ): Ddl {
@@ -156,23 +142,32 @@ function ddlOf(
       rows.push(...batch);
     return { rows, count: Number(result.commandTag.split(' ').at(-1)) };
   };
-  return new Ddl(statement, { scope, parser: parser!, signal, transaction }, run);
+  return new Ddl(statement, { scope, parser: scope.engine.cache.parser, signal, transaction }, run);
 }
 
-interface Description extends Pick<BoundStatement, 'parameterTypes' | 'columns' | 'locksRows'> {
-  readonly modifies: boolean;
-  /** The tables with encrypted columns that the statement reads. */
-  readonly encrypted: readonly CollectionInfo[];
-  /** The plan of a statement without parameters, until its first execution has used it. */
-  unused:
-    | { readonly bound: BoundStatement; readonly catalog: Catalog; readonly settings: string }
-    | undefined;
+/** The plan that was made to describe a statement without parameters. Its first execution can use it. */
+interface UnusedPlan {
+  readonly bound: BoundStatement;
+  readonly catalog: Catalog;
+  readonly settings: string;
 }
 
-const descriptions = new WeakMap<OpenDatabase, LRUCache<string, Description>>();
-const describedLengthMax = 256 * 1024;
+/** The functions of the session that read no definitions, or only those that their arguments name. */
+const withoutCatalog =
+  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(try_)?advisory_.*))$/;
 
-function typesKey(parameterTypes: readonly (SqlType | undefined)[]): string {
+function columnsKey(columns: readonly ResultColumn[] | undefined): string {
+  return JSON.stringify(columns?.map(({ name, type }) => [name, type.oid]) ?? null);
+}
+
+const changedResultType = 'cached plan must not change result type';
+
+/** Whether a statement has failed, without any effect, because a schema change has given it other columns. */
+export function hasChangedResultType(error: unknown): boolean {
+  return isThemisError(error) && error.message === changedResultType;
+}
+
+function typesKey(parameterTypes: Declared): string {
   return parameterTypes.map((type) => type?.oid).join();
 }
 
@@ -193,92 +188,106 @@ function currentTypes<Type extends SqlType | undefined>(
   return given.map((type) => (type && enumOf(type) && catalog.typeByOid(type.oid)) ?? type);
 }
 
-async function describe(
-  running: RunningStatement,
-  { tree, text }: ParsedStatement,
-  declared: readonly (SqlType | undefined)[],
-): Promise<Description> {
+function prepareQuery(
+  running: RunningStatement & { readonly scope: StatementScope },
+  statement: ParsedStatement,
+  declared: Declared,
+): Awaitable<Query> {
   const { scope, transaction } = running;
-  const { database, namespace } = scope.session;
-  const catalogNow = (): Catalog => transaction?.catalog ?? scope.session.catalog;
-  let cache = descriptions.get(database);
-  if (cache === undefined)
-    descriptions.set(
-      database,
-      (cache = new LRUCache({
-        maxSize: describedLengthMax,
-        sizeCalculation: (_, key) => key.length,
-      })),
-    );
-  const keyFor = (catalog: Catalog): string =>
-    `${namespace} ${catalogKey(catalog)} ${pathKey(contextOf(running).catalog)} ${typesKey(declared)} ${text}`;
-  let catalog = catalogNow();
-  const known = cache.get(keyFor(catalog));
-  if (known !== undefined) return { ...known };
+  const {
+    session,
+    engine: { cache },
+  } = scope;
+  const catalog = transaction?.catalog ?? session.catalog;
+  const variant = `${session.namespace} ${catalogKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
+  const known = cache.description(statement.text, variant);
+  if (known !== undefined) return new Query(scope, statement, known);
   let bound: BoundStatement;
   try {
-    bound = bindStatement(tree, bindingSchema(running, catalog), declared);
+    bound = bindStatement(statement.tree, bindingSchema(running, catalog), declared);
   } catch (error) {
-    // This node may not have heard of a schema change yet.
     if (!isThemisError(error)) throw error;
-    await syncCatalog(running);
-    if (catalogNow().version === catalog.version) throw error;
-    bound = bindStatement(tree, bindingSchema(running, (catalog = catalogNow())), declared);
+    // This node may not have heard of a schema change yet.
+    return syncCatalog(running).then(() => {
+      if ((transaction?.catalog ?? session.catalog).version === catalog.version) throw error;
+      return prepareQuery(running, statement, declared);
+    });
   }
-  const { parameterTypes, columns, plan } = bound;
-  const encrypted = plan.reads.filter(
-    (table) => table.encryption !== undefined && table.columns !== undefined,
-  );
-  const description = {
+  const description = describe(bound);
+  cache.addDescription(statement.text, variant, description);
+  const unused =
+    bound.parameterTypes.length === 0
+      ? { bound, catalog, settings: settingsKey(contextOf(running)) }
+      : undefined;
+  return new Query(scope, statement, description, unused);
+}
+
+function describe({
+  parameterTypes,
+  columns,
+  plan,
+  locksRows,
+  sessionCalls,
+}: BoundStatement): Description {
+  const calls = [...sessionCalls];
+  const computesSequence =
+    sessionCalls.has('nextval') &&
+    !plan.definitions!.some(({ sql }) => sql?.sequence !== undefined);
+  return {
     parameterTypes,
     columns,
-    encrypted,
+    locksRows,
     modifies: plan.modifies,
-    locksRows: bound.locksRows,
-    unused: undefined,
-  };
-  cache.set(keyFor(catalog), description);
-  return {
-    ...description,
-    unused:
-      parameterTypes.length === 0
-        ? { bound, catalog, settings: settingsKey(contextOf(running)) }
-        : undefined,
+    takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
+    readsCatalog:
+      computesSequence ||
+      parameterTypes.includes(types.regclass) ||
+      calls.some((name) => !withoutCatalog.test(name)),
+    encrypted: plan.reads.filter(
+      (table) => table.encryption !== undefined && table.columns !== undefined,
+    ),
+    signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}`,
+    kept: undefined,
   };
 }
 
 async function syncCatalog({ scope, transaction }: RunningStatement): Promise<void> {
-  await scope.session.database.store.syncCatalog();
+  const { caller, database } = scope.session;
+  const syncing = database.store.syncCatalog();
+  if (syncing !== undefined) await caller.wait(syncing);
   transaction?.refreshCatalog();
 }
 
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
 class Query implements PreparedStatement {
   readonly kind: 'read' | 'lock' | 'write';
-  readonly locksRows: boolean;
+  readonly needsTransaction: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
-  readonly #scope: SqlScope;
+  readonly #scope: StatementScope;
   readonly #statement: ParsedStatement;
   readonly #description: Description;
-  readonly #variant: string;
-  readonly #readsCatalog: boolean;
+  #unused: UnusedPlan | undefined;
 
-  constructor(scope: SqlScope, statement: ParsedStatement, description: Description) {
+  constructor(
+    scope: StatementScope,
+    statement: ParsedStatement,
+    description: Description,
+    unused?: UnusedPlan,
+  ) {
     this.kind = description.modifies ? 'write' : description.locksRows ? 'lock' : 'read';
-    this.locksRows = description.locksRows;
+    this.needsTransaction =
+      description.locksRows || (description.modifies && description.takesAdvisoryLocks);
     this.columns = description.columns;
     this.#scope = scope;
     this.#statement = statement;
     this.#description = description;
-    // A plan is shared only by statements that expect the same columns.
-    this.#variant = `${typesKey(description.parameterTypes)} ${typesKey(this.columns?.map(({ type }) => type) ?? [])}`;
-    this.#readsCatalog = /pg_|information_schema|regclass/i.test(statement.text);
+    this.#unused = unused;
   }
 
   get parameterTypes(): readonly SqlType[] {
     const { parameterTypes } = this.#description;
     return parameterTypes.some(enumOf)
-      ? currentTypes(parameterTypes, sqlCatalogOf(this.#scope))
+      ? currentTypes(parameterTypes, new SessionCatalog(this.#scope))
       : parameterTypes;
   }
 
@@ -293,14 +302,19 @@ class Query implements PreparedStatement {
         throw unsupported(`reading "${table.name}", which its clients encrypt,`, 'Use an SDK.');
       mustBeAllowed(caller, 'encrypted:read', database.isAllowed, table.name);
     }
-    const running = { scope, parser: parser!, transaction, signal };
+    const running = { scope, parser: scope.engine.cache.parser, transaction, signal };
     const context = contextOf(running);
     const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
       this.#bind(running, catalog, context, { values: params, joinsSubqueries });
+    const description = this.#description;
+    const settings = settingsKey(context);
+    if (description.kept?.settings !== settings)
+      description.kept = { settings, variant: `${settings} ${description.signature}` };
+    const { kept } = description;
     return {
       text: this.#statement.text,
       params: statementParams(params, context),
-      sql: { variant: `${settingsKey(context)} ${this.#variant}`, bind, context },
+      sql: { variant: kept.variant, kept, bind, context },
       namespace,
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),
@@ -318,8 +332,8 @@ class Query implements PreparedStatement {
     context: StatementContext,
     options: BindOptions,
   ): BoundStatement {
-    const { unused } = this.#description;
-    this.#description.unused = undefined;
+    const unused = this.#unused;
+    this.#unused = undefined;
     if (
       unused?.catalog === catalog &&
       unused.settings === settingsKey(context) &&
@@ -332,19 +346,27 @@ class Query implements PreparedStatement {
       currentTypes(this.#description.parameterTypes, context.catalog),
       options,
     );
-    const isSame =
-      bound.columns?.length === this.columns?.length &&
-      (bound.columns ?? []).every(({ type }, i) => type.oid === this.columns![i]!.type.oid);
-    if (!isSame) throw sqlError('0A000', 'cached plan must not change result type');
+    if (columnsKey(bound.columns) !== columnsKey(this.columns))
+      throw sqlError('0A000', changedResultType);
     return bound;
   }
 
-  async execute(params: readonly Value[], options: ExecuteOptions): Promise<StatementResult> {
+  execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
+    if (!this.#description.readsCatalog) return this.#run(params, options);
     const scope = this.#scope;
-    if (this.#readsCatalog)
-      await syncCatalog({ scope, parser: parser!, transaction: options.transaction });
-    const run = await scope.session.database.queries.execute(this.request(params, options));
-    return new QueryResult(run, queryTags[sqlTree.typeOfNode(this.#statement.tree)]!);
+    return syncCatalog({
+      scope,
+      parser: scope.engine.cache.parser,
+      transaction: options.transaction,
+    }).then(() => this.#run(params, options));
+  }
+
+  #run(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
+    const verb = queryTags[sqlTree.typeOfNode(this.#statement.tree)]!;
+    return andThen(
+      this.#scope.session.database.queries.execute(this.request(params, options)),
+      (run) => new QueryResult(run, verb),
+    );
   }
 }
 
@@ -382,10 +404,10 @@ class QueryResult implements StatementResult {
 }
 
 async function prepareExplain(
-  scope: SqlScope,
+  scope: StatementScope,
   statement: ParsedStatement,
   { query: tree, options }: pg.ExplainStmt,
-  parameterTypes: readonly (SqlType | undefined)[],
+  parameterTypes: Declared,
   transaction: Transaction | undefined,
 ): Promise<PreparedStatement> {
   const given = checkedOptions(options, 'EXPLAIN');
@@ -409,12 +431,13 @@ async function prepareExplain(
   };
   return {
     kind: isRun ? query.kind : 'read',
+    needsTransaction: isRun && query.needsTransaction,
     parameterTypes: query.parameterTypes,
     columns: [{ name: 'QUERY PLAN', type: types.text, typmod: -1, tableOid: 0, columnNumber: 0 }],
     execute: async (params, each) =>
-      resultOf(
-        (await planText(query.request(params, each))).split('\n').map((line) => [line]),
+      fixedRows(
         'EXPLAIN',
+        (await planText(query.request(params, each))).split('\n').map((line) => [line]),
       ),
   };
 }
@@ -442,7 +465,7 @@ const refusals: readonly (readonly [RegExp, string, string])[] = [
   [/Extension/, 'this extension', `Only these are built in: ${builtInExtensions.join(', ')}.`],
 ];
 
-function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
+function prepareUtility(scope: StatementScope, tree: pg.Node): PreparedStatement {
   const done = (tag: string): PreparedStatement =>
     withoutRows('utility', () => Promise.resolve(tag));
   if ('VacuumStmt' in tree)
@@ -456,7 +479,7 @@ function prepareUtility(scope: SqlScope, tree: pg.Node): PreparedStatement {
     return withoutRows(
       takesTableLock(tree.LockStmt) ? 'lock' : 'utility',
       async ({ transaction }) => {
-        await lockTables(sqlCatalogOf(scope), tree.LockStmt, transaction);
+        await lockTables(new SessionCatalog(scope), tree.LockStmt, transaction);
         return 'LOCK TABLE';
       },
     );

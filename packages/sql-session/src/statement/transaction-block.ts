@@ -1,122 +1,217 @@
-import { hasCode, toHex, type Abortable } from '@themisdb/base';
-import {
-  beginTransaction,
-  mustBeAllowed,
-  type OpenTransaction,
-  type Session,
-} from '@themisdb/database';
+import { andThen, assert, hasCode, orElse, type Awaitable, type Lease } from '@themisdb/base';
+import { mustBeAllowed } from '@themisdb/database';
+import { isTemporary } from '@themisdb/models';
 import { sqlError } from '@themisdb/sql';
-import type { LockWait, Savepoint, Transaction } from '@themisdb/storage';
-import type { SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
-import { markSequences, sequencesOf } from '../system-catalog/sequences.ts';
 import {
-  durationMs,
-  lockWaitOf,
-  type SettingValues,
-  type SqlSettings,
-} from '../settings/settings.ts';
+  validatedError,
+  type Savepoint,
+  type Transaction,
+  type TransactionOptions,
+} from '@themisdb/storage';
+import type { SessionMemory } from '../settings/session-memory.ts';
+import type { SettingValues, SqlSettings } from '../settings/settings.ts';
+import { lockBytes } from '../system-catalog/advisory-locks.ts';
+import type { SqlScope } from '../system-catalog/scope.ts';
+import { IdleTimer } from './idle-timer.ts';
+import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
 
 interface NamedSavepoint {
   readonly name: string;
   /** Undefined until the next statement uses the transaction. */
   writes: Savepoint | undefined;
   readonly settings: SettingValues;
-  /** Restore the advisory locks and the sequences. */
-  readonly undos: readonly ((() => void) | undefined)[];
+  readonly advisoryMark: number;
+  readonly restoreSequences: () => void;
+  readonly bytes: number;
+}
+
+/** The database's transaction, and the resources that end with it. */
+interface Begun {
+  readonly transaction: Transaction;
+  readonly isReadCommitted: boolean;
+  readonly slot: Lease;
+  /** The monotonic time at which its lifetime ends. */
+  readonly deadlineMs: number;
+  lockBytes: number;
 }
 
 const savepointsMax = 10_000;
 
-export interface TransactionBlockDeps {
-  readonly session: Session;
-  readonly settings: SqlSettings;
-  readonly advisoryLocks?: SessionAdvisoryLocks;
+/** The session to which a transaction block belongs. */
+export interface BlockOwner extends SqlScope {
+  readonly parameters: SqlSettings;
+  readonly memory: SessionMemory;
   /** Awaited before a commit that deletes a table. See `DatabaseOptions.beforeErasure`. */
-  readonly beforeErasure: (() => Promise<unknown>) | undefined;
+  beforeErasure(): Promise<unknown> | undefined;
 }
 
 /**
- * The transaction of an SQL session. It is `explicit` between BEGIN and its end. Otherwise, statements that
- * arrive together share an implicit one. The database's transaction begins only when a statement needs it, and
- * has the same limits as one that is opened over HTTP.
+ * The transaction of an SQL session. Only this class changes its state, by the table in `transaction-state.ts`.
+ * The database's transaction begins when a statement needs it, and has the same limits as one opened over HTTP.
  */
 export class TransactionBlock {
-  state: 'none' | 'explicit' | 'failed' = 'none';
-  /** Identifies the session in the detection of deadlocks. */
-  readonly lockSession: string;
-  /** The locks of the database's transaction, once a statement has used it. */
-  locks: Transaction['locks'];
-  readonly #deps: TransactionBlockDeps;
-  readonly #session: Session;
-  readonly #settings: SqlSettings;
-  #open: OpenTransaction | undefined;
-  #isReadCommitted = false;
-  #savepoints: NamedSavepoint[] = [];
+  /** A transaction of the HTTP or embedded API, in which statements run instead. Its owner validates and ends it. */
+  joined: Transaction | undefined;
+  readonly #owner: BlockOwner;
+  readonly #idle: IdleTimer;
+  readonly #savepoints: NamedSavepoint[] = [];
+  #state: TransactionState = 'idle';
+  #begun: Begun | undefined;
+  /** Valid in the aborted states. */
+  #abortReason: Error | undefined;
 
-  constructor(deps: TransactionBlockDeps) {
-    this.#deps = deps;
-    this.#session = deps.session;
-    this.#settings = deps.settings;
-    this.lockSession = toHex(deps.session.database.env.random.bytes(12));
+  constructor(owner: BlockOwner) {
+    this.#owner = owner;
+    this.#idle = new IdleTimer(owner.session.database.env, () => this.abort(expired()));
+  }
+
+  get state(): TransactionState {
+    return this.#state;
+  }
+
+  /** Whether the client has sent BEGIN, and has yet to end that block. */
+  get isExplicit(): boolean {
+    const state = this.#state;
+    return state === 'explicit' || state === 'failed' || state === 'aborted explicit';
+  }
+
+  get isAborted(): boolean {
+    return this.#state === 'aborted explicit' || this.#state === 'aborted implicit';
   }
 
   /** Whether the database's transaction has begun. */
   get hasBegun(): boolean {
-    return this.#open !== undefined;
+    return this.#begun !== undefined;
+  }
+
+  get locks(): Transaction['locks'] {
+    return this.#begun?.transaction.locks;
   }
 
   /** Whether each statement gets a new snapshot. */
   get isReadCommitted(): boolean {
-    if (this.#open !== undefined) return this.#isReadCommitted;
-    const level = this.#settings.get('transaction_isolation')!;
-    return level.startsWith('read');
+    if (this.joined !== undefined) return false;
+    return (
+      this.#begun?.isReadCommitted ??
+      this.#owner.parameters.get('transaction_isolation')!.startsWith('read')
+    );
   }
 
   /** Whether a read would have the same result outside the transaction, where it is cheaper. */
   get isTransparent(): boolean {
     const isUnchanged =
-      (this.#open?.transaction.writes ?? 0) === 0 && this.#session.schemaTransaction === undefined;
+      (this.#begun?.transaction.writes ?? 0) === 0 &&
+      this.#owner.session.schemaTransaction === undefined;
     return isUnchanged && this.isReadCommitted;
   }
 
-  /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
-  async begin(isForOneStatement = false): Promise<void> {
-    const { caller, database } = this.#session;
-    if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
-    const isSerializable = this.#settings.get('transaction_isolation') === 'serializable';
-    const readOnly = this.#settings.get('transaction_read_only') === 'on';
-    if (isSerializable) await database.store.syncCatalog();
-    this.#isReadCommitted = this.isReadCommitted && !readOnly;
-    this.#open = await beginTransaction(this.#session, {
-      isolation: isSerializable
-        ? 'serializable'
-        : this.#isReadCommitted
-          ? 'read committed'
-          : 'snapshot',
-      readOnly,
-      lockSession: readOnly ? undefined : this.lockSession,
-      idleMs: durationMs(this.#settings.get('idle_in_transaction_session_timeout')!) || undefined,
-    });
+  /** @throws The reason for which the server has ended the transaction. */
+  mustNotBeAborted(): void {
+    if (this.isAborted) throw this.#abortReason!;
+    if (this.#state === 'closed') throw sqlError('08003', 'the session has ended');
   }
 
-  /** Runs `work`, which only reads, in the transaction if it has begun. */
-  use<Result>(work: (transaction: Transaction | undefined) => Promise<Result>): Promise<Result> {
-    if (this.#open === undefined) return work(undefined);
-    return this.#use((transaction) => work(this.#session.authorize(transaction)));
+  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
+  admitStatement(endsFailure: boolean): void {
+    this.#on('statement');
+    if (endsFailure) return;
+    this.mustNotBeAborted();
+    if (this.#state === 'failed')
+      throw sqlError(
+        '25P02',
+        'current transaction is aborted, commands ignored until end of transaction block',
+      );
+  }
+
+  /** Carries out BEGIN. */
+  makeExplicit(): void {
+    this.mustNotBeAborted();
+    this.#on('begin');
+  }
+
+  /** Called when the server begins to work for the session. */
+  stopIdling(): void {
+    this.#idle.set(Infinity);
+  }
+
+  /** Called when the server begins to wait for the client. Its own limit applies only once the database's transaction has begun. */
+  startIdling(): void {
+    if (this.#state === 'idle' || this.#state === 'closed') return;
+    const { env, limits } = this.#owner.session.database;
+    const idleMs = Math.min(
+      this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
+      this.hasBegun ? limits.transactionIdleMs : Infinity,
+    );
+    if (idleMs < Infinity)
+      this.#idle.set(
+        Math.min(env.clock.monotonicMs() + idleMs, this.#begun?.deadlineMs ?? Infinity),
+      );
+  }
+
+  /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
+  begin(isForOneStatement: boolean): Awaitable<void> {
+    assert(!this.hasBegun, 'a session has one transaction');
+    const { session, parameters, lockSession, advisoryLocks } = this.#owner;
+    const { caller, database, namespace } = session;
+    database.mustBeOpen();
+    if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
+    const isSerializable = parameters.get('transaction_isolation') === 'serializable';
+    const readOnly = parameters.get('transaction_read_only') === 'on';
+    const isReadCommitted = this.isReadCommitted && !readOnly;
+    const options: TransactionOptions = {
+      isolation: isSerializable ? 'serializable' : isReadCommitted ? 'read committed' : 'snapshot',
+      readOnly,
+      namespace,
+      arrivedMs: caller.consistency?.arrivedMs,
+      after: caller.consistency?.after,
+      lockSession: readOnly ? undefined : lockSession,
+      advisoryLocks,
+      signal: () => caller.signal,
+    };
+    const { store } = database;
+    // The reads of these transactions must never conflict, so they pin their snapshot at once.
+    const beginning =
+      readOnly || options.isolation === 'snapshot'
+        ? store.beginSnapshot(options)
+        : andThen(isSerializable ? store.syncCatalog() : undefined, () => store.begin(options));
+    return andThen(beginning, (transaction) => this.#adopt(transaction, isReadCommitted));
+  }
+
+  #adopt(transaction: Transaction, isReadCommitted: boolean): void {
+    const { caller, database } = this.#owner.session;
+    try {
+      this.mustNotBeAborted();
+      const slot = database.transactions.takeSlot(caller.principal);
+      // At READ COMMITTED, no snapshot outlasts a statement.
+      const deadlineMs = isReadCommitted
+        ? Infinity
+        : database.env.clock.monotonicMs() + database.limits.transactionLifeMs;
+      this.#begun = { transaction, isReadCommitted, slot, deadlineMs, lockBytes: 0 };
+    } catch (error) {
+      transaction.rollback();
+      throw error;
+    }
+  }
+
+  /** Runs `work`, which only reads, in the transaction if there is one. */
+  use<Result>(
+    work: (transaction: Transaction | undefined) => Awaitable<Result>,
+  ): Awaitable<Result> {
+    if (this.#begun === undefined) return work(this.joined);
+    return this.#use((transaction) => work(this.#owner.session.authorize(transaction)));
   }
 
   /** Runs a statement in the transaction, which must have begun. It may be repeated; see `runStatement`. */
-  async run<Result>(
-    work: (transaction: Transaction) => Promise<Result>,
-    { signal, isDdl = false }: { readonly signal: Abortable | undefined; readonly isDdl?: boolean },
-  ): Promise<Result> {
-    const session = this.#session;
-    if (isDdl) await session.database.store.syncCatalog();
-    return await this.#use(async (transaction) => {
-      const attempt = (): Promise<Result> => work(session.authorize(transaction));
-      if (transaction.locks === undefined) return await attempt();
+  run<Result>(
+    work: (transaction: Transaction) => Awaitable<Result>,
+    isDdl: boolean = false,
+  ): Awaitable<Result> {
+    const { session } = this.#owner;
+    return this.#use((transaction) => {
+      const attempt = (): Awaitable<Result> => work(session.authorize(transaction));
+      if (transaction.locks === undefined) return attempt();
       if (isDdl) session.schemaTransaction = transaction;
-      return await transaction.locks.runStatement(attempt, this.#lockWait(signal));
+      return transaction.locks.runStatement(attempt, this.#owner.lockWait());
     });
   }
 
@@ -126,26 +221,25 @@ export class TransactionBlock {
    */
   async beginBulkLoad(
     name: string,
-    signal: Abortable,
-  ): Promise<{ afterBatch(): Promise<void>; finish(): Promise<void>; end(): void }> {
-    const session = this.#session;
+  ): Promise<{ afterBatch(): Awaitable<void>; finish(): Awaitable<void>; end(): void }> {
+    const { session } = this.#owner;
     const { database, caller, namespace } = session;
     const request = { permission: 'collection:manage', namespace, collection: name } as const;
     const load = await this.#use(({ catalog, schema }) => {
       const table = catalog.find(namespace, name);
       const mayRewrite = database.isAllowed(caller.principal, request);
       const hasRecords = table !== undefined && table.model !== 'timeseries';
-      return Promise.resolve(hasRecords ? schema?.beginBulkLoad(table, mayRewrite) : undefined);
+      return hasRecords ? schema?.beginBulkLoad(table, mayRewrite) : undefined;
     });
     return {
       afterBatch: () =>
         this.#use(async (transaction) => {
-          await load?.afterBatch(this.#lockWait(signal));
+          await load?.afterBatch(this.#owner.lockWait());
           if (transaction.schema?.hasChanges === true) session.schemaTransaction = transaction;
         }),
       finish: () =>
         this.#use(async (transaction) => {
-          await load?.finish(this.#lockWait(signal), (table) =>
+          await load?.finish(this.#owner.lockWait(), (table) =>
             session.authorize(transaction).beginStatement(table),
           );
         }),
@@ -153,85 +247,149 @@ export class TransactionBlock {
     };
   }
 
-  #use<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
-    const { caller, database } = this.#session;
-    if (this.#open!.state === 'expired') return Promise.reject(expired());
-    return database.transactions.use(caller, this.#open!.id, (transaction) => {
-      this.locks = transaction.locks;
-      const all = this.#savepoints;
-      for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
-        all[i]!.writes = transaction.savepoint();
-      return work(transaction);
-    });
-  }
-
-  #lockWait(signal: Abortable | undefined): LockWait {
-    return lockWaitOf(this.#settings.get('lock_timeout')!, signal);
-  }
-
-  /** Commits the database's transaction. The next statement that needs one begins another. */
-  async commit(): Promise<void> {
-    const session = this.#session;
-    const { schemaTransaction } = session;
-    let afterCommit: (() => void) | undefined;
-    if (schemaTransaction !== undefined) {
-      try {
-        afterCommit = await this.run(() => sequencesOf(session).publish(), { signal: undefined });
-        if (schemaTransaction.schema!.erasesData) await this.#deps.beforeErasure?.();
-      } catch (error) {
-        this.rollback();
+  /** The reads of `work` are validated before its result or its error is returned. */
+  #use<Result>(work: (transaction: Transaction) => Awaitable<Result>): Awaitable<Result> {
+    this.mustNotBeAborted();
+    const begun = this.#begun!;
+    const { transaction } = begun;
+    const all = this.#savepoints;
+    for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
+      all[i]!.writes = transaction.savepoint();
+    if (!transaction.readOnly) transaction.refreshCatalog();
+    const finish = (result: Result): Awaitable<Result> => {
+      this.mustNotBeAborted();
+      const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
+      this.#owner.memory.charge(bytes - begun.lockBytes, 'row locks');
+      begun.lockBytes = bytes;
+      return transaction.validate()?.then(() => result) ?? result;
+    };
+    return orElse(
+      () => andThen(work(transaction), finish),
+      async (thrown) => {
+        this.mustNotBeAborted();
+        const error = await validatedError(transaction, thrown);
+        if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
         throw error;
-      }
-    }
-    const open = this.#end();
-    if (open === undefined || (open.state === 'expired' && open.transaction.writes === 0)) return;
-    if (open.state === 'expired') throw expired();
-    await session.database.transactions.commit(session.caller, open.id);
-    afterCommit?.();
+      },
+    );
   }
 
-  #end(): OpenTransaction | undefined {
-    const open = this.#open;
-    this.#open = this.locks = this.#session.schemaTransaction = undefined;
-    this.#savepoints = [];
-    return open;
+  /**
+   * Commits. After an error, the caller must call `fail`.
+   * @param prepare The last work of the transaction, which may run statements.
+   */
+  commit(prepare: () => Awaitable<void>): Awaitable<void> {
+    if (this.isAborted) {
+      this.rollback();
+      throw this.#abortReason!;
+    }
+    this.mustNotBeAborted();
+    this.#on('commit');
+    return andThen(andThen(prepare(), this.#commitBegun), this.#committed);
+  }
+
+  readonly #commitBegun = (): Promise<unknown> | undefined => {
+    this.mustNotBeAborted();
+    const { schemaTransaction } = this.#owner.session;
+    return schemaTransaction === undefined
+      ? this.#begun?.transaction.commit().catch(asLostIfDeposed)
+      : this.#commitSchema(schemaTransaction);
+  };
+
+  readonly #committed = (): void => {
+    this.#on('committed');
+    this.#end();
+  };
+
+  async #commitSchema(transaction: Transaction): Promise<void> {
+    const owner = this.#owner;
+    await this.run(() => owner.sequences.publish(transaction));
+    const { erasesData, erasures } = transaction.schema!;
+    const backup = erasesData ? owner.beforeErasure() : undefined;
+    if (backup !== undefined) await owner.session.caller.wait(backup);
+    const erased = erasures
+      .filter(({ collection }) => !isTemporary(collection.name))
+      .map(({ collection: { namespace, name }, operation }) => ({
+        namespace,
+        collection: name,
+        operation,
+      }));
+    await owner.audited(erased, () => transaction.commit().catch(asLostIfDeposed));
   }
 
   rollback(): void {
-    const open = this.#end();
-    if (open?.state !== 'open') return;
-    this.#session.database.transactions
-      .rollback(this.#session.caller, open.id)
-      .catch((error: unknown) => {
-        // The server may have ended the transaction meanwhile.
-        if (!hasCode(error, 'TRANSACTION_ENDED', 'TRANSACTION_NOT_FOUND'))
-          this.#session.database.env.log.write(
-            'warn',
-            'an SQL transaction could not be rolled back',
-            { error: String(error) },
-          );
-      });
+    this.#on('rollback');
+    this.#end();
   }
 
   /** After an error, only a savepoint can save the transaction. The locks since the last one are released at once. */
   fail(): void {
-    this.state = 'failed';
-    const last = this.#savepoints.at(-1);
-    if (last !== undefined) return this.#undo(last);
-    this.rollback();
-    this.#deps.advisoryLocks?.releaseAll('transaction');
+    this.#on('error');
+    const last = this.#state === 'failed' ? this.#savepoints.at(-1) : undefined;
+    if (last === undefined) this.#end();
+    else this.#undo(last);
   }
 
-  #undo({ writes, undos }: NamedSavepoint): void {
-    if (this.#open?.state === 'open' && this.#open.transaction.state === 'open') writes?.rollback();
-    for (const undo of undos) undo?.();
+  /** Rolls back without the client, unless the commit has begun. The next statement fails with `reason`. */
+  abort(reason: Error): void {
+    if (this.isAborted) return;
+    this.#on('abort');
+    this.#abortReason = reason;
+    if (this.isAborted) this.#end();
+  }
+
+  close(): void {
+    this.#state = 'closed';
+    this.#idle.close();
+    this.#end();
+  }
+
+  #on(event: TransactionEvent): void {
+    this.#state = stateAfter(this.#state, event);
+  }
+
+  /** Releases everything that belongs to the transaction. */
+  #end(): void {
+    const { session, memory, advisoryLocks, sequences } = this.#owner;
+    const begun = this.#begun;
+    while (this.#savepoints.length > 0) memory.release(this.#savepoints.pop()!.bytes);
+    if (begun !== undefined) {
+      this.#begun = session.schemaTransaction = undefined;
+      begun.transaction.rollback();
+      begun.slot.close();
+      memory.release(begun.lockBytes);
+      sequences.endTransaction();
+    }
+    advisoryLocks.releaseTransactionLocks();
+    this.stopIdling();
+  }
+
+  #undo({ writes, advisoryMark, restoreSequences }: NamedSavepoint): void {
+    if (this.#begun?.transaction.state === 'open') writes?.rollback();
+    this.#owner.advisoryLocks.releaseTransactionLocks(advisoryMark);
+    restoreSequences();
   }
 
   addSavepoint(name: string): void {
     if (this.#savepoints.length >= savepointsMax)
       throw sqlError('54000', `a transaction can have at most ${savepointsMax} savepoints`);
-    const undos = [this.#deps.advisoryLocks?.mark(), markSequences(this.#session)];
-    this.#savepoints.push({ name, writes: undefined, settings: this.#settings.values, undos });
+    const {
+      parameters: { values: settings },
+      advisoryLocks,
+      sequences,
+      memory,
+    } = this.#owner;
+    const isShared = this.#savepoints.at(-1)?.settings === settings;
+    const bytes = 1024 + 64 * sequences.privateCount + (isShared ? 0 : settings.bytes);
+    memory.charge(bytes, 'savepoints');
+    this.#savepoints.push({
+      name,
+      writes: undefined,
+      settings,
+      advisoryMark: advisoryLocks.mark,
+      restoreSequences: sequences.mark(),
+      bytes,
+    });
   }
 
   release(name: string): void {
@@ -239,21 +397,24 @@ export class TransactionBlock {
   }
 
   rollbackTo(name: string): void {
+    this.mustNotBeAborted();
     const index = this.#indexOf(name);
     const savepoint = this.#savepoints[index]!;
-    const open = this.#open;
-    if (open !== undefined && (open.state !== 'open' || open.transaction.state !== 'open'))
+    if (this.#begun !== undefined && this.#begun.transaction.state !== 'open')
       throw sqlError('40001', 'the transaction has ended, so its savepoints are gone', {
         hint: 'Roll it back and run it again.',
       });
     this.#releaseFrom(index + 1);
     this.#undo(savepoint);
-    this.#settings.values = savepoint.settings;
-    this.state = 'explicit';
+    this.#owner.parameters.restore(savepoint.settings);
+    this.#on('rollbackToSavepoint');
   }
 
   #releaseFrom(index: number): void {
-    for (const { writes } of this.#savepoints.splice(index)) writes?.release();
+    for (const { writes, bytes } of this.#savepoints.splice(index)) {
+      writes?.release();
+      this.#owner.memory.release(bytes);
+    }
   }
 
   #indexOf(name: string): number {
@@ -263,12 +424,19 @@ export class TransactionBlock {
   }
 }
 
+function asLostIfDeposed(error: unknown): never {
+  if (!hasCode(error, 'NOT_LEADER')) throw error;
+  throw sqlError('40001', 'the transaction was not committed, because a leader has changed', {
+    hint: 'Run it again.',
+  });
+}
+
 function expired(): Error {
   return sqlError(
     '25P03',
     'the transaction was rolled back, because it was idle or open for too long',
     {
-      hint: 'The limits are the server settings limits.transactionIdleMs and limits.transactionLifeMs.',
+      hint: 'The limits are idle_in_transaction_session_timeout, and the server settings limits.transactionIdleMs and limits.transactionLifeMs.',
     },
   );
 }

@@ -1,5 +1,6 @@
 import { sqlError } from '@themisdb/sql';
 import type { AdvisoryLocks, LockWait } from '@themisdb/storage';
+import type { SessionMemory } from '../settings/session-memory.ts';
 
 export interface AdvisoryLock {
   /** Identifies the lock within the cluster. */
@@ -9,18 +10,34 @@ export interface AdvisoryLock {
   readonly isOfTransaction: boolean;
 }
 
+interface Held extends AdvisoryLock {
+  /** The number of acquisitions that the session has to release. */
+  session: number;
+  isHeldByTransaction: boolean;
+}
+
 const locksMax = 10_000;
+/** The memory of a lock, at its holder and at its leader together. */
+export const lockBytes = 600;
 
 /** The advisory locks of a session. A lock that was acquired several times must be released as often. */
 export class SessionAdvisoryLocks {
   readonly #open: () => AdvisoryLocks;
   #locks: AdvisoryLocks | undefined;
-  readonly #held = new Map<string, AdvisoryLock & { session: number; transaction: number }>();
-
+  readonly #memory: SessionMemory;
+  readonly #held = new Map<string, Held>();
+  /** In the order of their first acquisition. */
+  readonly #ofTransaction: Held[] = [];
   #awaited: AdvisoryLock | undefined;
 
-  constructor(open: () => AdvisoryLocks) {
+  constructor(open: () => AdvisoryLocks, memory: SessionMemory) {
     this.#open = open;
+    this.#memory = memory;
+  }
+
+  /** See `AdvisoryLocks.grant`. */
+  get grant(): number | undefined {
+    return this.#locks?.grant;
   }
 
   get isEmpty(): boolean {
@@ -38,16 +55,24 @@ export class SessionAdvisoryLocks {
     if (!this.#held.has(keyOf(lock))) {
       if (this.#held.size >= locksMax)
         throw sqlError('53200', `a session can hold at most ${locksMax} advisory locks`);
+      this.#memory.charge(lockBytes, 'advisory locks');
       this.#awaited = wait && lock;
+      let isGranted = false;
       try {
-        if (!(await (this.#locks ??= this.#open()).acquire(lock.name, lock.mode, wait)))
-          return false;
+        isGranted = await (this.#locks ??= this.#open()).acquire(lock.name, lock.mode, wait);
       } finally {
         this.#awaited = undefined;
+        if (!isGranted) this.#memory.release(lockBytes);
       }
-      this.#held.set(keyOf(lock), { ...lock, session: 0, transaction: 0 });
+      if (!isGranted) return false;
+      this.#held.set(keyOf(lock), { ...lock, session: 0, isHeldByTransaction: false });
     }
-    this.#held.get(keyOf(lock))![lock.isOfTransaction ? 'transaction' : 'session']++;
+    const held = this.#held.get(keyOf(lock))!;
+    if (!lock.isOfTransaction) held.session++;
+    else if (!held.isHeldByTransaction) {
+      held.isHeldByTransaction = true;
+      this.#ofTransaction.push(held);
+    }
     return true;
   }
 
@@ -56,34 +81,39 @@ export class SessionAdvisoryLocks {
     const held = this.#held.get(keyOf(lock));
     if (held === undefined || held.session === 0) return false;
     held.session--;
-    this.#releaseUnused();
+    this.#releaseIfUnused(held);
     return true;
   }
 
-  releaseAll(level: 'session' | 'transaction'): void {
-    if (this.#locks === undefined) return;
-    for (const held of this.#held.values()) held[level] = 0;
-    this.#releaseUnused();
-  }
-
-  /** Returns the function that releases the transaction's locks from now on, for a savepoint. */
-  mark(): () => void {
-    const counts = new Map([...this.#held].map(([key, { transaction }]) => [key, transaction]));
-    return () => {
-      for (const [key, held] of this.#held) held.transaction = counts.get(key) ?? 0;
-      this.#releaseUnused();
-    };
-  }
-
-  #releaseUnused(): void {
-    for (const [key, { name, mode, session, transaction }] of this.#held) {
-      if (session + transaction > 0) continue;
-      this.#held.delete(key);
-      this.#locks!.release(name, mode);
+  releaseSessionLocks(): void {
+    for (const held of this.#held.values()) {
+      held.session = 0;
+      this.#releaseIfUnused(held);
     }
   }
 
+  /** The position for `releaseTransactionLocks`. */
+  get mark(): number {
+    return this.#ofTransaction.length;
+  }
+
+  releaseTransactionLocks(sinceMark: number = 0): void {
+    while (this.#ofTransaction.length > sinceMark) {
+      const held = this.#ofTransaction.pop()!;
+      held.isHeldByTransaction = false;
+      this.#releaseIfUnused(held);
+    }
+  }
+
+  #releaseIfUnused(held: Held): void {
+    if (held.session > 0 || held.isHeldByTransaction) return;
+    this.#held.delete(keyOf(held));
+    this.#memory.release(lockBytes);
+    this.#locks!.release(held.name, held.mode);
+  }
+
   close(): void {
+    this.#ofTransaction.length = 0;
     this.#held.clear();
     this.#locks?.close();
     this.#locks = undefined;

@@ -44,6 +44,7 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
+    collectionOf: (oid) => names.relations.relation(oid)?.collection,
     parse(text) {
       const tree = names.parse(text);
       for (const reference of names.hasPlainPath ? [] : referencesIn(tree))

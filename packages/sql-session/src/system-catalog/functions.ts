@@ -26,14 +26,13 @@ import {
   viewDefinition,
 } from './definitions.ts';
 import { descriptionsOf } from './descriptions.ts';
-import { lockWaitOf } from '../settings/settings.ts';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { informationSchemaRows } from './information-schema.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { pgCatalogRows } from './pg-catalog.ts';
 import type { Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
-import { asInteger, sequencesOf } from './sequences.ts';
+import { asInteger, type SessionSequences } from './sequences.ts';
 import type { SessionCatalog } from './session-catalog.ts';
 import { systemTables } from './system-tables.ts';
 
@@ -179,8 +178,8 @@ define<[number, string]>(
 );
 
 function advisoryLocksOf(catalog: SessionCatalog): SessionAdvisoryLocks {
-  const { advisoryLocks } = scopeOf(catalog);
-  if (advisoryLocks !== undefined) return advisoryLocks;
+  const { advisoryLocks, isConnection } = scopeOf(catalog);
+  if (isConnection) return advisoryLocks;
   throw unsupported('an advisory lock without a connection', 'Connect a PostgreSQL client.');
 }
 
@@ -199,10 +198,7 @@ for (const keys of ['int8', 'int4, int4'])
     for (const level of ['', '_xact']) {
       const name = `advisory${level}_lock${suffix}`;
       defineAwaited<Numeric[]>(`pg_${name}`, `(${keys}) → void`, async (key, catalog) => {
-        const wait = lockWaitOf(
-          scopeOf(catalog).setting('lock_timeout')!,
-          catalog.statement!.signal,
-        );
+        const wait = scopeOf(catalog).lockWait();
         await advisoryLocksOf(catalog).acquire(lockOf(key, catalog, level), wait);
         return '';
       });
@@ -226,7 +222,7 @@ define(
   'pg_advisory_unlock_all',
   '() → void',
   (_, catalog) => {
-    scopeOf(catalog).advisoryLocks?.releaseAll('session');
+    scopeOf(catalog).advisoryLocks.releaseSessionLocks();
     return '';
   },
   { volatility: 'volatile' },
@@ -447,16 +443,8 @@ for (const user of ['', 'name, '])
 define('pg_has_role', '(oid, text) → bool', ([role]) => role === ownerOid);
 
 // Sequences.
-interface Drawn {
-  readonly byName: Map<string, Numeric>;
-  last?: Numeric;
-}
-
-const drawn = new WeakMap<SqlScope, Drawn>();
-
-function drawnIn(catalog: SessionCatalog): Drawn {
-  if (!drawn.has(scopeOf(catalog))) drawn.set(scopeOf(catalog), { byName: new Map() });
-  return drawn.get(scopeOf(catalog))!;
+function drawnIn(catalog: SessionCatalog): SessionSequences['drawn'] {
+  return scopeOf(catalog).sequences.drawn;
 }
 
 function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
@@ -484,7 +472,7 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog): CollectionI
 
 defineAwaited<[number]>('nextval', '(regclass) → int8', async ([oid], catalog) => {
   const sequence = mustWritableSequence(oid, catalog);
-  const value = await sequencesOf(catalog.session).next(sequence);
+  const value = await scopeOf(catalog).sequences.next(sequence);
   drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
   return value;
 });
@@ -499,14 +487,14 @@ defineAwaited<[number, Numeric, boolean?]>(
         '22003',
         `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
       );
-    await sequencesOf(catalog.session).set(sequence, BigInt(value), isCalled);
+    await scopeOf(catalog).sequences.set(sequence, BigInt(value), isCalled);
     if (isCalled) drawnIn(catalog).byName.set(sequence.name, value);
     return value;
   },
 );
 // The row of a sequence: its last value, and 1 if that value was used.
 defineAwaited<[number]>('sequence_state', '(oid) → int8[]', async ([oid], catalog) => {
-  const { last, isCalled } = await sequencesOf(catalog.session).state(
+  const { last, isCalled } = await scopeOf(catalog).sequences.state(
     mustSequence(oid, catalog).collection,
   );
   return [asInteger(last), Number(isCalled)];

@@ -400,7 +400,7 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
       source: 'session',
       pending_restart: false,
     })),
-  pg_locks: ({ session, relations }) => lockRows(session, relations.all),
+  pg_locks: ({ statement, relations }) => lockRows(statement!.scope, relations.all),
   pg_stat_activity: ({ session: { namespace }, statement, userName }) => [
     {
       datid: databaseOid(namespace),

@@ -1,22 +1,8 @@
-import type { OpenDatabase } from '@themisdb/database';
-import type { LockMode, Transaction } from '@themisdb/storage';
+import type { LockMode } from '@themisdb/storage';
 import { databaseOid } from './oids.ts';
 import type { Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import type { SystemRow } from './system-row.ts';
-
-/** A connection, as `pg_locks` sees it. */
-export interface LockOwner extends Pick<SqlScope, 'session' | 'backendPid' | 'advisoryLocks'> {
-  readonly block: { readonly locks: Transaction['locks'] };
-}
-
-const owners = new WeakMap<OpenDatabase, Set<LockOwner>>();
-
-/** The open connections of this process. */
-export function lockOwnersOf(database: OpenDatabase): Set<LockOwner> {
-  if (!owners.has(database)) owners.set(database, new Set());
-  return owners.get(database)!;
-}
 
 const tableModes: Readonly<Record<LockMode, string>> = {
   'key share': 'AccessShareLock',
@@ -30,10 +16,10 @@ const tableModes: Readonly<Record<LockMode, string>> = {
 
 /** Returns the rows of `pg_locks` for the connections to one database, and for the relations that the caller sees. */
 export function lockRows(
-  { database, namespace }: SqlScope['session'],
+  { engine, session: { namespace } }: SqlScope,
   relations: readonly Relation[],
 ): SystemRow[] {
-  return [...lockOwnersOf(database)]
+  return [...engine.sessions]
     .filter(({ session }) => session.namespace === namespace)
     .flatMap(({ backendPid: pid, block: { locks }, advisoryLocks }) => {
       const common = { database: databaseOid(namespace), pid, fastpath: false };
@@ -48,7 +34,7 @@ export function lockRows(
           };
         }),
       );
-      const advisory = (advisoryLocks?.all ?? []).map(({ name, mode, isGranted: granted }) => {
+      const advisory = advisoryLocks.all.map(({ name, mode, isGranted: granted }) => {
         const shown = mode === 'share' ? 'ShareLock' : 'ExclusiveLock';
         return { ...common, locktype: 'advisory', ...advisoryKey(name), mode: shown, granted };
       });

@@ -1,18 +1,37 @@
-import type { Session } from '@themisdb/database';
 import type { SqlContext } from '@themisdb/sql';
+import type { Transaction } from '@themisdb/storage';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
+import type { SequenceUser, SessionSequences } from './sequences.ts';
+
+export interface ErasedObject {
+  readonly namespace: string;
+  /** Undefined for a whole database. */
+  readonly collection?: string;
+  readonly operation: 'drop' | 'truncate';
+}
+
+/** The part of `SqlEngine` that statements can see. */
+export interface SharedState {
+  /** The open connections of this process. */
+  readonly sessions: ReadonlySet<SqlScope>;
+}
 
 /** The part of an SQL session that its statements can see. One object serves all statements of a connection. */
-export interface SqlScope {
-  readonly session: Session;
+export interface SqlScope extends SequenceUser {
+  readonly engine: SharedState;
+  /** False for a session that runs a single statement, as over HTTP. */
+  readonly isConnection: boolean;
   setting(name: string): string | undefined;
   setSetting(name: string, value: string, isLocal: boolean): void;
   settings(): Iterable<[string, string]>;
   readonly backendPid: number;
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;
-  /** Only a connection has them. */
-  readonly advisoryLocks?: SessionAdvisoryLocks | undefined;
+  readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly sequences: SessionSequences;
+  readonly block: { readonly locks: Transaction['locks'] };
+  /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty. */
+  audited(erased: readonly ErasedObject[], commit: () => Promise<unknown>): Promise<unknown>;
   notice(severity: 'NOTICE' | 'WARNING', sqlstate: string, message: string): void;
   /** Has the time zone and the start of the transaction. */
   readonly context: SqlContext;

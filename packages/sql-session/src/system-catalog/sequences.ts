@@ -1,15 +1,26 @@
 // Sequences. The state of each is the only entity of its collection, and is written outside the caller's transaction.
 // A process leases a block of values at a time. Blocks grow with demand, so that a quiet sequence has no gaps.
+// A block is valid for one definition of its sequence. A restart changes the definition, and so ends all blocks.
 
-import { hasCode, objectFrom, Serial, type Numeric, type Value } from '@themisdb/base';
+import { LRUCache } from 'lru-cache';
+import { assert, hasCode, objectFrom, type Numeric, type Value } from '@themisdb/base';
 import type { OpenDatabase, Session } from '@themisdb/database';
 import { sqlNameOf } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
-import { runTransaction, type CollectionInfo, type Transaction } from '@themisdb/storage';
+import {
+  runTransaction,
+  type Catalog,
+  type CollectionInfo,
+  type CommittedRun,
+  type LockWait,
+  type Timestamp,
+  type Transaction,
+} from '@themisdb/storage';
 
 const stateKey = 'state';
+const entriesMax = 10_000;
 const blockMax = 1024n;
 /** A block that is used up within this time is followed by one of twice the size. */
 const busyMs = 100;
@@ -28,11 +39,13 @@ interface State {
 type Position = Pick<State, 'next' | 'isCalled'>;
 
 interface Lease {
+  readonly sequence: CollectionInfo;
   next: bigint;
   left: bigint;
   readonly size: bigint;
   readonly epoch: number;
-  readonly takenMs: number;
+  /** Undefined until it has been committed. */
+  takenMs: number | undefined;
   checkedMs: number;
 }
 
@@ -41,91 +54,105 @@ interface PrivateState extends State {
   readonly restart?: object | undefined;
 }
 
-const instances = new WeakMap<OpenDatabase, Sequences>();
+/** The session on whose behalf a sequence is changed. */
+export interface SequenceUser {
+  readonly session: Session;
+  readonly lockSession: string;
+  /** The limits of the running statement for a wait. */
+  lockWait(): LockWait;
+}
 
-/** By transaction, the states of the sequences that it has created, altered or restarted. */
-const privateStates = new WeakMap<Transaction, Map<number, PrivateState>>();
+/** Other sessions cannot see a sequence that a transaction has changed, so its state is kept here until the commit. */
+export class SessionSequences {
+  /** The results of `currval`, by the name of the sequence, and of `lastval`. */
+  readonly drawn: { readonly byName: Map<string, Numeric>; last?: Numeric } = { byName: new Map() };
+  readonly #shared: Sequences;
+  readonly #user: SequenceUser;
+  /** By the id of the sequence. */
+  readonly #private = new Map<number, PrivateState>();
 
-export interface SessionSequences {
+  constructor(shared: Sequences, user: SequenceUser) {
+    this.#shared = shared;
+    this.#user = user;
+  }
+
+  get privateCount(): number {
+    return this.#private.size;
+  }
+
   /** @throws 2200H at the end of a sequence that does not cycle. */
-  next(sequence: CollectionInfo): Promise<Numeric>;
+  async next(sequence: CollectionInfo): Promise<Numeric> {
+    if (!this.#isPrivate(sequence)) return await this.#shared.next(sequence, this.#user);
+    const { first, after } = draw(sequence, await this.#privateState(sequence), 1n);
+    this.#private.set(sequence.id, { ...this.#private.get(sequence.id), ...after });
+    return asInteger(first);
+  }
+
   /** Returns the state as `setval` takes it. The values that other processes have leased count as used. */
-  state(sequence: CollectionInfo): Promise<{ readonly last: bigint; readonly isCalled: boolean }>;
+  async state(
+    sequence: CollectionInfo,
+  ): Promise<{ readonly last: bigint; readonly isCalled: boolean }> {
+    const { next, isCalled } = await (this.#isPrivate(sequence)
+      ? this.#privateState(sequence)
+      : this.#shared.position(sequence));
+    return { last: isCalled ? next - incrementOf(sequence) : next, isCalled };
+  }
+
   /** Makes `value` the next value, or with `isCalled` the previous one. */
-  set(sequence: CollectionInfo, value: bigint, isCalled?: boolean): Promise<void>;
-  /** Like `set`, but takes effect for other sessions only when the schema change commits. */
-  restart(sequence: CollectionInfo, next: bigint): Promise<void>;
-  /** Writes the private states, just before the commit. Returns the function to call after it. */
-  publish(): Promise<() => void>;
-}
+  async set(sequence: CollectionInfo, value: bigint, isCalled: boolean = false): Promise<void> {
+    const position = { next: isCalled ? value + incrementOf(sequence) : value, isCalled };
+    if (this.#isPrivate(sequence))
+      this.#private.set(sequence.id, { ...position, epoch: 0, restart: {} });
+    else await this.#shared.set(sequence, position, this.#user);
+  }
 
-/** Other sessions cannot see a sequence that a transaction has changed, so its state is kept until the commit. */
-export function sequencesOf({
-  database,
-  schemaTransaction: transaction,
-}: Session): SessionSequences {
-  if (!instances.has(database)) instances.set(database, new Sequences(database));
-  const shared = instances.get(database)!;
-  if (transaction !== undefined && !privateStates.has(transaction))
-    privateStates.set(transaction, new Map());
-  const states = transaction && privateStates.get(transaction)!;
-  const isPrivate = ({ id }: CollectionInfo): boolean =>
-    states !== undefined && (states.has(id) || transaction!.schema!.hasChanged(id));
-  const privateState = async (sequence: CollectionInfo): Promise<State> =>
-    states!.get(sequence.id) ?? (await read(transaction!, sequence));
-  const setPrivately = ({ id }: CollectionInfo, position: Position): Promise<void> =>
-    Promise.resolve(void states!.set(id, { ...position, epoch: 0, restart: {} }));
-  return {
-    async next(sequence) {
-      if (!isPrivate(sequence)) return await shared.next(sequence).catch(asConflictIfGone);
-      const { first, after } = draw(sequence, await privateState(sequence), 1n);
-      states!.set(sequence.id, { ...states!.get(sequence.id), ...after });
-      return asInteger(first);
-    },
-    async state(sequence) {
-      const { next, isCalled } = await (isPrivate(sequence)
-        ? privateState(sequence)
-        : shared.position(sequence));
-      return { last: isCalled ? next - incrementOf(sequence) : next, isCalled };
-    },
-    set(sequence, value, isCalled = false) {
-      const position = { next: isCalled ? value + incrementOf(sequence) : value, isCalled };
-      return isPrivate(sequence)
-        ? setPrivately(sequence, position)
-        : shared.set(sequence, position);
-    },
-    restart: (sequence, next) => setPrivately(sequence, { next, isCalled: false }),
-    async publish() {
-      const written = [...(states ?? [])].flatMap(([id, state]) => {
-        const sequence = transaction!.catalog.byId(id);
-        return sequence === undefined ? [] : [{ sequence, state }];
-      });
-      for (const { sequence, state } of written) await overwrite(transaction!, sequence, state);
-      return () => written.forEach(({ sequence }) => shared.endLease(sequence.id));
-    },
-  };
-}
+  /** Restarts a sequence whose definition the transaction has changed. */
+  restart(sequence: CollectionInfo, next: bigint): Promise<void> {
+    assert(this.#isPrivate(sequence), 'a restart comes with a new definition');
+    return this.set(sequence, next);
+  }
 
-/** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, drawn values stay used. */
-export function markSequences(session: Session): () => void {
-  const statesNow = (): Map<number, PrivateState> | undefined =>
-    session.schemaTransaction && privateStates.get(session.schemaTransaction);
-  const marked = new Map(statesNow());
-  return () => {
-    const states = statesNow();
-    for (const [id, { restart }] of states ?? []) {
-      const earlier = marked.get(id);
-      if (earlier !== undefined) {
-        if (restart !== earlier.restart) states!.set(id, earlier);
-      } else if (restart !== undefined || !session.schemaTransaction!.schema!.hasChanged(id))
-        states!.delete(id);
+  /** Writes the private states, just before the commit. */
+  async publish(transaction: Transaction): Promise<void> {
+    for (const [id, state] of this.#private) {
+      const sequence = transaction.catalog.byId(id);
+      if (sequence !== undefined) await overwrite(transaction, sequence, state);
     }
-  };
+  }
+
+  /** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, drawn values stay used. */
+  mark(): () => void {
+    const marked = new Map(this.#private);
+    return () => {
+      for (const [id, { restart }] of this.#private) {
+        const earlier = marked.get(id);
+        if (earlier !== undefined) {
+          if (restart !== earlier.restart) this.#private.set(id, earlier);
+        } else if (restart !== undefined || !this.#isPrivate({ id })) this.#private.delete(id);
+      }
+    };
+  }
+
+  endTransaction(): void {
+    if (this.#private.size > 0) this.#private.clear();
+  }
+
+  #isPrivate({ id }: Pick<CollectionInfo, 'id'>): boolean {
+    return this.#user.session.schemaTransaction?.schema!.hasChanged(id) === true;
+  }
+
+  async #privateState(sequence: CollectionInfo): Promise<State> {
+    return (
+      this.#private.get(sequence.id) ??
+      (await read(this.#user.session.schemaTransaction!, sequence))
+    );
+  }
 }
 
 /** A sequence that was renamed or dropped meanwhile makes the statement run again, on the new catalog. */
-function asConflictIfGone(error: unknown): never {
-  if (!hasCode(error, 'COLLECTION_NOT_FOUND')) throw error;
+function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
+  const sequence = catalog.byId(id);
+  if (sequence !== undefined) return sequence;
   throw themisError('WRITE_CONFLICT', {
     message: 'a sequence was changed during the transaction; run it again',
     details: { stale: 'catalog' },
@@ -140,90 +167,152 @@ export function asInteger(value: bigint): Numeric {
   return Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }
 
-class Sequences {
+/** The state of one definition of a sequence in this process. */
+interface Entry {
+  readonly sequence: CollectionInfo;
+  lease: Lease | undefined;
+  /** The commit that has produced `lease`. An older one must not replace it. */
+  version: Timestamp;
+  /** Resolves with false after a conflict. */
+  renewing: Promise<boolean> | undefined;
+}
+
+/**
+ * The leases of a process. Sessions share one attempt to renew a lease, which never waits for a lock. After a
+ * conflict, each session waits by itself: within its own limits, and visibly to the deadlock detector.
+ */
+export class Sequences {
   readonly #database: OpenDatabase;
-  /** By definition, so that ALTER SEQUENCE and DROP end a lease. */
-  readonly #entries = new WeakMap<object, { readonly turns: Serial; lease?: Lease | undefined }>();
+  /** By the id and the version of the definition. Evicting an entry only leaves a gap. */
+  readonly #entries = new LRUCache<string, Entry>({
+    maxSize: entriesMax,
+    sizeCalculation: () => 1,
+  });
 
   constructor(database: OpenDatabase) {
     this.#database = database;
   }
 
   /** @throws 2200H at the end of a sequence that does not cycle. */
-  next(sequence: CollectionInfo): Promise<Numeric> {
-    const entry = this.#entryOf(sequence);
-    const { clock } = this.#database.env;
-    return entry.turns.run(async () => {
-      let { lease } = entry;
-      if (
-        lease !== undefined &&
-        lease.left > 0n &&
-        clock.monotonicMs() - lease.checkedMs > trustedMs
-      ) {
-        const { result } = await runTransaction(this.#database.store, { readOnly: true }, (each) =>
-          read(each, sequence),
-        );
-        if (result.epoch === lease.epoch) lease.checkedMs = clock.monotonicMs();
-        else lease = undefined;
+  async next(sequence: CollectionInfo, user: SequenceUser): Promise<Numeric> {
+    for (;;) {
+      const entry = this.#entryOf(sequence);
+      if (this.#isUsable(entry)) {
+        const lease = entry.lease!;
+        const value = lease.next;
+        lease.next += incrementOf(entry.sequence);
+        lease.left--;
+        return asInteger(value);
       }
-      if (lease === undefined || lease.left === 0n) {
-        const isBusy = lease !== undefined && clock.monotonicMs() - lease.takenMs < busyMs;
-        lease = entry.lease = await this.#lease(
-          sequence,
-          isBusy ? min(2n * lease!.size, blockMax) : 1n,
-        );
-      }
-      const value = lease.next;
-      lease.next += incrementOf(sequence);
-      lease.left--;
-      return asInteger(value);
-    });
+      if (!(await user.session.caller.wait((entry.renewing ??= this.#tryRenew(entry)))))
+        this.#install(await this.#runLocking(user, (each) => this.#renew(entry, each)));
+    }
   }
 
   /** The unused values of the newest lease do not count, if this process holds it. */
-  position(sequence: CollectionInfo): Promise<Position> {
+  async position(sequence: CollectionInfo): Promise<Position> {
+    const { result } = await runTransaction(this.#database.store, { readOnly: true }, (each) =>
+      read(each, sequence),
+    );
+    const { lease } = this.#entryOf(sequence);
+    const isNewest =
+      lease?.epoch === result.epoch &&
+      lease.next + lease.left * incrementOf(sequence) === result.next;
+    return isNewest ? { ...result, next: lease.next } : result;
+  }
+
+  async set(sequence: CollectionInfo, position: Position, user: SequenceUser): Promise<void> {
+    const { timestamp } = await this.#runLocking(user, (each) =>
+      overwrite(each, currentIn(each.catalog, sequence), position),
+    );
     const entry = this.#entryOf(sequence);
-    return entry.turns.run(async () => {
-      const { result } = await runTransaction(this.#database.store, { readOnly: true }, (each) =>
-        read(each, sequence),
+    if (timestamp > entry.version) [entry.lease, entry.version] = [undefined, timestamp];
+  }
+
+  #entryOf(planned: CollectionInfo): Entry {
+    return this.#entryFor(currentIn(this.#database.store.catalog(), planned));
+  }
+
+  #entryFor(sequence: CollectionInfo): Entry {
+    const key = `${sequence.id} ${sequence.schemaVersion}`;
+    if (!this.#entries.has(key))
+      this.#entries.set(key, { sequence, lease: undefined, version: 0n, renewing: undefined });
+    return this.#entries.get(key)!;
+  }
+
+  #isUsable({ lease }: Entry): boolean {
+    return lease !== undefined && lease.left > 0n && this.#nowMs() - lease.checkedMs <= trustedMs;
+  }
+
+  async #tryRenew(entry: Entry): Promise<boolean> {
+    try {
+      this.#install(
+        await runTransaction(this.#database.store, { attemptsMax: 1 }, (each) =>
+          this.#renew(entry, each),
+        ),
       );
-      const { lease } = entry;
-      const isNewest =
-        lease?.epoch === result.epoch &&
-        lease.next + lease.left * incrementOf(sequence) === result.next;
-      return isNewest ? { ...result, next: lease.next } : result;
-    });
+      return true;
+    } catch (error) {
+      if (hasCode(error, 'WRITE_CONFLICT', 'UNKNOWN_OUTCOME')) return false;
+      throw error;
+    } finally {
+      entry.renewing = undefined;
+    }
   }
 
-  set(sequence: CollectionInfo, position: Position): Promise<void> {
-    const entry = this.#entryOf(sequence);
-    return entry.turns.run(async () => {
-      entry.lease = undefined;
-      await runTransaction(this.#database.store, {}, (transaction) =>
-        overwrite(transaction, sequence, position),
-      );
-    });
+  /** Returns the present lease if it is still valid, and otherwise takes a new one. */
+  async #renew(entry: Entry, transaction: Transaction): Promise<Lease> {
+    const sequence = currentIn(transaction.catalog, entry.sequence);
+    const state = await read(transaction, sequence);
+    const { lease } = this.#entryFor(sequence);
+    if (lease?.epoch === state.epoch && lease.left > 0n) return lease;
+    const isBusy = lease?.epoch === state.epoch && this.#nowMs() - lease.takenMs! < busyMs;
+    const { first, size, after } = draw(
+      sequence,
+      state,
+      isBusy ? min(2n * lease.size, blockMax) : 1n,
+    );
+    await write(transaction, sequence, after);
+    return {
+      sequence,
+      next: first,
+      left: size,
+      size,
+      epoch: after.epoch,
+      takenMs: undefined,
+      checkedMs: 0,
+    };
   }
 
-  endLease(id: number): void {
-    const sequence = this.#database.store.catalog().byId(id);
-    if (sequence !== undefined) this.#entryOf(sequence).lease = undefined;
+  #install({ result: lease, timestamp }: CommittedRun<Lease>): void {
+    lease.checkedMs = this.#nowMs();
+    if (lease.takenMs !== undefined) return;
+    lease.takenMs = lease.checkedMs;
+    const entry = this.#entryFor(lease.sequence);
+    if (timestamp > entry.version) [entry.lease, entry.version] = [lease, timestamp];
   }
 
-  #entryOf({ sql }: CollectionInfo): { readonly turns: Serial; lease?: Lease | undefined } {
-    if (!this.#entries.has(sql!.sequence!))
-      this.#entries.set(sql!.sequence!, { turns: new Serial() });
-    return this.#entries.get(sql!.sequence!)!;
+  async #runLocking<Result>(
+    user: SequenceUser,
+    work: (transaction: Transaction) => Promise<Result>,
+  ): Promise<CommittedRun<Result>> {
+    const {
+      lockSession,
+      session: { namespace },
+    } = user;
+    const options = {
+      isolation: 'read committed',
+      lockSession,
+      namespace,
+      attemptsMax: 1,
+    } as const;
+    return await runTransaction(this.#database.store, options, (each) =>
+      each.locks!.runStatement(() => work(each), user.lockWait()),
+    );
   }
 
-  async #lease(sequence: CollectionInfo, wanted: bigint): Promise<Lease> {
-    const { result } = await runTransaction(this.#database.store, {}, async (transaction) => {
-      const { first, size, after } = draw(sequence, await read(transaction, sequence), wanted);
-      await write(transaction, sequence, after);
-      return { next: first, size, epoch: after.epoch };
-    });
-    const nowMs = this.#database.env.clock.monotonicMs();
-    return { ...result, left: result.size, takenMs: nowMs, checkedMs: nowMs };
+  #nowMs(): number {
+    return this.#database.env.clock.monotonicMs();
   }
 }
 

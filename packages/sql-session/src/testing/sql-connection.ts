@@ -1,17 +1,13 @@
 import { isThemisError, utf8Encode } from '@themisdb/base';
-import {
-  embeddedCaller,
-  Session,
-  unrestricted,
-  type OpenDatabase,
-  type Principal,
-} from '@themisdb/database';
+import { unrestricted, type OpenDatabase, type Principal } from '@themisdb/database';
 import { loadSqlParser, toSqlError } from '@themisdb/sql';
-import { runSql } from '../session/run-sql.ts';
+import { SqlEngine } from '../session/engine.ts';
 import { SqlSession } from '../session/session.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
-const parser = await loadSqlParser();
+await loadSqlParser();
+
+const engines = new WeakMap<OpenDatabase, { readonly engine: SqlEngine; lastPid: number }>();
 
 /** An SQL session as a connection has it, but without a socket. */
 export class TestConnection {
@@ -19,23 +15,20 @@ export class TestConnection {
   /** The error with which the server would have closed the connection. */
   fatal: Error | undefined;
 
-  constructor(database: OpenDatabase, principal: Principal = unrestricted) {
-    const namespace = 'default';
-    this.session = new SqlSession({
-      database,
+  constructor(
+    database: OpenDatabase,
+    principal: Principal = unrestricted,
+    namespace: string = 'default',
+  ) {
+    if (!engines.has(database))
+      engines.set(database, { engine: new SqlEngine(database), lastPid: 0 });
+    const shared = engines.get(database)!;
+    this.session = new SqlSession(shared.engine, {
       principal,
       namespace,
-      user: 'postgres',
-      backendPid: 1,
+      user: 'name' in principal ? principal.name : 'postgres',
       settings: [],
-      parse: (text) => parser.parse(text),
-      changeSchema: async (request) => {
-        const session = new Session(database, embeddedCaller(namespace, principal));
-        return (await runSql(session, { ...request, statements: parser.parse(request.text) }))
-          .value;
-      },
-      auditErasure: () => Promise.resolve(),
-      onFatal: (error) => (this.fatal = error),
+      connection: { backendPid: ++shared.lastPid, terminate: (error) => void (this.fatal = error) },
       onNotice() {},
     });
   }

@@ -1,4 +1,4 @@
-import type { Abortable } from '@themisdb/base';
+import type { Abortable, Awaitable } from '@themisdb/base';
 import type {
   Catalog,
   CollectionInfo,
@@ -19,11 +19,19 @@ export type LockMode =
 /** The reaction to a lock that another session holds. */
 export type WaitPolicy = 'wait' | 'nowait' | 'skip locked';
 
+/**
+ * Called twice a second during a wait for a lock, and without blockers at its end.
+ * @param blockers The sessions that are in the way.
+ * @param waitedMs The time since the last call of this wait.
+ */
+export type LockWaitListener = (blockers: readonly string[], waitedMs: number) => void;
+
 /** The limits of waiting for a lock. */
 export interface LockWait {
   readonly signal?: Abortable | undefined;
   /** The limit for each wait, in milliseconds. Default: none. */
   readonly timeoutMs?: number | undefined;
+  readonly onWait?: LockWaitListener | undefined;
 }
 
 /**
@@ -39,7 +47,7 @@ export interface TransactionLocks {
    * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
    * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
    */
-  runStatement<Result>(work: () => Promise<Result>, wait: LockWait): Promise<Result>;
+  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Promise<Result>;
   /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
   lockTable(collection: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void>;
   /** Returns the locks that are held or awaited on a table as a whole. */
@@ -48,10 +56,14 @@ export interface TransactionLocks {
   ): readonly { readonly mode: LockMode; readonly isGranted: boolean }[];
   /** Whether the running statement is known to wait for a row. A wait becomes known within half a second. */
   readonly awaitsRow: boolean;
+  /** The number of locks that the transaction has requested. */
+  readonly lockCount: number;
 }
 
 /** The advisory locks of one session. The leader of shard 1 keeps them. */
 export interface AdvisoryLocks {
+  /** Identifies the locks to their leader, while there are any. */
+  readonly grant: number | undefined;
   /** Acquiring a lock twice has no further effect. Without `wait`, returns false if the lock is not free. */
   acquire(name: string, mode: 'share' | 'update', wait: LockWait | undefined): Promise<boolean>;
   release(name: string, mode: 'share' | 'update'): void;
@@ -78,6 +90,8 @@ export interface TransactionSchema extends SchemaEditor {
   readonly hasChanges: boolean;
   /** Whether the commit is going to delete a committed collection together with its history. */
   readonly erasesData: boolean;
+  /** The collections that the transaction has dropped or truncated. */
+  readonly erasures: readonly Erasure[];
   /** Whether the transaction has created or changed the collection. */
   hasChanged(collectionId: number): boolean;
   /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
@@ -89,6 +103,11 @@ export interface TransactionSchema extends SchemaEditor {
    * @param mayRewrite Whether the table may be rewritten, so that the load can exceed the write buffer.
    */
   beginBulkLoad(collection: CollectionInfo, mayRewrite: boolean): BulkLoad;
+}
+
+export interface Erasure {
+  readonly collection: CollectionInfo;
+  readonly operation: 'drop' | 'truncate';
 }
 
 /** While a load is running, the transaction may only insert into its table, whose id can change. */

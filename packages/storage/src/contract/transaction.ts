@@ -3,7 +3,14 @@ import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
 import type { AttributePath, Catalog, CollectionInfo, IndexInfo } from './catalog.ts';
-import type { LockMode, TransactionLocks, TransactionSchema, WaitPolicy } from './locks.ts';
+import type {
+  AdvisoryLocks,
+  LockMode,
+  LockWaitListener,
+  TransactionLocks,
+  TransactionSchema,
+  WaitPolicy,
+} from './locks.ts';
 import type { SearchHit, SearchRequest } from './search-index.ts';
 import type {
   PointRange,
@@ -26,6 +33,10 @@ export interface TransactionOptions {
    * of deadlocks. Only the coordinator supports this option.
    */
   readonly lockSession?: string | undefined;
+  /** The advisory locks of that session. The commit fails if they are lost. */
+  readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
+  /** Observes the waits of an optimistic transaction for the locks of pessimistic ones. */
+  readonly onLockWait?: LockWaitListener | undefined;
   /**
    * Allows a follower to serve a read-only transaction that touches one shard. The value is the tolerated
    * staleness in milliseconds: 0 for `strong`, Infinity for `eventual`. Default: only leaders are read.
@@ -411,6 +422,11 @@ export interface Transaction {
   readonly isDistributed: boolean;
   /** Switches to this node's newest catalog, provided that no collection used so far has changed in it. */
   refreshCatalog(): void;
+  /**
+   * Notes the definitions with which a statement was planned. Every shard that the transaction uses checks them.
+   * @param mustCheck Whether `validate` asks the catalog shard if the transaction has used no shard.
+   */
+  useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void;
 
   /**
    * Begins the writes of an SQL statement to a collection. Until it ends, foreign keys and their actions are

@@ -170,10 +170,11 @@ export interface TransactionView {
   readonly timestamp: Timestamp;
   readonly catalog: CatalogView;
   snapshot(): KvSnapshot;
-  /** See `Transaction.validate`. Single-shard views omit this method and the next three. */
+  /** See `Transaction.validate`. Single-shard views omit this method and the following ones. */
   validate?(): Promise<void> | undefined;
   pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
   refreshCatalog?(hasWrites: boolean): void;
+  useDefinitions?(collections: readonly { readonly id: number }[], mustCheck: boolean): void;
   /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
   narrowScan?(read: { readonly gte: Uint8Array; readonly lt: Uint8Array }): void;
   /** See `Transaction.isDistributed`. */

@@ -26,8 +26,10 @@ export async function acquireLocks(
     status,
     grant: holder.grant,
     blockers: blockers.map(({ session }) => session),
+    waitedMs: Math.round(waitedMs),
     skipped,
   });
+  let waitedMs = 0;
   const skipped: KeyText[] = [];
   // A heartbeat has the number 0. Any other older request is a delayed duplicate.
   if (sequence < holder.sequence) return result('waiting');
@@ -61,6 +63,7 @@ export async function acquireLocks(
         break;
       }
       await table.wait(holder, key, modes, leftMs());
+      waitedMs = lockPollMs - leftMs();
       if (!isCurrent()) return result('waiting');
     }
   }

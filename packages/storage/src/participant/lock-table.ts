@@ -4,10 +4,22 @@ import { keyBytes, keyText, metaName, space, type KeySpace, type KeyText } from 
 import { Footprint } from '../transaction/footprint.ts';
 import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../transaction/lock-modes.ts';
 import type { Effects } from '../transaction/validation.ts';
+import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
 
 /** The locks of a holder expire if it has sent no request for this long, because its node may have crashed. */
 export const lockLeaseMs = 8000;
+/**
+ * A session gives up its advisory locks if no leader has confirmed them for this long. A new leader grants none for
+ * `advisoryGraceMs`, so the earlier holders have given up by then.
+ */
+export const advisoryLeaseMs = 5000;
+export const advisoryGraceMs: number = advisoryLeaseMs + 1000;
+
+/** A waiter learns of this many owners at most. It learns of the others as these leave. */
+const blockersMax = 64;
+/** Added to the modes of a waiter that already has a lock on its key, and therefore passes the queue. */
+const upgrade = 1 << 16;
 
 /** The longest time for which a drain waits for the holders to end. */
 const drainMs = 2000;
@@ -24,7 +36,9 @@ export interface Holder {
   sequence: number;
   readonly sinceMs: number;
   expiresMs: number;
-  awaited: { readonly key: KeyText; readonly modes: LockModes } | undefined;
+  /** `ticket` is its position in the queue. */
+  awaited:
+    { readonly key: KeyText; readonly modes: LockModes; readonly ticket: number } | undefined;
   wake: (() => void) | undefined;
 }
 
@@ -36,15 +50,16 @@ export interface Holder {
  * L1. Different sessions never hold conflicting modes on one key.
  * L2. While a holder has a lock on a row, no write set that conflicts with it passes validation.
  * L3. A holder loses all its locks or none, and its grant is then invalid forever.
+ * L4. The cost of a request does not depend on the number of waiters.
  */
 export class LockTable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly #keys: KeySpace;
   readonly #holders = new Map<string, Holder>();
   readonly #grants = new Map<number, Holder>();
-  readonly #owners = new Map<KeyText, Holder[]>();
-  /** The holders that await a key, in the order of their arrival. */
-  readonly #queues = new Map<KeyText, Holder[]>();
+  readonly #owners = new HoldersByMode<Holder>();
+  readonly #queues = new HoldersByMode<Holder>();
+  #lastTicket = 0;
   #lastGrant: number | undefined;
   #sweep: TimerHandle | undefined;
   #drains = 0;
@@ -108,8 +123,7 @@ export class LockTable {
     if ((held & modes) === modes) return none;
     const blockers = this.#blockers(holder, key, modes);
     if (blockers.length > 0) return blockers;
-    holder.held.set(key, held | modes);
-    if (held === 0) append(this.#owners, key, holder);
+    this.#setModes(holder, key, held | modes);
     if (holder.awaited?.key === key) this.stopWaiting(holder);
     return none;
   }
@@ -118,9 +132,10 @@ export class LockTable {
   wait(holder: Holder, key: KeyText, modes: LockModes, timeoutMs: number): Promise<void> {
     if (holder.awaited?.key !== key) {
       this.stopWaiting(holder);
-      append(this.#queues, key, holder);
+      const queued = holder.held.has(key) ? modes | upgrade : modes;
+      holder.awaited = { key, modes: queued, ticket: ++this.#lastTicket };
+      this.#queues.add(key, queued, holder);
     }
-    holder.awaited = { key, modes };
     return new Promise((resolve) => {
       const timer = this.#env.timers.after(timeoutMs, resolve);
       holder.wake = () => {
@@ -134,7 +149,7 @@ export class LockTable {
     const { awaited, wake } = holder;
     if (awaited === undefined) return;
     holder.awaited = holder.wake = undefined;
-    discard(this.#queues, awaited.key, holder);
+    this.#queues.delete(awaited.key, awaited.modes, holder);
     wake?.();
     this.#wake(awaited.key);
   }
@@ -142,11 +157,7 @@ export class LockTable {
   unlock(holder: Holder, key: KeyText, modes: LockModes): void {
     const held = holder.held.get(key);
     if (held === undefined) return;
-    if ((held & ~modes) !== 0) holder.held.set(key, held & ~modes);
-    else {
-      holder.held.delete(key);
-      discard(this.#owners, key, holder);
-    }
+    this.#setModes(holder, key, held & ~modes);
     this.#wake(key);
   }
 
@@ -187,8 +198,8 @@ export class LockTable {
 
   /** Ends the holders that have locked a matching key. */
   revoke(matches: (key: KeyText) => boolean): void {
-    for (const [key, owners] of this.#owners)
-      if (matches(key)) for (const { id } of owners.slice()) this.end(id);
+    for (const { id, held } of this.#holders.values())
+      if ([...held.keys()].some(matches)) this.end(id);
   }
 
   clear(): void {
@@ -213,13 +224,15 @@ export class LockTable {
    */
   mustAllow({ writeBuffer, reads, guards, points, locking }: Effects): void {
     const own = locking?.grant === undefined ? undefined : this.mustHold(locking.grant);
+    if (locking?.advisoryGrant !== undefined) this.mustHold(locking.advisoryGrant);
     if (this.isEmpty) return;
     const bulkTable = writeBuffer.bulk?.collection.id;
     // Reading the records of a bulk insert would unpack it, which is slow.
     if (bulkTable !== undefined && (reads?.size ?? 0) === 0 && !this.#hasLocksIn(bulkTable)) return;
     const check = (key: KeyText, conflicting: LockModes): void => {
-      for (const { session, held } of this.#owners.get(key) ?? none)
-        if (session !== own?.session && (held.get(key)! & conflicting) !== 0) throw lockedOut(key);
+      for (const { modes, holders } of this.#owners.of(key))
+        if ((modes & conflicting) !== 0)
+          for (const { session } of holders) if (session !== own?.session) throw lockedOut(key);
     };
     const tables = new Set<number>();
     writeBuffer.records.forEach(({ text, parts }) => {
@@ -253,26 +266,49 @@ export class LockTable {
     return this.isLocked(tableKey(this.#keys, collectionId));
   }
 
+  #setModes(holder: Holder, key: KeyText, modes: LockModes): void {
+    const before = holder.held.get(key);
+    if (before !== undefined) this.#owners.delete(key, before, holder);
+    if (modes === 0) return void holder.held.delete(key);
+    holder.held.set(key, modes);
+    this.#owners.add(key, modes, holder);
+  }
+
+  /**
+   * Returns the conflicting owners, and of the conflicting waiters ahead only the first of each mode. Every blocked
+   * holder has a blocker, so a deadlock always leaves a cycle in the wait-for graph.
+   */
   #blockers(holder: Holder, key: KeyText, modes: LockModes): readonly Holder[] {
-    const [owners, queue] = [this.#owners.get(key), this.#queues.get(key)];
-    if (owners === undefined && queue === undefined) return none;
+    const owners = this.#owners.of(key);
+    const queues = this.#queues.of(key);
+    if (owners.length + queues.length === 0) return none;
     const conflicting = conflictsOf(modes);
-    const isOther = ({ session }: Holder): boolean => session !== holder.session;
-    const found = (owners ?? none).filter(
-      (owner) => isOther(owner) && (owner.held.get(key)! & conflicting) !== 0,
-    );
-    // A session that already has a lock on the key passes the queue, whose members may be waiting for it.
-    if (owners?.every(isOther) === false) return found;
-    for (const waiter of queue ?? none) {
-      if (waiter === holder) break;
-      if (isOther(waiter) && (waiter.awaited!.modes & conflicting) !== 0) found.push(waiter);
+    const found: Holder[] = [];
+    for (const group of owners)
+      for (const owner of (group.modes & conflicting) === 0 ? none : group.holders)
+        if (owner.session !== holder.session && found.push(owner) === blockersMax) return found;
+    // An owner passes the queue, whose members may be waiting for it.
+    if (holder.held.has(key)) return found;
+    const ticket = holder.awaited?.key === key ? holder.awaited.ticket : Infinity;
+    const awaitsOwner = found.length > 0;
+    for (const group of queues) {
+      const [first] = group.holders;
+      const isAhead = first!.awaited!.ticket < ticket && first!.session !== holder.session;
+      // A waiter whose blockers all block this holder too is no cause of a deadlock, and must not be its victim.
+      const isRedundant = awaitsOwner && (conflictsOf(group.modes) & ~conflicting) === 0;
+      if (isAhead && !isRedundant && (group.modes & conflicting) !== 0) found.push(first!);
     }
     return found;
   }
 
+  /** Wakes the first waiter of each mode if its turn has come. It wakes the next one as it leaves the queue. */
   #wake(key: KeyText): void {
-    for (const waiter of this.#queues.get(key) ?? none)
-      if (this.#blockers(waiter, key, waiter.awaited!.modes).length === 0) waiter.wake?.();
+    for (const { modes, holders } of this.#queues.of(key)) {
+      const [first] = holders;
+      // Among upgrades, the first can be waiting for a later one.
+      const [next = first!] = this.#blockers(first!, key, modes);
+      if (holders.has(next) && this.#blockers(next, key, modes).length === 0) next.wake?.();
+    }
   }
 
   #expire(): void {
@@ -285,18 +321,6 @@ export class LockTable {
 }
 
 const none: readonly Holder[] = [];
-
-function append(lists: Map<KeyText, Holder[]>, key: KeyText, holder: Holder): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [holder]);
-  else list.push(holder);
-}
-
-function discard(lists: Map<KeyText, Holder[]>, key: KeyText, holder: Holder): void {
-  const list = lists.get(key)!;
-  if (list.length === 1) lists.delete(key);
-  else list.splice(list.indexOf(holder), 1);
-}
 
 /** The key of a table lock, which is also the key of the table's definition. */
 export function tableKey(keys: KeySpace, collectionId: number): KeyText {

@@ -139,6 +139,8 @@ export interface LockResult {
   readonly grant: number;
   /** The sessions for which the holder waits. */
   readonly blockers: readonly string[];
+  /** The time that this request has spent in the queues of locks. */
+  readonly waitedMs: number;
   /** With `skip locked`: the keys that were not granted, and other rows of their table that are locked. */
   readonly skipped: readonly KeyText[];
 }

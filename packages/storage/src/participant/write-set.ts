@@ -128,6 +128,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   if (locking !== undefined) {
     out.u8(locking.isPessimistic ? 1 : 0);
     out.varint(locking.grant ?? 0);
+    out.varint(locking.advisoryGrant ?? 0);
   }
   list(out, writeSet.reads?.keys ?? [], (key) => out.sized(keyBytes(key)));
   list(out, writeSet.reads?.ranges ?? [], ({ gte, lt }) => {
@@ -179,7 +180,11 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
   const locking =
     (flags & flag.locking) === 0
       ? undefined
-      : { isPessimistic: from.u8() === 1, grant: from.varint() || undefined };
+      : {
+          isPessimistic: from.u8() === 1,
+          grant: from.varint() || undefined,
+          advisoryGrant: from.varint() || undefined,
+        };
   const keys = listOf(from, text);
   const ranges = listOf(from, () => ({ gte: text(), lt: text() }));
   return {

@@ -181,6 +181,10 @@ export class StoreTransaction implements Transaction {
     return this.#state.view.isDistributed === true;
   }
 
+  useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void {
+    this.#state.view.useDefinitions?.(collections, mustCheck);
+  }
+
   refreshCatalog(): void {
     this.#state.view.refreshCatalog?.(
       !this.#state.writeBuffer.isEmpty || this.#state.points !== undefined,

@@ -33,6 +33,8 @@ export interface Locking {
   readonly isPessimistic: boolean;
   /** Identifies the locks that the transaction holds on this shard, which must still exist. */
   readonly grant: number | undefined;
+  /** The same for the advisory locks of its session. */
+  readonly advisoryGrant?: number | undefined;
 }
 
 /**

@@ -11,7 +11,7 @@ import {
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { RequestTransport, WriteTimeout } from '../transport/request-transport.ts';
 import { problemType } from '../transport/media-type.ts';
-import { problemOf, problemText } from '../transport/problem.ts';
+import { problemOf, problemText } from '../../requests/problem.ts';
 
 export interface ProxyOptions {
   readonly channel: Pick<ShardChannel, 'duplex'>;

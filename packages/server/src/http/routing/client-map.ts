@@ -1,7 +1,7 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
 import type { ShardMapResponse } from '@themisdb/protocol';
 import { shardName, tokenText, type ShardMap } from '@themisdb/sharding';
-import type { Services } from './services.ts';
+import type { Services } from '../../requests/services.ts';
 
 interface CachedMap {
   readonly map: ShardMap;

@@ -3,20 +3,19 @@ import { hasCode, InFlightList, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import type { Authorizer } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import { admit, recordEnd, type Operation } from '../../requests/pipeline.ts';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
 import { HttpTransport, type RequestTransport } from '../transport/request-transport.ts';
-import { countRefused } from './audited.ts';
 import { clientMap } from './client-map.ts';
 import { principalVia } from './limited-node.ts';
 import { RequestContext } from './request-context.ts';
 import type { HostGuard } from '../transport/host-guard.ts';
 import { problemType } from '../transport/media-type.ts';
-import type { RouteMetrics } from '../../telemetry/metrics.ts';
 import type { OtlpTracer, ServedRequest } from '../../telemetry/otlp-tracer.ts';
-import { problemText } from '../transport/problem.ts';
+import { problemText } from '../../requests/problem.ts';
 import type { Route } from './route.ts';
 import { Router, type Found } from './router.ts';
-import type { Services } from './services.ts';
+import type { Services } from '../../requests/services.ts';
 import { runRoute } from './run-route.ts';
 import { credentialOf } from '../transport/credential.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
@@ -29,11 +28,8 @@ export interface ListenerOptions {
   readonly idPrefix: string;
 }
 
-interface Target {
+interface Target extends Operation {
   readonly route: Route;
-  readonly metrics: RouteMetrics;
-  /** Whether the route's latency is used to throttle range moves. */
-  readonly isInteractive: boolean;
   readonly bodyBytesMax: number;
 }
 
@@ -57,7 +53,7 @@ export class Listener {
   readonly #services: Services;
   readonly #guard: HostGuard;
   readonly #router = new Router<Target>();
-  readonly #unrouted: RouteMetrics;
+  readonly #unrouted: Operation;
   readonly #idPrefix: string;
   #ids = 0;
   #idlers: (() => void)[] = [];
@@ -76,9 +72,19 @@ export class Listener {
         services.config.limits.bodyBytesMax,
         isSmall ? smallBodyBytesMax : Infinity,
       );
-      this.#router.add(route.method, template, { route, metrics, isInteractive, bodyBytesMax });
+      this.#router.add(route.method, template, {
+        name: `${route.method} ${route.path}`,
+        route,
+        metrics,
+        isInteractive,
+        bodyBytesMax,
+      });
     }
-    this.#unrouted = services.metrics.forRoute('*', 'none');
+    this.#unrouted = {
+      name: 'unknown route',
+      metrics: services.metrics.forRoute('*', 'none'),
+      isInteractive: false,
+    };
   }
 
   /** Serves one request, from routing to the end of the response. Never rejects. */
@@ -98,10 +104,9 @@ export class Listener {
     transport: RequestTransport,
     report?: (served: ServedRequest) => void,
   ): Promise<void> {
-    const { metrics, env, logging } = this.#services;
+    const { metrics } = this.#services;
     const number = this.#ids++;
     const ctx = new RequestContext(this.#services, transport, this.#requestId(transport, number));
-    const startedMs = ctx.arrivedMs;
     metrics.inFlight++;
     const link = this.#inFlight.add(ctx);
     const endWatch = this.#interruptOnStop(transport);
@@ -124,8 +129,7 @@ export class Listener {
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
       if (forwardedBy !== undefined) ctx.principal = principalVia(forwardedBy, target.route, ctx);
-      if (forwardedBy === undefined && 'name' in ctx.principal)
-        this.#services.traffic.admit(ctx.principal, transport.address, startedMs);
+      admit(ctx);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) ctx.remainingMs();
       const response = await runRoute(target.route, ctx, found);
@@ -146,19 +150,7 @@ export class Listener {
     if (ctx.broken !== undefined) await this.#reportBrokenInvariant(ctx, ctx.broken);
     if (--metrics.inFlight === 0 && this.#idlers.length > 0)
       for (const wake of this.#idlers.splice(0)) wake();
-    const endedMs = env.clock.monotonicMs();
-    (target?.metrics ?? this.#unrouted).recordResponse(status, endedMs - startedMs);
-    if (target?.isInteractive === true)
-      this.#services.growth.sharded?.latencies.note(startedMs, endedMs);
-    report?.({
-      name: routeName(target),
-      status,
-      attributes: { 'db.system.name': 'themisdb', 'themisdb.request_id': ctx.requestId },
-    });
-    if (logging.level === 'debug') {
-      const ms = Math.round(100 * (endedMs - startedMs)) / 100;
-      env.log.write('debug', 'request', { ...ctx.logIds, route: routeName(target), status, ms });
-    }
+    recordEnd(ctx, target ?? this.#unrouted, status, report);
   }
 
   /** Cancels the running requests whose principals have lost the required permission. */
@@ -253,8 +245,6 @@ export class Listener {
   async #fail(ctx: RequestContext, error: unknown): Promise<number> {
     const problem = ctx.problemOf(error);
     const { status } = problem;
-    this.#quarantineIfCorrupt(error);
-    countRefused(ctx, problem);
     if (ctx.transport.headersSent) {
       ctx.transport.abort();
       return status;
@@ -278,17 +268,6 @@ export class Listener {
     await this.#send(ctx, { status, contentType: problemType, body, headers });
     return status;
   }
-
-  /** Quarantines a replica that has read corrupt data, so that it fetches an intact copy from a peer. */
-  #quarantineIfCorrupt(error: unknown): void {
-    const { replica } = this.#services.data;
-    if (!replica.isAlone && hasCode(error, 'DATA_CORRUPT')) replica.quarantine(error);
-  }
-}
-
-/** The path is a template, because the real one may contain keys. */
-function routeName(target: Target | undefined): string {
-  return target === undefined ? 'unknown route' : `${target.route.method} ${target.route.path}`;
 }
 
 function notRouted(found: Exclude<Found<Target>, { type: 'route' }>, ctx: RequestContext): Error {

@@ -3,11 +3,10 @@ import {
   andThen,
   Cancellation,
   hasCode,
-  isThemisError,
   type Awaitable,
   type InvariantError,
-  type Value,
   type Lease,
+  type Value,
 } from '@themisdb/base';
 import {
   anonymous,
@@ -37,13 +36,14 @@ import {
 } from '@themisdb/protocol';
 import type { Consistency } from '@themisdb/storage';
 import { tokenText } from '@themisdb/sharding';
+import { recordFailure, type ClientRequest } from '../../requests/pipeline.ts';
 import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
 import { checkContentEncoding, checkContentType } from '../transport/media-type.ts';
 import { originOf } from '../transport/origin.ts';
-import { problemOf } from '../transport/problem.ts';
+import { problemOf } from '../../requests/problem.ts';
 import type { RequestTransport } from '../transport/request-transport.ts';
 import type { HttpResponse } from '../transport/response.ts';
-import { brokenInvariant } from './broken-invariant.ts';
+import { brokenInvariant } from '../../requests/broken-invariant.ts';
 import {
   commitTimedOut,
   CommitTimeout,
@@ -58,12 +58,10 @@ import {
   timerSlackMs,
 } from './request-timeouts.ts';
 import { parseTraceparent } from '../../telemetry/trace-context.ts';
-import type { Services } from './services.ts';
+import type { Services } from '../../requests/services.ts';
 import { namespaceInUrn } from './urn-namespace.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
 
-/** The status of NOT_IMPLEMENTED, which is not a failure of the server and is not logged. */
-const notImplementedStatus = 501;
 const keyLengthMax = 255;
 /**
  * The delay before a request starts listening for disconnects and timeouts. Most requests finish sooner,
@@ -76,7 +74,7 @@ const unwatchedMs = 20;
  * database session. The signals, deadline, body and session are created lazily, because many requests do
  * not need them.
  */
-export class RequestContext implements Caller {
+export class RequestContext implements Caller, ClientRequest {
   readonly services: Services;
   readonly transport: RequestTransport;
   readonly requestId: string;
@@ -410,8 +408,7 @@ export class RequestContext implements Caller {
     const error = this.#causeOf(thrown);
     const { problem: bare } = problemOf(error, this.requestId, originOf(this));
     const problem = this.#isRepeatable(bare) ? { ...bare, retryable: true } : bare;
-    this.services.metrics.failed(problem.error.code);
-    if (problem.status >= 500 && problem.status !== notImplementedStatus) this.#logFailure(error);
+    recordFailure(this, error, problem);
     this.#broken ??= brokenInvariant(thrown);
     return problem;
   }
@@ -443,19 +440,9 @@ export class RequestContext implements Caller {
       : cause;
   }
 
-  /** The fields that connect a log line to this request, and to the caller's trace even if tracing is off. */
-  get logIds(): { readonly requestId: string; readonly traceId: string | undefined } {
-    const traceId = parseTraceparent(this.transport.headers['traceparent'])?.traceId;
-    return { requestId: this.requestId, traceId };
-  }
-
-  #logFailure(error: unknown): void {
-    const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
-    this.services.env.log.write(level, 'a request failed', {
-      ...this.logIds,
-      method: this.method,
-      error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-    });
+  /** Connects log lines to the caller's trace, even if tracing is off. */
+  get traceId(): string | undefined {
+    return parseTraceparent(this.transport.headers['traceparent'])?.traceId;
   }
 
   get isClientGone(): boolean {

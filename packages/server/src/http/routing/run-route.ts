@@ -10,9 +10,10 @@ import { tokenAhead } from '@themisdb/cluster';
 import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
+import { audited, authorize } from '../../requests/pipeline.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
-import { audited } from './audited.ts';
+import { auditedPart } from './audited-fields.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
 import { isColocated, routedByNamespace, type Placement } from './placement.ts';
 import { mustReachRecord } from './record-placement.ts';
@@ -45,19 +46,9 @@ export async function runRoute(
     const given = await input.catch(() => undefined);
     if (given !== undefined) ctx.takeNamespaceOf(route.body.subject(given.body));
   }
-  try {
-    mustBeAllowed(ctx, permission, isAllowed);
-  } catch (error) {
-    if (ctx.transport.forwardedBy === undefined) throw error;
-    // The request is denied here, but the node that forwarded it allowed it. That node may have seen
-    // newer users or grants, so catch up before deciding.
-    await ctx.services.access.catchUp();
-    mustBeAllowed(ctx, permission, isAllowed);
-  }
+  const authorizing = authorize(ctx, permission, route.isAlwaysServed);
+  if (authorizing !== undefined) await authorizing;
   ctx.permission = permission;
-  if (ctx.principal.type === 'user' && route.isAlwaysServed !== true) {
-    ctx.services.access.mustBeCurrent();
-  }
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>
@@ -160,7 +151,7 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
     ctx.withCommitTimeout(
       route.audit === undefined
         ? run()
-        : audited(ctx, route.audit, { body: auditedChange(route.path, ctx, body), run }),
+        : audited(ctx, route.audit, [auditedPart(auditedChange(route.path, ctx, body))], run),
     ),
   );
 }

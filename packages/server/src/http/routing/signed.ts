@@ -3,7 +3,7 @@ import { hasCode } from '@themisdb/base';
 import { nameOf } from '@themisdb/database';
 import { operatorCertificateHeader, themisError, type Capability } from '@themisdb/protocol';
 import { jsonType } from '../transport/media-type.ts';
-import { relayOf } from './audited.ts';
+import { relayOf } from '../../requests/pipeline.ts';
 import type { RequestContext } from './request-context.ts';
 import type { Route } from './route.ts';
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import type { Timers } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
 import { refuseConnection } from './malformed.ts';
-import { problemOf, problemText } from './problem.ts';
+import { problemOf, problemText } from '../../requests/problem.ts';
 
 /**
  * Closes the HTTP connections of a stopping server, without leaving a request in doubt.

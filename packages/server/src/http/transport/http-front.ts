@@ -6,6 +6,7 @@ import { Quota, type Env, type Timers } from '@themisdb/base';
 import { nameOf, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { PostgresSocket } from '../../contract/sql-connections.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { isReceiving } from './body.ts';
 import { BrowserPolicy } from './browser-policy.ts';
@@ -16,7 +17,7 @@ import { HttpTransport, type RequestTransport } from './request-transport.ts';
 import { principalOf } from './client-certificate.ts';
 import { refuseMalformed } from './malformed.ts';
 import { Pipelines } from './pipelines.ts';
-import { postgresAlpn, SharedPort, type PostgresSocket } from './shared-port.ts';
+import { postgresAlpn, SharedPort } from './shared-port.ts';
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;

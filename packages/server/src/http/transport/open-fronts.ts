@@ -1,9 +1,9 @@
 import type { Env } from '@themisdb/base';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { PostgresSocket } from '../../contract/sql-connections.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { HttpFront } from './http-front.ts';
 import type { RequestTransport } from './request-transport.ts';
-import type { PostgresSocket } from './shared-port.ts';
 
 /** A database node or a router. */
 export interface ClientServer {

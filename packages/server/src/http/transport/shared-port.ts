@@ -3,21 +3,10 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Timers } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
+import type { PostgresSocket } from '../../contract/sql-connections.ts';
 
 /** The name of PostgreSQL's protocol in the TLS handshake (ALPN). */
 export const postgresAlpn = 'postgresql';
-
-export interface PostgresSocket {
-  /** It is paused, and may hold data already. */
-  readonly socket: Socket;
-  /** The holder of the client certificate. */
-  readonly principal?: Principal | undefined;
-  /**
-   * Starts the TLS handshake, after which the encrypted socket arrives as a new `PostgresSocket`. Missing if
-   * the server has no certificates, or if the socket is encrypted.
-   */
-  readonly startTls?: (() => void) | undefined;
-}
 
 export interface SharedPortOptions {
   readonly timers: Pick<Timers, 'after'>;

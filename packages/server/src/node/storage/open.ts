@@ -32,7 +32,7 @@ import {
 import { EphemeralCipher, type RootKeys } from '@themisdb/pki';
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
-import { runEmbeddedSql } from '@themisdb/sql-session';
+import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import {
   isRecordKey,
   ownedPrefixBytes,
@@ -129,7 +129,12 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Dat
   const endLimit = isReal ? limitEmbeddingProcess(memoryBytes, data.env.log) : undefined;
   const close = data.close.bind(data);
   data.close = () => close().finally(endLimit);
-  return makeDatabase(embedded(data), options.namespace ?? defaultNamespace, runEmbeddedSql);
+  const database = embedded(data);
+  return makeDatabase(
+    database,
+    options.namespace ?? defaultNamespace,
+    embeddedSql(new SqlEngine(database)),
+  );
 }
 
 /** Wraps node data as an embedded database, which has no server-side cursors or transactions. */

@@ -19,14 +19,14 @@ import {
 } from '@themisdb/protocol';
 import { tokenOfShardKey, tokenText, tokenOf, uuidOfKey } from '@themisdb/sharding';
 import type { ServerConfig } from '../../config/server-config.ts';
+import type { PostgresSocket } from '../../contract/sql-connections.ts';
 import type { CertificateFolder } from '../../env/certificate-folder.ts';
 import { proxyRequest, respondWithError } from '../../http/forwarding/proxy.ts';
 import type { RequestTransport } from '../../http/transport/request-transport.ts';
 import { HostGuard } from '../../http/transport/host-guard.ts';
 import { jsonType } from '../../http/transport/media-type.ts';
-import type { PostgresSocket } from '../../http/transport/shared-port.ts';
 import type { RoutingTable } from '../../node/routing-table.ts';
-import { openTunnel } from '../../postgres/tunnel.ts';
+import { openTunnel } from '../../node/postgres-tunnel.ts';
 
 export interface RouterDeps {
   readonly env: Env;

@@ -3,7 +3,7 @@ import { mustName, themisError, type BackupJob, type BackupJobRequest } from '@t
 import { z } from 'zod';
 import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
 const path = '/api/admin/backups';

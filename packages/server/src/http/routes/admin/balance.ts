@@ -11,7 +11,7 @@ import {
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import { lostMajorityOf } from '../../routing/manager.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { shardId, token } from '../../../signed-requests/shard-fields.ts';
 
 const rangeMove = z

@@ -2,7 +2,7 @@ import { isThemisError } from '@themisdb/base';
 import { z } from 'zod';
 import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
 const nodeClock = z

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
 const keyring = z

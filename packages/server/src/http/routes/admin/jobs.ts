@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { jobBody, jobSchema, type JobBody } from './balance.ts';
 import { managerIfElectable } from '../../routing/manager.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { json } from '../../transport/response.ts';
 
 const place = {

@@ -7,7 +7,7 @@ import { cancelStatement, temporarySchemasInUse } from '../../../contract/sql-co
 import { sampleMs } from '../../../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 

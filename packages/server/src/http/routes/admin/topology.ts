@@ -8,7 +8,7 @@ import {
 } from '@themisdb/cluster';
 import { version } from '@themisdb/protocol';
 import { shardName, tokenText } from '@themisdb/sharding';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 
 const dayMs = 86_400_000;
 

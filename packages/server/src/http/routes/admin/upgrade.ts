@@ -4,7 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { here, manager } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../routing/services.ts';
+import type { Services } from '../../../requests/services.ts';
 import { json } from '../../transport/response.ts';
 import { fromAllNodes } from './node-reports.ts';
 

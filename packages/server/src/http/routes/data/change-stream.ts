@@ -3,7 +3,7 @@ import { readChanges, type ChangesFilter } from '@themisdb/database';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { ChangesPage, ResumeToken } from '@themisdb/storage';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { problemText } from '../../transport/problem.ts';
+import { problemText } from '../../../requests/problem.ts';
 import { changeBody } from './change-body.ts';
 
 /**

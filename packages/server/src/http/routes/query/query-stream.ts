@@ -1,7 +1,7 @@
 import { stringifyJson } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import type { RequestContext } from '../../routing/request-context.ts';
-import { problemText } from '../../transport/problem.ts';
+import { problemText } from '../../../requests/problem.ts';
 import { endOf, rowText } from './query-response.ts';
 
 /** Number of characters to buffer before a piece of the response is sent. */

@@ -1,10 +1,9 @@
 import { z } from 'zod';
 import { isThemisError, type Value } from '@themisdb/base';
-import type { Written } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
-import { isSchemaChange, runSql, withPosition } from '@themisdb/sql-session';
-import { audited } from '../../routing/audited.ts';
+import { isSchemaChange, runJsonStatement } from '@themisdb/sql-session';
+import { auditErasures } from '../../../requests/sql-requests.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -17,7 +16,6 @@ export interface SqlBody {
   readonly params?: readonly unknown[] | undefined;
   readonly time_zone?: string | undefined;
   readonly search_path?: string | undefined;
-  readonly temporary_schema?: string | undefined;
   readonly consistency?: string | undefined;
 }
 
@@ -37,7 +35,7 @@ function parse(ctx: RequestContext, text: string): Promise<readonly ParsedStatem
   if (!parsed.has(ctx))
     parsed.set(
       ctx,
-      Promise.resolve().then(() => ctx.services.sqlParser.parse(text)),
+      Promise.resolve().then(() => ctx.services.sql.cache.parse(text)),
     );
   return parsed.get(ctx)!;
 }
@@ -68,33 +66,15 @@ export async function respondToSql(
   body: SqlBody,
   bodyOf: (response: SqlResponse) => object,
 ): Promise<HttpResponse> {
-  const { query: text, time_zone: timeZone } = body;
-  const respond = (written: Written<SqlResponse>): HttpResponse =>
-    responseToWrite(written, (response) => json(200, bodyOf(response)));
-  try {
-    const statements = await parse(ctx, text);
-    const run = (): Promise<HttpResponse> =>
-      runSql(ctx.session, {
-        text,
-        statements,
-        params: body.params as readonly Value[] | undefined,
-        timeZone,
-        searchPath: body.search_path,
-        temporarySchema: body.temporary_schema,
-      }).then(respond);
-    if (
-      !statements.some(
-        ({ tree }) => 'DropStmt' in tree || 'DropdbStmt' in tree || 'TruncateStmt' in tree,
-      )
-    )
-      return await run();
-    return await audited(ctx, 'COLLECTION_DROPPED', {
-      body: { namespace: ctx.namespace, statement: text.slice(0, 1_000) },
-      run,
-    });
-  } catch (error) {
-    throw withPosition(error, text);
-  }
+  const written = await runJsonStatement(ctx.services.sql, ctx.session, {
+    text: body.query,
+    parsing: parse(ctx, body.query),
+    params: body.params as readonly Value[] | undefined,
+    timeZone: body.time_zone,
+    searchPath: body.search_path,
+    audited: auditErasures(ctx),
+  });
+  return responseToWrite(written, (response) => json(200, bodyOf(response)));
 }
 
 export const sqlRoutes: readonly Route[] = [
@@ -127,9 +107,6 @@ export const sqlRoutes: readonly Route[] = [
             .max(16_384)
             .optional()
             .meta({ description: 'The setting `search_path`. Default: `"$user", public`.' }),
-          temporary_schema: z.string().max(63).optional().meta({
-            description: 'Set by the server when it forwards DDL for a PostgreSQL connection.',
-          }),
         })
         .meta({ id: 'SqlRequest' }),
     },

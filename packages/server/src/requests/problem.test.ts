@@ -4,17 +4,17 @@ import { silentLog, ThemisError, type LogLevel } from '@themisdb/base';
 import { unrestricted, isAllowed } from '@themisdb/database';
 import { errorCatalog, themisError, type ErrorCode } from '@themisdb/protocol';
 import { describe, expect, test } from 'vitest';
-import { here } from '../routing/placement.ts';
-import { makeConfig } from '../../config/config.ts';
-import { makeNodeEnv } from '../../env/index.ts';
+import { here } from '../http/routing/placement.ts';
+import { makeConfig } from '../config/config.ts';
+import { makeNodeEnv } from '../env/index.ts';
 import { tmpdir } from 'node:os';
-import { HttpTransport } from './request-transport.ts';
-import { HostGuard } from './host-guard.ts';
-import { Listener } from '../routing/listener.ts';
-import { ServerMetrics } from '../../telemetry/metrics.ts';
+import { HttpTransport } from '../http/transport/request-transport.ts';
+import { HostGuard } from '../http/transport/host-guard.ts';
+import { Listener } from '../http/routing/listener.ts';
+import { ServerMetrics } from '../telemetry/metrics.ts';
 import { problemOf, problemText } from './problem.ts';
-import { defineRoute } from '../routing/route.ts';
-import type { Services } from '../routing/services.ts';
+import { defineRoute } from '../http/routing/route.ts';
+import type { Services } from './services.ts';
 
 describe('every code in the catalog', () => {
   const codes = Object.keys(errorCatalog) as ErrorCode[];

@@ -8,12 +8,12 @@ import type { ShardChannel } from '@themisdb/channel';
 import { Conversation, protocolViolation } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import type { ServerConfig } from '../config/server-config.ts';
+import type { PostgresSocket } from '../contract/sql-connections.ts';
 import { encodeHead } from '../http/forwarding/forward-codec.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
-import type { PostgresSocket } from '../http/transport/shared-port.ts';
-import { shuttingDown } from './connection.ts';
-import { factsOf, loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
-import { Wire } from './wire.ts';
+import { shuttingDown } from '../postgres/connection.ts';
+import { factsOf, loginTimeoutMs, readStartup, type ClientFacts } from '../postgres/startup.ts';
+import { Wire } from '../postgres/wire.ts';
 
 /** No HTTP request has this method. */
 const method = 'POSTGRES TUNNEL';

@@ -1,8 +1,11 @@
 import type { Lease, Value } from '@themisdb/base';
+import { valueBytes } from '@themisdb/query';
 import { sqlError } from '@themisdb/sql';
-import { Portal, type SessionStatement } from '../statement/portal.ts';
+import { Portal, statementBytes, type SessionStatement } from './portal.ts';
 
 const portalsMax = 1_000;
+/** The parameters of the unnamed portal are charged from this size on. */
+const chargedBytesMin = 64 * 1024;
 
 /** The portals and cursors of a session, by name. The unnamed portal has the empty name. */
 export class PortalRegistry {
@@ -25,7 +28,8 @@ export class PortalRegistry {
     else if (this.#portals.has(name)) throw sqlError('42P03', `cursor "${name}" already exists`);
     else if (this.#portals.size >= portalsMax)
       throw sqlError('54000', `a session can have at most ${portalsMax} open cursors`);
-    else portal.keep(this.#lease(), 2 * name.length);
+    else portal.keep(this.#lease(), 2 * name.length + statementBytes(portal.statement));
+    if (name === '' && valueBytes(portal.params) >= chargedBytesMin) portal.keep(this.#lease(), 0);
     this.#portals.set(name, portal);
   }
 

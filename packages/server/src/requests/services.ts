@@ -11,21 +11,22 @@ import type { Env, InvariantError, LogLevel, Quota } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import type { Authorizer, KeyManager, OpenDatabase } from '@themisdb/database';
 import type { JsonLimits } from '@themisdb/protocol';
-import type { BackupService } from '../../backup/jobs/backup-service.ts';
-import type { ClusterGrowth } from '../../contract/sharding-status.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
-import type { CertificateFolder } from '../../env/certificate-folder.ts';
-import type { DiskGauge } from '../../env/disk-space.ts';
-import type { ThreadedSqlParser } from '../../env/sql-parser.ts';
-import type { SqlConnections } from '../../contract/sql-connections.ts';
-import type { OtlpTracer } from '../../telemetry/otlp-tracer.ts';
-import type { RecentLog } from '../../telemetry/recent-log.ts';
-import type { StatementStatistics } from '../../telemetry/statement-statistics.ts';
-import type { NodeData } from '../../contract/node-data.ts';
-import type { MajorityRecovery } from '../../recovery/majority-recovery.ts';
-import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
-import type { ServerMetrics } from '../../telemetry/metrics.ts';
-import type { MetricsHistory } from '../../telemetry/metrics-history.ts';
+import type { SqlEngine } from '@themisdb/sql-session';
+import type { BackupService } from '../backup/jobs/backup-service.ts';
+import type { ClusterGrowth } from '../contract/sharding-status.ts';
+import type { ServerConfig } from '../config/server-config.ts';
+import type { CertificateFolder } from '../env/certificate-folder.ts';
+import type { DiskGauge } from '../env/disk-space.ts';
+import type { ThreadedSqlParser } from '../env/sql-parser.ts';
+import type { SqlConnections } from '../contract/sql-connections.ts';
+import type { OtlpTracer } from '../telemetry/otlp-tracer.ts';
+import type { RecentLog } from '../telemetry/recent-log.ts';
+import type { StatementStatistics } from '../telemetry/statement-statistics.ts';
+import type { NodeData } from '../contract/node-data.ts';
+import type { MajorityRecovery } from '../recovery/majority-recovery.ts';
+import type { SignedRequests } from '../signed-requests/signed-requests.ts';
+import type { ServerMetrics } from '../telemetry/metrics.ts';
+import type { MetricsHistory } from '../telemetry/metrics-history.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -45,6 +46,7 @@ export interface Services {
   readonly authenticator: Authenticator;
   readonly users: Users;
   readonly traffic: UserTraffic;
+  readonly sql: SqlEngine;
   readonly sqlParser: ThreadedSqlParser;
   readonly sqlConnections: SqlConnections;
   /** Undefined on a server without certificates. */

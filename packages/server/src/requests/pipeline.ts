@@ -1,0 +1,219 @@
+/**
+ * The steps that every request takes, whatever its protocol. A protocol decodes a request, authenticates its sender,
+ * calls these steps in order, and encodes the result. A step returns a promise only if it has to wait.
+ *
+ * 1. `admit` applies the sender's rate limit.
+ * 2. `authorize` checks the operation's permission. `database` checks those of each collection later.
+ * 3. `cluster.requests` chooses the node, runs the operation there, and confirms the leadership. The statements of an
+ *    SQL connection stay with their session, except for those of `forwardStatement`.
+ * 4. `audited` surrounds a change that the audit log must show.
+ * 5. `recordFailure` and `recordEnd` count, log and trace the outcome.
+ *
+ * `pipeline.test.ts` checks each step through each protocol.
+ */
+import type { AuditDetails, AuditEvent } from '@themisdb/auth';
+import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import { mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
+import type { Problem } from '@themisdb/protocol';
+import type { RouteMetrics } from '../telemetry/metrics.ts';
+import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
+import type { Services } from './services.ts';
+
+/** The way by which a request has reached this node. */
+export interface RequestOrigin {
+  /** The address of the client. */
+  readonly address: string;
+  /** The node that has admitted the request, if it is another one. */
+  readonly forwardedBy?: number | undefined;
+  /** Names the node or router that vouches for the principal and the address. */
+  readonly relayedBy?: string | undefined;
+}
+
+export interface ClientRequest extends Pick<Caller, 'principal' | 'namespace' | 'wait'> {
+  readonly services: Services;
+  readonly transport: RequestOrigin;
+  /** Together they name the operation in logs, as in `DELETE /users/ada` or `SQL postgres`. */
+  readonly method: string;
+  readonly path: string;
+  readonly requestId: string;
+  /** The trace that the client has named. */
+  readonly traceId?: string | undefined;
+  /** A monotonic time. */
+  readonly arrivedMs: number;
+  /** Set if the principal has lost its permission while the request was running. */
+  readonly denied?: Error | undefined;
+}
+
+/** A kind of request, such as an HTTP route. */
+export interface Operation {
+  /** Contains no keys or values. */
+  readonly name: string;
+  readonly metrics: RouteMetrics;
+  /** Whether its latency is used to throttle range moves. */
+  readonly isInteractive: boolean;
+}
+
+/** @throws TOO_MANY_REQUESTS */
+export function admit({ services, principal, transport }: ClientRequest): void {
+  if (transport.forwardedBy === undefined && 'name' in principal)
+    services.traffic.admit(principal, transport.address, services.env.clock.monotonicMs());
+}
+
+/**
+ * @param isAlwaysServed Whether to accept permissions that this node has been unable to refresh for too long.
+ * @throws PERMISSION_DENIED, UNAUTHENTICATED
+ */
+export function authorize(
+  request: ClientRequest,
+  permission: Permission,
+  isAlwaysServed: boolean = false,
+): Awaitable<void> {
+  const { access, isAllowed } = request.services;
+  try {
+    mustBeAllowed(request, permission, isAllowed);
+  } catch (error) {
+    if (request.transport.forwardedBy === undefined) throw error;
+    // The node that forwarded the request has allowed it, and may have seen newer users or grants.
+    return access.catchUp().then(() => mustBeAllowed(request, permission, isAllowed));
+  }
+  if (request.principal.type === 'user' && !isAlwaysServed) access.mustBeCurrent();
+  return undefined;
+}
+
+/** Runs `run` once an audit entry for each change is durable. If it fails, another entry records the failure. */
+export async function audited<Result>(
+  request: ClientRequest,
+  event: AuditEvent,
+  changes: readonly (ValueObject | undefined)[],
+  run: () => Awaitable<Result>,
+): Promise<Result> {
+  const {
+    services: { audit },
+    principal,
+    transport,
+    method,
+    path,
+    requestId,
+  } = request;
+  // Anonymous callers cannot change anything, and their attempts must not fill the disk.
+  if (principal.type === 'anonymous') return run();
+  const facts = {
+    who: nameOf(principal),
+    ...('certificate' in principal ? { certificate: principal.certificate } : {}),
+    address: transport.address,
+    ...relayOf(transport),
+    request: `${method} ${path}`,
+    request_id: requestId,
+  };
+  await request.wait(
+    Promise.all(
+      changes.map((change) => audit.record(event, { ...facts, ...(change && { change }) })),
+    ),
+  );
+  try {
+    // The permission may have been withdrawn while the entries were being written.
+    if (request.denied !== undefined) throw request.denied;
+    return await run();
+  } catch (error) {
+    const code = isThemisError(error) ? error.code : 'INTERNAL';
+    await audit.record('REQUEST_FAILED', { request_id: requestId, code });
+    throw error;
+  }
+}
+
+/** The status of NOT_IMPLEMENTED, which is not a failure of the server. */
+const notImplementedStatus = 501;
+
+/** Counts an error, and logs it if the server is at fault. */
+export function recordFailure(request: ClientRequest, error: unknown, problem: Problem): void {
+  const {
+    services: {
+      env,
+      metrics,
+      data: { replica },
+    },
+    requestId,
+    traceId,
+    method,
+  } = request;
+  metrics.failed(problem.error.code);
+  countRefused(request, problem);
+  if (problem.status < 500 || problem.status === notImplementedStatus) return;
+  const level = isThemisError(error) && error.kind === 'unavailable' ? 'warn' : 'error';
+  env.log.write(level, 'a request failed', {
+    requestId,
+    traceId,
+    method,
+    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+  });
+  // A replica that has read corrupt data fetches an intact copy from a peer.
+  if (!replica.isAlone && hasCode(error, 'DATA_CORRUPT')) replica.quarantine(error);
+}
+
+/**
+ * @param status An HTTP status, which classifies the outcome in all protocols.
+ * @param report Completes the span of a request that runs in `OtlpTracer.request`.
+ */
+export function recordEnd(
+  request: ClientRequest,
+  { name, metrics, isInteractive }: Operation,
+  status: number,
+  report: ((served: ServedRequest) => void) | undefined,
+): void {
+  const {
+    services: { env, growth, logging },
+    arrivedMs,
+  } = request;
+  const endedMs = env.clock.monotonicMs();
+  metrics.recordResponse(status, endedMs - arrivedMs);
+  if (isInteractive) growth.sharded?.latencies.note(arrivedMs, endedMs);
+  report?.({
+    name,
+    status,
+    attributes: { 'db.system.name': 'themisdb', 'themisdb.request_id': request.requestId },
+  });
+  if (logging.level !== 'debug') return;
+  const { requestId, traceId } = request;
+  const ms = Math.round(100 * (endedMs - arrivedMs)) / 100;
+  env.log.write('debug', 'request', { requestId, traceId, route: name, status, ms });
+}
+
+/** Error codes that count as rejected input although their HTTP status does not say so. */
+const ruleCodes = new Set([
+  'FOREIGN_KEY_VIOLATION',
+  'HOST_NOT_ALLOWED',
+  'IDEMPOTENCY_MISMATCH',
+  'NAMESPACE_MISMATCH',
+  'UNIQUE_VIOLATION',
+]);
+
+/**
+ * Counts a denied, invalid or rate-limited request in the audit log. The message is omitted, because it
+ * may quote data.
+ */
+function countRefused(
+  { principal, transport, method, services }: ClientRequest,
+  { status, error: { code } }: Problem,
+): void {
+  const { audit, access } = services;
+  const facts = {
+    who: nameOf(principal),
+    address: transport.address,
+    method,
+    ...relayOf(transport),
+  };
+  if (code === 'PERMISSION_DENIED' || code === 'UNAUTHENTICATED')
+    return audit.count('ACCESS_DENIED', facts);
+  if (access.snapshot.isOpen) return;
+  if (status === 429) audit.count('RATE_LIMITED', facts);
+  else if ([400, 405, 413, 415].includes(status) || ruleCodes.has(code))
+    audit.count('INPUT_REFUSED', { ...facts, code });
+}
+
+/**
+ * Returns the audit details that name the node which forwarded the request and vouched for its principal
+ * and client address.
+ */
+export function relayOf({ relayedBy }: RequestOrigin): AuditDetails {
+  return relayedBy === undefined ? {} : { forwarded_by: relayedBy };
+}

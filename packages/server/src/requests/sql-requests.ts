@@ -1,0 +1,130 @@
+import { Cancellation, hasCode } from '@themisdb/base';
+import type { ClusterRequest } from '@themisdb/cluster';
+import { embeddedCaller, Session, type Owner } from '@themisdb/database';
+import { errorFromProblem, type Problem, type SqlResponse } from '@themisdb/protocol';
+import {
+  runJsonStatement,
+  type ForwardedStatement,
+  type SqlSessionOptions,
+} from '@themisdb/sql-session';
+import { brokenInvariant } from './broken-invariant.ts';
+import { audited, authorize, recordFailure, type ClientRequest } from './pipeline.ts';
+import { problemOf } from './problem.ts';
+import type { Services } from './services.ts';
+
+/** The name of a PostgreSQL client's requests in logs and metrics. */
+export const sqlOperation = { method: 'SQL', path: 'postgres' } as const;
+
+/** Writes one audit entry for each object that a commit of the request drops or empties. */
+export function auditErasures(request: ClientRequest): NonNullable<SqlSessionOptions['audited']> {
+  return (erased, commit) =>
+    audited(
+      request,
+      'COLLECTION_DROPPED',
+      erased.map((each) => ({ ...each })),
+      commit,
+    );
+}
+
+/** The message with which a node forwards a statement of one of its connections. */
+export interface StatementMessage extends Owner {
+  readonly statement: ForwardedStatement;
+  readonly address: string;
+  readonly requestId: string;
+}
+
+export type StatementOutcome =
+  | { readonly value: SqlResponse; readonly isLeadershipConfirmed: boolean }
+  | { readonly problem: Problem; readonly isLeadershipConfirmed?: undefined };
+
+/** Runs a statement of a connection on the leader of the catalog shard. */
+export async function forwardStatement(
+  request: ClientRequest,
+  statement: ForwardedStatement,
+  signal: AbortSignal,
+): Promise<SqlResponse> {
+  const outcome = await request.services.cluster.requests.atLeader(
+    routed(request, statement, signal),
+  );
+  if ('value' in outcome) return outcome.value;
+  throw errorOf(outcome.problem);
+}
+
+/** The other end of `forwardStatement`. */
+export async function serveStatement(
+  services: Services,
+  { statement, address, principal, namespace, requestId }: StatementMessage,
+  from: { readonly node: number; readonly signal: AbortSignal },
+): Promise<StatementOutcome> {
+  const cancellation = new Cancellation().follow(from.signal).follow(services.stopNow);
+  const request: ClientRequest = {
+    ...sqlOperation,
+    services,
+    principal,
+    namespace,
+    requestId,
+    transport: { address, forwardedBy: from.node, relayedBy: `node ${from.node}` },
+    arrivedMs: services.env.clock.monotonicMs(),
+    wait: (turn) => turn,
+  };
+  try {
+    await authorize(request, 'query:run');
+    return await services.cluster.requests.atLeader(
+      routed(request, statement, cancellation.signal),
+    );
+  } catch (error) {
+    const { problem } = problemOf(error, requestId);
+    const broken = brokenInvariant(error);
+    recordFailure(request, error, problem);
+    if (broken !== undefined) services.onBrokenInvariant(broken);
+    return { problem };
+  } finally {
+    cancellation.end();
+  }
+}
+
+function routed(
+  request: ClientRequest,
+  statement: ForwardedStatement,
+  signal: AbortSignal,
+): ClusterRequest<StatementOutcome> {
+  const {
+    services: { sql, database, cluster },
+    principal,
+    namespace,
+    requestId,
+    transport: { address, forwardedBy },
+  } = request;
+  return {
+    forwardedBy,
+    isKeyed: false,
+    isRepeatable: true,
+    signal,
+    presence: signal,
+    get isClientGone() {
+      return signal.aborted;
+    },
+    remainingMs: () => Infinity,
+    async run() {
+      const session = new Session(database, embeddedCaller(namespace, principal, signal));
+      const { value, isLeadershipConfirmed } = await runJsonStatement(sql, session, {
+        ...statement,
+        audited: auditErasures(request),
+      });
+      return { value, isLeadershipConfirmed };
+    },
+    async forward(node) {
+      const message: StatementMessage = { statement, principal, namespace, address, requestId };
+      const response = (await cluster.nodes.statementAt(node, message, signal)) as StatementOutcome;
+      const error = 'problem' in response ? errorOf(response.problem) : undefined;
+      return {
+        response,
+        refusal: hasCode(error, 'NOT_LEADER', 'UNKNOWN_OUTCOME') ? error : undefined,
+      };
+    },
+  };
+}
+
+function errorOf(problem: Problem): Error {
+  return errorFromProblem(problem, problem.status);
+}

@@ -1,0 +1,38 @@
+import type { OpenDatabase } from '@themisdb/database';
+import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
+import type { SharedState } from '../system-catalog/scope.ts';
+import { Sequences } from '../system-catalog/sequences.ts';
+import type { SqlSession } from './session.ts';
+
+/** The services that a server adds. An embedded database needs none of them. */
+export interface SqlHost {
+  readonly parse?: ParseSql;
+  /** Whether the catalog shard has a leader. Default: always. */
+  hasCatalogLeader?(): boolean;
+}
+
+/** The state that the SQL sessions of a process share. */
+export class SqlEngine implements SharedState {
+  readonly database: OpenDatabase;
+  readonly cache: StatementCache;
+  readonly sequences: Sequences;
+  readonly sessions: Set<SqlSession> = new Set();
+  readonly #host: SqlHost;
+
+  constructor(database: OpenDatabase, host: SqlHost = {}) {
+    this.database = database;
+    this.cache = new StatementCache(() => database.sqlParser(), host.parse);
+    this.sequences = new Sequences(database);
+    this.#host = host;
+    database.closing.addEventListener('abort', () => {
+      for (const session of this.sessions) session.abort(database.closing.reason as Error);
+    });
+  }
+
+  /** Lets this node's catalog catch up, unless the catalog shard is unavailable. */
+  trySyncCatalog(): Promise<void> | undefined {
+    return this.#host.hasCatalogLeader?.() === false
+      ? undefined
+      : this.database.store.syncCatalog()?.catch(() => undefined);
+  }
+}

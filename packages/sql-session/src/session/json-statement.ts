@@ -1,0 +1,264 @@
+/** The SQL of the HTTP and embedded APIs: a session for one statement, with parameters and results as JSON. */
+import {
+  isArray,
+  isThemisError,
+  ThemisError,
+  throwIfAborted,
+  type Abortable,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
+import {
+  embeddedCaller,
+  rollbackTransaction,
+  Session,
+  unrestricted,
+  type SqlRunner,
+  type Written,
+} from '@themisdb/database';
+import { memoryExhausted, stringifyJson, type SqlResponse } from '@themisdb/protocol';
+import { valueBytes } from '@themisdb/query';
+import {
+  formatType,
+  plainDocument,
+  sqlError,
+  toDocument,
+  toSqlError,
+  types,
+  unsupported,
+  type ParsedStatement,
+  type SqlContext,
+  type SqlType,
+} from '@themisdb/sql';
+import type { Transaction } from '@themisdb/storage';
+import { schemaChangeOf } from '../ddl/run-ddl.ts';
+import { Portal } from '../statement/portal.ts';
+import type { PreparedStatement } from '../statement/statement.ts';
+import type { SqlEngine } from './engine.ts';
+import type { SqlSessionOptions } from './session-options.ts';
+import { SqlSession, type RowSink } from './session.ts';
+import { discardTemporary, type TemporarySchema } from './temporary-objects.ts';
+
+export interface SqlRequest {
+  readonly text: string;
+  /** The parsing of `text`, if the caller has begun it. */
+  readonly parsing?: Promise<readonly ParsedStatement[]>;
+  readonly audited?: SqlSessionOptions['audited'];
+  readonly params?: readonly Value[] | undefined;
+  /** Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /** The setting `search_path`. */
+  readonly searchPath?: string | undefined;
+  /** The temporary schema of the connection on whose behalf the statement runs. */
+  readonly temporarySchema?: string | undefined;
+}
+
+/** Whether a statement changes the schema. `runJsonStatement` must run it on the leader of shard 1. */
+export function isSchemaChange({ tree }: ParsedStatement): boolean {
+  return schemaChangeOf(tree) !== undefined;
+}
+
+const sessionCommands =
+  /^(Transaction|Variable(Set|Show)|Discard|Prepare|Execute|Deallocate|DeclareCursor|Fetch|ClosePortal)Stmt$/;
+
+/**
+ * Runs a statement in the caller's open transaction, or else in a new one. The response of a write is stored
+ * under the caller's idempotency key. A write that fails ends the open transaction, as it does in PostgreSQL.
+ */
+export async function runJsonStatement(
+  engine: SqlEngine,
+  given: Session,
+  request: SqlRequest,
+): Promise<Written<SqlResponse>> {
+  const { caller } = given;
+  const { namespace, principal } = caller;
+  const { timeZone, searchPath, temporarySchema, audited } = request;
+  const notices: SqlResponse['notices'][number][] = [];
+  const settings = new Map<string, string>();
+  if (timeZone !== undefined) settings.set('timezone', timeZone);
+  if (searchPath !== undefined) settings.set('search_path', searchPath);
+  const signal: Abortable = caller.cancellation ?? caller.signal;
+  throwIfAborted(signal);
+  const session = new SqlSession(engine, {
+    namespace,
+    principal,
+    user: 'name' in principal ? principal.name : 'postgres',
+    settings,
+    request: caller,
+    temporarySchema,
+    audited,
+    onNotice: (severity, sqlstate, message) => void notices.push({ severity, sqlstate, message }),
+  });
+  const cancel = (): void => session.cancel(signal.reason as Error);
+  signal.addEventListener('abort', cancel);
+  try {
+    return await session.work(() => runIn(session, given, request, notices));
+  } catch (error) {
+    throw withPosition(error, request.text);
+  } finally {
+    signal.removeEventListener('abort', cancel);
+    session.close();
+  }
+}
+
+async function runIn(
+  session: SqlSession,
+  given: Session,
+  { text, parsing, params: values = [] }: SqlRequest,
+  notices: SqlResponse['notices'],
+): Promise<Written<SqlResponse>> {
+  const { caller, joined } = given;
+  const isJoined = joined !== undefined || caller.transactionId !== undefined;
+  const parsed = onlyStatement(await session.parse(text, parsing), isJoined);
+  const within = async <Result>(
+    transaction: Transaction,
+    work: () => Awaitable<Result>,
+  ): Promise<Result> => {
+    session.block.joined = transaction;
+    return await work();
+  };
+  const read = <Result>(work: () => Awaitable<Result>): Awaitable<Result> =>
+    isJoined ? given.read((transaction) => within(transaction, work)) : work();
+  const statement = await read(() => session.prepareParsed(text, parsed, []));
+  const params = paramsOf(statement.prepared, values, session.context);
+  const run = async (): Promise<SqlResponse> => ({
+    ...(await execute(session, new Portal(statement, params))),
+    notices,
+  });
+  const { kind } = statement.prepared;
+  if (kind !== 'write') {
+    const value = await read(run);
+    await session.finish();
+    // A schema change has committed, so a change of leader must not make the request run again.
+    return { value, commit: undefined, isLeadershipConfirmed: kind === 'ddl', isReplayed: false };
+  }
+  return given.write(async (transaction) => {
+    const response = await within(transaction, run).catch((error: unknown) => {
+      // The rollback by id waits for this request, and precedes any later one.
+      if (caller.transactionId !== undefined)
+        rollbackTransaction(given, caller.transactionId).catch(() => undefined);
+      joined?.rollback();
+      throw error;
+    });
+    return () => response;
+  });
+}
+
+function onlyStatement(
+  [statement, second]: readonly ParsedStatement[],
+  isJoined: boolean,
+): ParsedStatement {
+  if (statement === undefined || second !== undefined)
+    throw sqlError('42601', 'the text must contain exactly one statement', {
+      location: second?.offset,
+    });
+  if (sessionCommands.test(Object.keys(statement.tree)[0]!))
+    throw unsupported(
+      'a statement that needs a connection',
+      'Use the transactions of this API, or connect a PostgreSQL client.',
+    );
+  if (isJoined && isSchemaChange(statement))
+    throw unsupported(
+      'DDL in a transaction of this API',
+      'Run it outside the transaction, or connect a PostgreSQL client.',
+    );
+  return statement;
+}
+
+function paramsOf(
+  { parameterTypes }: PreparedStatement,
+  given: readonly Value[],
+  context: SqlContext,
+): Value[] {
+  if (given.length === parameterTypes.length)
+    return parameterTypes.map((type, i) => fromJson(type, given[i]!, context));
+  throw sqlError(
+    '42P02',
+    `the statement has ${parameterTypes.length} parameters, but ${given.length} values were given`,
+  );
+}
+
+function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
+  const { element } = type;
+  if (value === null) return null;
+  if (element !== undefined && isArray(value))
+    return value.map((item) => fromJson(element, item, context));
+  if (typeof value !== 'string' || type === types.json || type === types.jsonb)
+    return type.input(stringifyJson(value), context);
+  return type.input(
+    type === types.bytea && !value.startsWith('\\x') ? `\\x${value}` : value,
+    context,
+  );
+}
+
+/** Differs from `to_json` where the rest of the API has a convention: for decimals, bytes and vectors. */
+function toJson(type: SqlType, value: Value, context: SqlContext): Value {
+  const { element } = type;
+  if (value === null || type === types.bytea) return value;
+  if (element !== undefined)
+    return (value as readonly Value[]).map((item) => toJson(element, item, context));
+  if (type === types.numeric) return type.output(value, context);
+  return plainDocument(toDocument(type === types.vector ? types._float4 : type, value, context));
+}
+
+async function execute(session: SqlSession, portal: Portal): Promise<Omit<SqlResponse, 'notices'>> {
+  const memory = session.lease();
+  const rows: Value[][] = [];
+  const collect: RowSink['rows'] = (batch, { columns }) => {
+    if (columns === undefined) return;
+    // The rows exist twice: as values, and as the text of the response.
+    if (!memory.tryAdd(2 * valueBytes(batch))) throw memoryExhausted(memory);
+    for (const row of batch)
+      rows.push(columns.map(({ type }, i) => toJson(type, row[i] ?? null, session.context)));
+  };
+  portal.mayChangeColumns = true;
+  try {
+    const tag = (await session.execute(portal, Infinity, true, { rows: collect }))!;
+    const { columns = [] } = portal;
+    return {
+      columns: columns.map(({ name, type, typmod }) => ({
+        name,
+        type: formatType(type, typmod < 0 ? undefined : typmod),
+      })),
+      rows,
+      row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
+      command_tag: tag,
+    };
+  } finally {
+    memory.close();
+    portal.close();
+  }
+}
+
+/** Adds the line and the column to an error that names a place in `text`. */
+function withPosition(error: unknown, text: string): unknown {
+  const { position } = toSqlError(error, text);
+  if (position === undefined || !isThemisError(error)) return error;
+  let offset = 0;
+  for (let i = 1; i < position; i++) offset += text.codePointAt(offset)! > 0xffff ? 2 : 1;
+  const lines = text.slice(0, offset).split('\n');
+  const { code, kind, message, retryable, details } = error;
+  return new ThemisError({
+    code,
+    kind,
+    message,
+    retryable,
+    details,
+    position: { line: lines.length, column: lines.at(-1)!.length + 1, offset },
+  });
+}
+
+/** Implements `sql` of the embedded API. */
+export function embeddedSql(engine: SqlEngine): SqlRunner {
+  return async (session, text, params) =>
+    (await runJsonStatement(engine, session, { text, params })).value;
+}
+
+/** Drops the temporary schema of a session that has ended. */
+export async function dropTemporarySchema(
+  engine: SqlEngine,
+  { namespace, schema }: TemporarySchema,
+): Promise<void> {
+  const session = new Session(engine.database, embeddedCaller(namespace, unrestricted));
+  await runJsonStatement(engine, session, { text: discardTemporary, temporarySchema: schema });
+}

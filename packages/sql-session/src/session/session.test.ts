@@ -1,0 +1,214 @@
+import { describe, expect, test, vi } from 'vitest';
+import { sqlError } from '@themisdb/sql';
+import { participantOf } from '@themisdb/storage';
+import { bump, withAccounts } from '../testing/accounts.ts';
+import { TestConnection } from '../testing/sql-connection.ts';
+
+const lockFirst = 'SELECT id FROM t WHERE id = 1 FOR UPDATE SKIP LOCKED';
+const lines = Array.from({ length: 30 }, (_, i) => `${21 + i}\t0\n`);
+/** With this limit, a COPY of `lines` replaces its table by a copy. */
+const limits = { transactionWritesMax: 40 };
+
+test('a session is not idle while its commit waits for a backup', () =>
+  withAccounts({ limits }, async ({ a, open, env }) => {
+    const beforeErasure = vi.fn(() => env.timers.sleep(5000));
+    Object.assign(open, { beforeErasure });
+    await a.must('SET idle_in_transaction_session_timeout = 200');
+    expect(await a.must('COPY t FROM STDIN', lines)).toBe('COPY 30');
+    expect([await a.must('SELECT count(*) FROM t'), beforeErasure.mock.calls.length]).toEqual([
+      '50',
+      1,
+    ]);
+    await a.must('SET statement_timeout = 1000');
+    expect([await a.query('TRUNCATE t'), await a.must('SELECT count(*) FROM t')]).toEqual([
+      'ERROR 57014',
+      '50',
+    ]);
+  }));
+
+test.each(['SELECT FROM t', 'SHOW timezone', 'SELECT pg_sleep(2)'])(
+  '%s keeps a transaction alive',
+  (text) =>
+    withAccounts({}, async ({ a, b, env }) => {
+      await a.must(`SET idle_in_transaction_session_timeout = 1000; BEGIN; ${lockFirst}`);
+      for (let i = 0; i < 3; i++) await env.timers.sleep(900).then(() => a.must(text));
+      expect([await b.must(lockFirst), await a.must('COMMIT')]).toEqual(['', 'COMMIT']);
+    }),
+);
+
+describe.each([lockFirst, bump(1), 'TRUNCATE t', 'COPY t FROM STDIN'])(
+  'a transaction that has expired after %s',
+  (work) => {
+    test.each([
+      ['COMMIT', 'ERROR 25P03', 'I'],
+      ['COMMIT AND CHAIN', 'ERROR 25P03', 'I'],
+      ['SELECT 1', 'ERROR 25P03', 'E'],
+      ['ROLLBACK TO s', 'ERROR 25P03', 'E'],
+      ['ROLLBACK', 'ROLLBACK', 'I'],
+    ])('has no locks, and answers %s with %s', (text, outcome, status) =>
+      withAccounts({ limits }, async ({ a, b, env, open }) => {
+        await a.must(`BEGIN; SELECT pg_advisory_xact_lock(1); ${work}; SAVEPOINT s`, lines);
+        await env.timers.sleep(open.limits.transactionIdleMs + 1);
+        expect([
+          await b.must(lockFirst),
+          await b.must('SELECT pg_try_advisory_xact_lock(1)'),
+        ]).toEqual(['1', 't']);
+        expect([await a.query(text), a.session.status]).toEqual([outcome, status]);
+        expect(await a.must('COMMIT; SELECT count(*), sum(n) FROM t')).toBe('20|0');
+        expect(open.transactions.count).toBe(0);
+      }),
+    );
+  },
+);
+
+test('an implicit transaction that expires before the end of its batch does not commit', () =>
+  withAccounts({}, async ({ a: { session }, b, env, open }) => {
+    await session.execute(
+      session.portals.bind('', await session.prepare(bump(1), []), []),
+      Infinity,
+      false,
+      { rows() {} },
+    );
+    await env.timers.sleep(open.limits.transactionIdleMs + 1);
+    expect(() => session.finish()).toThrow('idle or open for too long');
+    expect(await b.must('SELECT sum(n) FROM t')).toBe('0');
+  }));
+
+test('a statement that is cancelled reports whether it has committed', () =>
+  withAccounts({}, async ({ a }) => {
+    const outcomes: string[] = [];
+    for (let steps = 1; steps < 2000; steps = Math.ceil(1.2 * steps)) {
+      const running = a.query(bump(1));
+      for (let i = 0; i < steps; i++) await Promise.resolve();
+      a.session.cancel(sqlError('57014', 'cancelled'));
+      outcomes.push(await running);
+    }
+    const committed = outcomes.filter((outcome) => outcome === 'UPDATE 1').length;
+    expect(committed).toBeGreaterThan(0);
+    expect(await a.must('SELECT sum(n) FROM t')).toBe(String(committed));
+  }));
+
+test('commands that do not wait return no promise', () =>
+  withAccounts({}, ({ a: { session } }) => {
+    for (const text of [
+      'BEGIN',
+      'SET statement_timeout = 5',
+      'SAVEPOINT s',
+      'SHOW timezone',
+      'COMMIT',
+    ])
+      expect(session.query(text, { rows() {}, complete() {} })).toBeUndefined();
+    return Promise.resolve();
+  }));
+
+test.each<[string, (i: number) => string]>([
+  ['settings', (i) => `SELECT set_config('a.b${i}', repeat('x', 16000), false)`],
+  ['savepoints', (i) => `SAVEPOINT s; SELECT set_config('a.b', repeat('x', 16000) || ${i}, true)`],
+  ['prepared statements', (i) => `PREPARE p${i} AS SELECT 1${', 1'.repeat(100)}`],
+  ['cursors', (i) => `DECLARE c${i} CURSOR FOR SELECT 1${', 1'.repeat(100)}`],
+  [
+    'advisory locks',
+    (i) => `SELECT count(pg_advisory_lock(${i}, n)) FROM generate_series(1, 50) n`,
+  ],
+  ['notices', () => 'SELECT count(pg_advisory_unlock(n)) FROM generate_series(1, 10000) n'],
+])('%s count against the memory of their user', (_, text) =>
+  withAccounts({ queryLimits: { memoryBytesTotalMax: 2 ** 20 } }, async ({ open }) => {
+    const { used } = open.queries.memory;
+    const own = new TestConnection(open);
+    let outcome = await own.must('BEGIN');
+    for (let i = 0; i < 100 && !outcome.startsWith('ERROR'); i++)
+      outcome = await own.query(text(i));
+    expect(outcome).toBe('ERROR 53200');
+    for (const each of ['ROLLBACK', 'DISCARD ALL']) await own.must(each);
+    expect(open.queries.memory.used - used).toBeLessThan(1000);
+    own.session.close();
+    expect(open.queries.memory.used).toBe(used);
+  }),
+);
+
+describe.each([1, 3])('on %i shards', (shards) => {
+  test.each([
+    ['BEGIN; SELECT pg_advisory_xact_lock(1)', 'UPDATE t SET n = 1; COMMIT'],
+    ['SELECT pg_advisory_lock(1)', bump(1)],
+    ['SELECT pg_advisory_lock_shared(1)', bump(2)],
+    ['SELECT pg_advisory_lock(1)', 'CREATE TABLE u ()'],
+    ['BEGIN; SELECT FROM t FOR UPDATE', 'COMMIT'],
+  ])('once the lock of "%s" is lost, "%s" fails', (lock, text) =>
+    withAccounts({ shards }, async ({ a, b, stores, env }) => {
+      await a.must(lock);
+      participantOf(stores.get(1)!).stepDown();
+      expect([await a.query(text), await b.must('SELECT sum(n) FROM t')]).toEqual([
+        'ERROR 40001',
+        '0',
+      ]);
+      await env.timers.sleep(2000);
+      expect(a.fatal !== undefined).toBe(!lock.startsWith('BEGIN'));
+    }),
+  );
+
+  test('a session gives up an advisory lock that it cannot renew, before another one gets it', () =>
+    withAccounts({ shards }, async ({ a, b, stores }) => {
+      await a.must('SELECT pg_advisory_lock(1)');
+      const leader = participantOf(stores.get(1)!);
+      const lock = leader.lock.bind(leader);
+      vi.spyOn(leader, 'lock').mockImplementation((request) =>
+        request.session === a.session.lockSession ? new Promise(() => undefined) : lock(request),
+      );
+      await b.must('SELECT pg_advisory_lock(1)');
+      expect(a.fatal?.message).toContain('advisory locks were lost');
+    }));
+
+  test.each(["nextval('s')", "setval('s', 5)"])(
+    'the wait of %s ends with a timeout, a cancellation or a deadlock',
+    (call) =>
+      withAccounts({ shards }, async ({ a, b, c, env }) => {
+        await a.must('CREATE SEQUENCE s AS int');
+        await a.must('BEGIN; ALTER SEQUENCE s AS bigint');
+        const first = c.query(`SELECT ${call}`);
+        expect(await b.query(`SET LOCAL lock_timeout = 100; SELECT ${call}`)).toBe('ERROR 55P03');
+        expect(await b.query(`SET LOCAL statement_timeout = 100; SELECT ${call}`)).toBe(
+          'ERROR 57014',
+        );
+        const second = b.query(`BEGIN; ${bump(1)}; SELECT ${call}`);
+        await env.timers.sleep(100);
+        await a.must(`${bump(1)}; COMMIT`);
+        expect([await second, await first]).toEqual([
+          'ERROR 40P01',
+          call.startsWith('next') ? '1' : '5',
+        ]);
+      }),
+  );
+
+  test.each(['', 'BEGIN; '])(
+    '"%sINSERT" waits for the removal of its parent from a replaced table',
+    (begin) =>
+      withAccounts({ shards, limits }, async ({ a, b, env }) => {
+        await a.must('CREATE TABLE child (p int REFERENCES t)');
+        await a.must('BEGIN; COPY t FROM STDIN; DELETE FROM t WHERE id = 1', lines);
+        const inserting = b.query(`${begin}INSERT INTO child VALUES (1)`);
+        await env.timers.sleep(1000);
+        expect([await a.must('COMMIT'), await inserting]).toEqual(['COMMIT', 'ERROR 23503']);
+      }),
+  );
+
+  test('a removal from a replaced table waits for an uncommitted child, and FOR KEY SHARE waits for the table', () =>
+    withAccounts({ shards, limits }, async ({ a, b, c, env }) => {
+      await a.must('CREATE TABLE child (p int REFERENCES t)');
+      await b.must('BEGIN; INSERT INTO child VALUES (1)');
+      const removing = a.query('BEGIN; COPY t FROM STDIN; DELETE FROM t WHERE id = 1', lines);
+      await env.timers.sleep(1000);
+      expect(
+        await c.query('SET lock_timeout = 100; SELECT FROM t WHERE id = 2 FOR KEY SHARE'),
+      ).toBe('ERROR 55P03');
+      expect([await b.must('COMMIT'), await removing]).toEqual(['COMMIT', 'ERROR 23503']);
+    }));
+
+  test('a large COPY follows a table that was replaced while it waited', () =>
+    withAccounts({ shards, limits }, async ({ a, b, env }) => {
+      await b.must('BEGIN; ALTER TABLE t RENAME TO old; CREATE TABLE t (id int, n int)');
+      const copying = a.query('COPY t FROM STDIN', lines);
+      await env.timers.sleep(1000);
+      await b.must('COMMIT');
+      expect([await copying, await a.must('SELECT count(*) FROM t')]).toEqual(['COPY 30', '30']);
+    }));
+});

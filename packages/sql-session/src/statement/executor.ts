@@ -1,0 +1,259 @@
+import { andThen, hasCode, orElse, repeatWhile, type Awaitable, type Lease } from '@themisdb/base';
+import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
+import type { Transaction } from '@themisdb/storage';
+import { isImmediate } from '../ddl/run-ddl.ts';
+import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import type { Portal, SessionStatement } from './portal.ts';
+import type { PortalRegistry } from './portal-registry.ts';
+import {
+  hasChangedResultType,
+  type Declared,
+  type PreparedStatement,
+  type SqlRow,
+  type StatementResult,
+} from './statement.ts';
+import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
+
+/** The session whose portals an executor runs. */
+export interface ExecutorOwner extends BlockOwner {
+  readonly block: TransactionBlock;
+  readonly catalog: SessionCatalog;
+  readonly portals: PortalRegistry;
+  readonly lease: () => Lease;
+  /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
+  arrive(mayLag: boolean): void;
+  syncCatalog(): Awaitable<void>;
+  prepareParsed(
+    source: string,
+    parsed: ParsedStatement | undefined,
+    declared: Declared,
+  ): Awaitable<SessionStatement>;
+  /** Runs a statement on the leader of the catalog shard. Returns undefined if the session is already there. */
+  forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
+}
+
+/** The errors that an outdated definition can cause before any shard has checked it. */
+const definitionErrors = /^(22|42|23502|23514)/;
+const attemptsMax = 20;
+
+/**
+ * Starts portals, each in the transaction that it needs. Outside a transaction block, a batch is atomic:
+ *
+ * - If only its last statement writes, that statement runs in autocommit mode, and is retried after a conflict.
+ * - Otherwise the first write begins an implicit transaction, which the end of the batch commits.
+ * - DDL, and a statement that takes locks, always run in a transaction.
+ */
+export class Executor {
+  readonly #owner: ExecutorOwner;
+  #hasWritten = false;
+  #hasQueried = false;
+  #isLast = false;
+  #executed = 0;
+
+  constructor(owner: ExecutorOwner) {
+    this.#owner = owner;
+  }
+
+  /** Whether the transaction has changed data or the schema. */
+  get hasWritten(): boolean {
+    return this.#hasWritten;
+  }
+
+  /** Whether the transaction has run a statement other than a session command. */
+  get hasQueried(): boolean {
+    return this.#hasQueried;
+  }
+
+  /** Whether the running statement has arrived together with others. */
+  get isInBatch(): boolean {
+    return !this.#isLast || this.#executed > 1;
+  }
+
+  /** Whether the running statement is the only one of its transaction. */
+  get isAlone(): boolean {
+    const { block } = this.#owner;
+    return !block.isExplicit && !this.isInBatch && !block.hasBegun;
+  }
+
+  /** @param isLast Whether the batch is known to end with this statement. */
+  beginStatement(isLast: boolean): void {
+    this.#isLast = isLast;
+    this.#executed++;
+  }
+
+  endBatch(): void {
+    this.#executed = 0;
+  }
+
+  endTransaction(): void {
+    this.#hasQueried = this.#hasWritten = false;
+  }
+
+  /** Starts a portal and computes its first rows. It starts again if it has failed because of an outdated definition. */
+  open(portal: Portal, attempt: number = 1): Awaitable<void> {
+    const { version } = this.#owner.session.database.store.catalog();
+    return orElse(
+      () => andThen(this.start(portal), () => this.fill(portal)),
+      async (error) => {
+        if (attempt === attemptsMax || !(await this.#refresh(portal, error, version))) throw error;
+        return await this.open(portal, attempt + 1);
+      },
+    );
+  }
+
+  /** Returns whether a statement should run again after an error. */
+  async #refresh(portal: Portal, error: unknown, catalogVersion: number): Promise<boolean> {
+    const owner = this.#owner;
+    const { source, parsed, prepared } = portal.statement;
+    if (prepared.kind === 'utility' || prepared.kind === 'ddl') return false;
+    if (hasChangedResultType(error) && portal.mayChangeColumns) {
+      portal.statement = await owner.prepareParsed(source, parsed, prepared.parameterTypes);
+      return true;
+    }
+    if (!owner.block.isReadCommitted || !definitionErrors.test(sqlstateOf(error))) return false;
+    await owner.syncCatalog();
+    return owner.session.database.store.catalog().version !== catalogVersion;
+  }
+
+  /** Starts a portal, possibly on behalf of the running one. */
+  start(portal: Portal): Awaitable<void> {
+    const owner = this.#owner;
+    const { block } = owner;
+    const { prepared, parsed, isSessionCommand } = portal.statement;
+    const { kind } = prepared;
+    owner.arrive(kind === 'read' && !block.isExplicit);
+    if (isSessionCommand || block.joined !== undefined) return startIn(block.joined, portal);
+    block.mustNotBeAborted();
+    const { tree } = parsed!;
+    const { isAlone } = this;
+    if ('LockStmt' in tree && isAlone)
+      throw sqlError('25P01', 'LOCK TABLE can only be used in transaction blocks');
+    if (kind !== 'read' && kind !== 'utility') {
+      this.#mustBeWritable(tree);
+      this.#hasWritten = true;
+    }
+    this.#hasQueried ||= !('LockStmt' in tree);
+    if (kind === 'ddl') return this.#startSchemaChange(portal, isAlone);
+    const isOutside =
+      kind === 'utility' ||
+      (kind === 'read' && block.isTransparent) ||
+      (!block.hasBegun && !this.#needsTransaction(prepared));
+    if (!isOutside) return this.#startInTransaction(portal, isAlone);
+    if (kind !== 'write') return startIn(undefined, portal);
+    return orElse(
+      () => this.#runToEnd(undefined, portal),
+      (error) => {
+        // Optimistic retries can run out on a hot row, but READ COMMITTED promises no serialization failures.
+        if (!hasCode(error, 'WRITE_CONFLICT') || !block.isReadCommitted) throw error;
+        return this.#startInTransaction(portal, true);
+      },
+    );
+  }
+
+  async #startSchemaChange(portal: Portal, isAlone: boolean): Promise<void> {
+    const owner = this.#owner;
+    const parsed = portal.statement.parsed!;
+    await owner.session.database.store.syncCatalog();
+    if (!isImmediate(parsed.tree, owner.catalog, isAlone))
+      return await this.#startInTransaction(portal, isAlone);
+    const result = await owner.forward(parsed);
+    return result === undefined ? await startIn(undefined, portal) : portal.start(result);
+  }
+
+  #startInTransaction(portal: Portal, isAlone: boolean): Awaitable<void> {
+    const { block } = this.#owner;
+    const { kind } = portal.statement.prepared;
+    if (!block.hasBegun) {
+      this.#owner.arrive(false);
+      return andThen(block.begin(isAlone), () => this.#startInTransaction(portal, isAlone));
+    }
+    portal.usesTransaction = true;
+    if (kind === 'read' && !block.isReadCommitted)
+      return block.use((transaction) => startIn(transaction, portal));
+    const attempt = (transaction: Transaction): Awaitable<void> =>
+      kind === 'read' ? startReading(transaction, portal) : this.#runToEnd(transaction, portal);
+    // Open cursors must see neither the writes nor the snapshot of this statement.
+    return andThen(this.materialize(usesTransaction), () => block.run(attempt, kind === 'ddl'));
+  }
+
+  /** A write takes its full effect, however few of its rows the client fetches. */
+  #runToEnd(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
+    return andThen(startIn(transaction, portal), () => portal.materialize(this.#owner.lease));
+  }
+
+  #needsTransaction({ kind, needsTransaction }: PreparedStatement): boolean {
+    const { block, parameters, advisoryLocks } = this.#owner;
+    if (block.isExplicit || kind === 'lock' || needsTransaction === true) return true;
+    if (kind === 'read')
+      return !this.#isLast && parameters.get('transaction_isolation') === 'serializable';
+    // Only a transaction observes lock_timeout, and presents the advisory locks at its commit.
+    return !this.#isLast || parameters.get('lock_timeout') !== '0' || !advisoryLocks.isEmpty;
+  }
+
+  #mustBeWritable(tree: pg.Node): void {
+    if (this.#owner.parameters.get('transaction_read_only') !== 'on') return;
+    const [verb = 'a write'] =
+      /^(Insert|Update|Delete)/.exec(Object.keys(tree)[0]!)?.map((word) => word.toUpperCase()) ??
+      [];
+    throw sqlError('25006', `cannot execute ${verb} in a read-only transaction`);
+  }
+
+  /** Computes the remaining rows of the matching cursors. */
+  materialize(matches: (portal: Portal) => boolean): Awaitable<void> {
+    const { portals } = this.#owner;
+    for (const portal of portals.values())
+      if (portal.isLive && portal !== portals.running && matches(portal))
+        return this.#materialize(portal).then(() => this.materialize(matches));
+    return undefined;
+  }
+
+  async #materialize(portal: Portal): Promise<void> {
+    const { session, lease } = this.#owner;
+    portal.cancellation.follow(session.caller.signal);
+    try {
+      await this.#continue(portal, () => portal.materialize(lease));
+    } finally {
+      portal.cancellation.end();
+    }
+  }
+
+  /** Computes rows until the portal has some, or has ended. */
+  fill(portal: Portal): Awaitable<void> {
+    return repeatWhile(
+      () => portal.isLive && !portal.hasBufferedRows,
+      () => this.#continue(portal, () => portal.fill()),
+    );
+  }
+
+  #continue(portal: Portal, work: () => Awaitable<void>): Awaitable<void> {
+    return portal.usesTransaction ? this.#owner.block.use(work) : work();
+  }
+
+  /** Returns the next rows of another portal than the running one, or undefined at its end. */
+  async fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined> {
+    if (!portal.hasStarted) await this.start(portal);
+    await this.fill(portal);
+    return portal.hasBufferedRows ? portal.take(rowsMax) : undefined;
+  }
+}
+
+const usesTransaction = (portal: Portal): boolean => portal.usesTransaction;
+
+function startIn(transaction: Transaction | undefined, portal: Portal): Awaitable<void> {
+  const { statement, params, cancellation: signal } = portal;
+  return andThen(statement.prepared.execute(params, { transaction, signal }), (rows) =>
+    portal.start(rows),
+  );
+}
+
+/** A statement cannot be repeated once rows have been sent, so the later reads of a long result must not conflict. */
+function startReading(transaction: Transaction, portal: Portal): Awaitable<void> {
+  let batches = 0;
+  const filling = andThen(startIn(transaction, portal), () =>
+    repeatWhile(
+      () => portal.isLive && batches++ < 2,
+      () => portal.fill(),
+    ),
+  );
+  return andThen(filling, () => (portal.isLive ? transaction.pin() : undefined));
+}

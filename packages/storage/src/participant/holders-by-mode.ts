@@ -1,0 +1,49 @@
+import type { KeyText } from '../format/keys.ts';
+import type { LockModes } from '../transaction/lock-modes.ts';
+
+export interface ModeGroup<Holder> {
+  readonly modes: LockModes;
+  /** Never empty, and in the order of arrival. */
+  readonly holders: Set<Holder>;
+}
+
+const noGroups: readonly never[] = [];
+
+/** The owners or the waiters of each key. They are grouped by mode, so that no check has to visit all of them. */
+export class HoldersByMode<Holder> {
+  readonly #groups = new Map<KeyText, ModeGroup<Holder>[]>();
+
+  get size(): number {
+    return this.#groups.size;
+  }
+
+  has(key: KeyText): boolean {
+    return this.#groups.has(key);
+  }
+
+  keys(): Iterable<KeyText> {
+    return this.#groups.keys();
+  }
+
+  of(key: KeyText): readonly ModeGroup<Holder>[] {
+    return this.#groups.get(key) ?? noGroups;
+  }
+
+  add(key: KeyText, modes: LockModes, holder: Holder): void {
+    const groups = this.#groups.get(key);
+    const known = groups?.find((group) => group.modes === modes);
+    if (known !== undefined) return void known.holders.add(holder);
+    const group = { modes, holders: new Set<Holder>().add(holder) };
+    if (groups === undefined) this.#groups.set(key, [group]);
+    else groups.push(group);
+  }
+
+  delete(key: KeyText, modes: LockModes, holder: Holder): void {
+    const groups = this.#groups.get(key)!;
+    const at = groups.findIndex((group) => group.modes === modes);
+    const { holders } = groups[at]!;
+    if (holders.size > 1) holders.delete(holder);
+    else if (groups.length > 1) groups.splice(at, 1);
+    else this.#groups.delete(key);
+  }
+}

@@ -43,6 +43,7 @@ import {
   isFarAhead,
   KeyFilters,
   KeySpace,
+  makeRowEncoder,
   metaName,
   SchemaChanges,
   splitRows,
@@ -86,9 +87,11 @@ export interface CoordinatorOptions {
   /** The routes to the leaders of all shards. */
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replicas. Shard 1 must be among them, because it holds the catalog. */
-  readonly stores: ReadonlyMap<number, Store>;
+  readonly stores: ReadonlyMap<number, ShardStore>;
   /** Keeps this node's replica of shard 1 current. Default: that replica is the only one. */
   readonly firstReplica?: FirstReplica | undefined;
+  /** The interval at which abandoned commits and schema changes are looked for. Default 500. */
+  readonly recoveryEveryMs?: number | undefined;
 }
 
 export interface FirstReplica {
@@ -144,7 +147,7 @@ export class Coordinator implements Store, ChangeFeed {
   constructor(options: CoordinatorOptions) {
     const { env, map } = options;
     const shards = (this.#shards = new Map(options.shards));
-    const first = (this.#first = options.stores.get(1) as ShardStore);
+    const first = (this.#first = options.stores.get(1)!);
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
     const twoPhaseCommit = (this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards }));
     this.#options = options;
@@ -190,6 +193,7 @@ export class Coordinator implements Store, ChangeFeed {
       env,
       shards,
       stores: this.#replicas,
+      everyMs: options.recoveryEveryMs,
       recoverSchema: () => {
         this.#schema.resumeBuilds(env);
         return this.#schema.migrations.recover();
@@ -239,8 +243,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   /** Registers a replica that this node has opened. */
-  addReplica(store: Store): void {
-    const replica = store as ShardStore;
+  addReplica(replica: ShardStore): void {
     replica.participant.serveFragments(this.fragments);
     replica.participant.serveBackfills((request) => this.#indexBuilder.runBatch(request));
     this.#replicas.set(replica.participant.id, replica);
@@ -438,8 +441,8 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#change((schema) => schema.dropAnalyzer(namespace, name));
   }
 
-  rowEncoder(collection: CollectionInfo, options?: RowEncoderOptions): RowEncoder | undefined {
-    return this.#first.rowEncoder(collection, options);
+  rowEncoder(collection: CollectionInfo, options: RowEncoderOptions = {}): RowEncoder | undefined {
+    return makeRowEncoder(this.#first.context, collection, options);
   }
 
   splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined {

@@ -1,6 +1,6 @@
 import type { Awaitable } from '@themisdb/base';
 import type { Message } from '@themisdb/raft';
-import type { Store } from '@themisdb/storage';
+import type { ShardStore } from '@themisdb/storage';
 
 /**
  * Carries Raft messages between nodes, for all their replicas. Messages may be lost, delayed, duplicated
@@ -115,7 +115,7 @@ export interface Replica {
    * Serves reads of this replica's state at any time. Writes fail with `NOT_LEADER` unless it is the
    * leader.
    */
-  readonly store: Store;
+  readonly store: ShardStore;
   /** Whether this replica is the only member of its group, in which case every read is strong. */
   readonly isAlone: boolean;
   status(): ReplicaStatus;

@@ -2,7 +2,7 @@ import { MemoryBudget } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import type { RaftReplica } from './replica.ts';
 import { PendingBytes } from './pending-bytes.ts';
-import { makeCollection, put } from './testing/group-use.ts';
+import { createCollection, makeCollection, put } from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
 
 const mib: number = 1024 * 1024;
@@ -52,7 +52,7 @@ test('a leader accepts at most 128 MiB of unapplied proposals', async () => {
   const group = new SimGroup(111);
   await group.run(async () => {
     const { store, proposals } = (await group.open(1, [1])) as RaftReplica;
-    await store.createCollection('default', { name: 'c' });
+    await createCollection(store);
     const part = new Uint8Array(mib);
     proposals.propose(Array.from({ length: 127 }, () => part), false);
     proposals.propose([new Uint8Array(mib - 100)], false);

@@ -1,8 +1,17 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
-import { participantOf, verify } from '@themisdb/storage';
+import { verify } from '@themisdb/storage';
 import { KeySpace, keyText, lockModes, sinceWithoutReads } from '@themisdb/storage/internal';
-import { expectEqual, get, put, soon, strong, withTrio } from './testing/group-use.ts';
+import {
+  createCollection,
+  makeCollection,
+  expectEqual,
+  get,
+  put,
+  soon,
+  strong,
+  withTrio,
+} from './testing/group-use.ts';
 import { SimGroup } from './testing/sim-group.ts';
 
 test('a sole member leads immediately and keeps acknowledged writes across power failures', async () => {
@@ -11,7 +20,7 @@ test('a sole member leads immediately and keeps acknowledged writes across power
     await group.open(1, [1]);
     const { store } = group.replica(1);
     expect(group.replica(1).isAlone).toBe(true);
-    await store.createCollection('default', { name: 'c' });
+    await createCollection(store);
     for (let round = 0; round < 4; round++) {
       for (let n = 0; n < 20; n++) await put(group.replica(1), `k${n}`, round);
       void put(group.replica(1), 'last', round).catch(() => undefined);
@@ -30,8 +39,7 @@ test('three replicas converge, and each serves strong reads', async () => {
   await group.run(async () => {
     await group.start([1, 2, 3]);
     const leader = await group.leader();
-    const c = await leader.store.createCollection('default', { name: 'c' });
-    await leader.store.createIndex(c, { type: 'persistent', fields: ['n'] });
+    await makeCollection(leader);
     await Promise.all(Array.from({ length: 50 }, (_, n) => put(leader, `k${n}`, n)));
     for (const id of [1, 2, 3]) {
       await group.replica(id).awaitReadable(strong, soon);
@@ -47,7 +55,7 @@ test('a follower refuses writes and names the leader', async () => {
   await group.run(async () => {
     await group.start([1, 2, 3]);
     const leader = await group.leader();
-    await leader.store.createCollection('default', { name: 'c' });
+    await createCollection(leader.store);
     const other = group.replica(leader.nodeId === 1 ? 2 : 1);
     await other.awaitReadable(strong, soon);
     await expect(put(other, 'k', 1)).rejects.toMatchObject({
@@ -62,7 +70,7 @@ test('a leader cut off loses no acknowledged write, and its unknown ones end as 
   await group.run(async () => {
     await group.start([1, 2, 3]);
     const old = await group.leader();
-    await old.store.createCollection('default', { name: 'c' });
+    await createCollection(old.store);
     await put(old, 'k', 1);
     const others = [1, 2, 3].filter((id) => id !== old.nodeId);
     group.cut(old.nodeId);
@@ -89,7 +97,7 @@ test.each([11, 12, 13])(
     const ids = [1, 2, 3];
     await group.run(async () => {
       await group.start(ids);
-      await (await group.leader()).store.createCollection('default', { name: 'c' });
+      await createCollection((await group.leader()).store);
       const { prng } = group.member(1).env;
       const acknowledged = new Map<string, number>();
       const attempted = new Map<string, number>();
@@ -147,7 +155,7 @@ test('an elected replica is not the leader until it has applied all earlier comm
   const group = new SimGroup(5);
   await group.run(async () => {
     await group.start([1, 2, 3]);
-    await (await group.leader()).store.createCollection('default', { name: 'c' });
+    await createCollection((await group.leader()).store);
     for (let n = 0; n < 30; n++) await put(await group.leader(), `k${n}`, n);
     let seen = 0;
     for (let round = 0; round < 5; round++) {
@@ -188,7 +196,7 @@ test('a leader keeps its role until the transactions that hold locks have ended'
     await group.start([1, 2, 3]);
     const leader = await group.leader();
     const to = leader.nodeId === 1 ? 2 : 1;
-    const shard = participantOf(leader.store);
+    const shard = leader.store.participant;
     const lock = (holder: string): Promise<unknown> =>
       shard.lock({
         holder,

@@ -1,7 +1,7 @@
 import { hasCode, InvariantError, type Awaitable, type MemoryBudget } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { ConfChangeTransition, RawNode, type RaftConfig } from '@themisdb/raft';
-import type { Store } from '@themisdb/storage';
+import type { ShardStore } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
 import { Applier } from './applier.ts';
 import type { ReplicaContext } from './context.ts';
@@ -62,7 +62,7 @@ export interface ReplicaDeps extends Pick<
   'env' | 'shard' | 'nodeId' | 'timing' | 'transport' | 'machine' | 'log' | 'outgoing'
 > {
   readonly wal: Wal;
-  readonly store: Store;
+  readonly store: ShardStore;
   readonly membership: Membership;
   /** Settings of the core, apart from the replica's id and the applied index. */
   readonly core: Omit<RaftConfig, 'id' | 'applied'>;
@@ -94,7 +94,7 @@ const idUntilAdded: number = 2 ** 50;
  */
 export class RaftReplica implements Replica {
   readonly nodeId: number;
-  readonly store: Store;
+  readonly store: ShardStore;
   /** The store's interface to the Raft log. */
   readonly proposals: Proposals;
   /** Mutable only within this class. */

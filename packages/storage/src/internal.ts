@@ -113,3 +113,4 @@ export {
   storeRecords,
 } from './transaction/staging.ts';
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';
+export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';

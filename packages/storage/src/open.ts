@@ -1,19 +1,16 @@
 import { MemoryBudget, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { loadTokenHash } from '@themisdb/sharding';
-import type { Wal } from '@themisdb/wal';
 import { CatalogHistory } from './catalog/catalog-history.ts';
 import { IndexKinds } from './catalog/index-kinds.ts';
 import { cachedRules } from './catalog/rules.ts';
-import { SchemaChanges } from './catalog/schema-changes.ts';
 import { StoredIds } from './catalog/stored-ids.ts';
 import { ChangeLog, lastChange } from './changes/change-log.ts';
 import type { IndexInfo } from './contract/catalog.ts';
 import type { StateMachine } from './contract/command-log.ts';
-import type { IdSource } from './contract/id-source.ts';
 import type { IndexKind } from './contract/index-kind.ts';
 import type { OwnedRanges } from './contract/shard.ts';
-import type { RulesFactory, Store } from './contract/store.ts';
+import type { RulesFactory } from './contract/store.ts';
 import { KeySpace, space } from './format/keys.ts';
 import { defaultLimits, type StoreLimits } from './format/limits.ts';
 import { isWholeRing, wholeRing } from './format/owned-ranges.ts';
@@ -25,7 +22,6 @@ import { ShardIndexReader } from './index/segments/shard-index-reader.ts';
 import type { IndexReader } from './index/segments/index-reader.ts';
 import { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
-import { LocalLog } from './log/local-log.ts';
 import { CommitPipeline } from './log/pipeline.ts';
 import { readPrepared, recover, type Recovered } from './log/recovery.ts';
 import { ShardMachine } from './machine.ts';
@@ -42,13 +38,10 @@ import { ownedIn } from './participant/preconditions.ts';
 import { PreparedTransactions } from './participant/prepared-transactions.ts';
 import { metadataLocks } from './participant/proposals.ts';
 import { RecentStates } from './participant/recent-states.ts';
-import { SchemaWriter } from './participant/schema-writer.ts';
 import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
 import { TransactionProposal } from './transaction/commit.ts';
 import { BodyArena } from './transaction/document.ts';
-import { checkInsert } from './transaction/check-insert.ts';
-import { buildIndex } from './transaction/index-build.ts';
 import { KeyMaker } from './transaction/key-maker.ts';
 import { RetryPriority } from './transaction/retry-priority.ts';
 import { ShardSplits } from './participant/splits.ts';
@@ -62,8 +55,6 @@ export interface OpenMachineOptions {
   readonly rules?: RulesFactory | undefined;
   /** The index kinds available in addition to `persistent`. */
   readonly indexKinds?: readonly IndexKind[] | undefined;
-  /** The source of ids shared by all shards. Default: the store's own counters. */
-  readonly ids?: IdSource | undefined;
   /** The ring ranges that the shard owned when the database was created. Default: the whole ring. */
   readonly initialRanges?: OwnedRanges | undefined;
   readonly limits?: Partial<StoreLimits> | undefined;
@@ -93,27 +84,6 @@ export interface OpenMachineOptions {
   readonly partBytesMax?: number | undefined;
 }
 
-export interface OpenStoreOptions extends OpenMachineOptions {
-  /** The caller opens the WAL, and closes it after the store. */
-  readonly wal: Wal;
-}
-
-/**
- * Opens one shard with an unreplicated log: checks the format, replays the log from the applied index,
- * and cleans up interrupted work.
- * @throws FORMAT_UNKNOWN, LOG_CORRUPT, DATA_CORRUPT, and errors of the engine or WAL.
- * @example
- * const wal = await openWal(env, { directory: 'wal' });
- * const store = await openStore({ env, engine: makeMemoryEngine(), wal });
- * const books = await store.createCollection('default', { name: 'books' });
- */
-export async function openStore(options: OpenStoreOptions): Promise<Store> {
-  const { env, wal, shard = 1 } = options;
-  const { store, machine } = await openMachine(options);
-  await LocalLog.start(env, wal, shard, machine);
-  return store;
-}
-
 /**
  * Opens one shard in the state that the engine holds. The store accepts commits once a log has called
  * `attach` and `lead` on the machine.
@@ -121,7 +91,7 @@ export async function openStore(options: OpenStoreOptions): Promise<Store> {
  */
 export async function openMachine(
   options: OpenMachineOptions,
-): Promise<{ readonly store: Store; readonly machine: StateMachine }> {
+): Promise<{ readonly store: ShardStore; readonly machine: StateMachine }> {
   const { engine, shard = 1 } = options;
   const keys = new KeySpace(shard);
   await loadTokenHash();
@@ -130,19 +100,6 @@ export async function openMachine(
   const { prepared, pipeline } = context;
   await readPrepared(engine, keys, prepared);
   await context.searchIndexes.open();
-  const writer = new SchemaWriter(context);
-  const count = (id: number): number => context.counters.get(id);
-  const schema = new SchemaChanges({
-    indexKinds: context.indexKinds,
-    ids: options.ids ?? context.ids,
-    catalog: () => context.views.current.catalog,
-    isLeading: () => pipeline.isLeading,
-    isInUse: () => false,
-    commit: (step) => writer.commit(step),
-    checkInsert: (collection, document) => checkInsert(context, collection, document),
-    fillIndex: (index, onProgress) => buildIndex({ context, count }, index, onProgress),
-    indexLoaded: (index) => context.searchIndexes.loaded(index),
-  });
   const every = {
     everyBytes: options.checkpointBytes ?? 64 * 1024 * 1024,
     everyMs: options.checkpointMs ?? 10 * 60 * 1000,
@@ -155,7 +112,7 @@ export async function openMachine(
     if (last !== undefined) changes.noteApplied(last);
     checkpointer.runWhenDue();
   });
-  const parts = { schema, changes, checkpointer, participant };
+  const parts = { changes, checkpointer, participant };
   return { store: new ShardStore(context, parts), machine: new ShardMachine(context, parts) };
 }
 

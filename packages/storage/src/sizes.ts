@@ -1,12 +1,11 @@
 import type { CollectionSize } from '@themisdb/protocol';
 import type { CollectionInfo } from './contract/catalog.ts';
-import type { Store } from './contract/store.ts';
 import { rangeOf, space, type Space } from './format/keys.ts';
 import type { ShardStore } from './store.ts';
 
 /** Counts the entities in a replica of one shard, and estimates the bytes of all its keys. */
-export async function sizeOfReplica(store: Store): Promise<{ rows: number; bytes: number }> {
-  const { engine, keys } = (store as ShardStore).context;
+export async function sizeOfReplica(store: ShardStore): Promise<{ rows: number; bytes: number }> {
+  const { engine, keys } = store.context;
   const catalog = store.catalog();
   const rows = catalog
     .namespaces()
@@ -20,10 +19,10 @@ export async function sizeOfReplica(store: Store): Promise<{ rows: number; bytes
  * indexes and the copies in global ones are ordered by ring token, so they count only towards `sizeOfReplica`.
  */
 export async function sizeOfCollection(
-  store: Store,
+  store: ShardStore,
   collection: CollectionInfo,
 ): Promise<CollectionSize> {
-  const { engine, keys, searchIndexes } = (store as ShardStore).context;
+  const { engine, keys, searchIndexes } = store.context;
   const bytesOf = (of: Space, id: number): Promise<number> =>
     engine.approximateSize(rangeOf(keys.owned(of, id)));
   const { id, namespace, name, model } = collection;

@@ -1,7 +1,6 @@
 import { crc32c, equalBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo, IndexInfo } from './contract/catalog.ts';
-import type { Store } from './contract/store.ts';
 import { decodeValue } from './format/codec/decode.ts';
 import { decodeCount } from './format/counters.ts';
 import { checkEnvelope, envelopeBytes } from './format/envelope.ts';
@@ -10,7 +9,7 @@ import { onShard } from './format/ring-keys.ts';
 import { ownerOfEntry, type RawEntry } from './index/entries.ts';
 import type { StoreContext } from './log/context.ts';
 import type { ReadView } from './mvcc/read-views.ts';
-import { ShardStore } from './store.ts';
+import type { ShardStore } from './store.ts';
 import { hasPlacedEntries } from './catalog/persistent-index.ts';
 
 /** One inconsistency. `what` describes its location and never contains user data. */
@@ -37,9 +36,10 @@ const faultsMax = 100;
  * For a sharded database, pass all shards, because a claim may be on a different shard from its entity.
  * There must be no concurrent writes.
  */
-export async function verify(...stores: readonly Store[]): Promise<VerifyReport> {
+export async function verify(
+  ...stores: readonly Pick<ShardStore, 'context'>[]
+): Promise<VerifyReport> {
   const shards = stores.map((store): Shard => {
-    if (!(store instanceof ShardStore)) throw new TypeError('verify() needs stores of openStore()');
     return { context: store.context, view: store.context.views.hold() };
   });
   const verifier = new Verifier(shards);
@@ -68,8 +68,10 @@ export interface ReplicaReport extends VerifyReport {
  * Like `verify` for one replica, and safe during writes. It skips the entries that reserve unique values,
  * because they may be on other shards.
  */
-export async function verifyReplica(store: Store, signal: AbortSignal): Promise<ReplicaReport> {
-  if (!(store instanceof ShardStore)) throw new TypeError('a replica has a store of openStore()');
+export async function verifyReplica(
+  store: Pick<ShardStore, 'context'>,
+  signal: AbortSignal,
+): Promise<ReplicaReport> {
   const { context } = store;
   const view = context.views.hold();
   const shard = { context, view };

@@ -2,7 +2,7 @@ import { isThemisError } from '@themisdb/base';
 import type { MemberChange, Replica } from '@themisdb/replication';
 import { shardName, type TokenRange } from '@themisdb/sharding';
 import type { Coordinator, RangeMove } from '@themisdb/coordinator';
-import { participantOf, withoutRange, type OwnershipChange } from '@themisdb/storage';
+import { withoutRange, type OwnershipChange } from '@themisdb/storage';
 import { moveOf, runningJob, type Job } from '../state/cluster-state.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
@@ -59,7 +59,7 @@ export class ShardGuard {
 
   /** Makes a replica reject, with MOVE_REFUSED, every range transfer that no authorized job covers. */
   watch(shard: number, { store }: Replica): void {
-    participantOf(store).guardTransfers((change) => this.#checkTransfer(shard, change));
+    store.participant.guardTransfers((change) => this.#checkTransfer(shard, change));
   }
 
   /**

@@ -9,7 +9,7 @@ import {
   type LockRequest,
   type LockResult,
   type Outcome,
-  type participantOf,
+  type ShardStore,
   type ReadRequest,
   type ReadResult,
   type SchemaVersions,
@@ -31,7 +31,7 @@ const notYet: LockResult = {
   skipped: [],
 };
 
-type Participant = ReturnType<typeof participantOf>;
+type Participant = ShardStore['participant'];
 
 /**
  * Wraps this node's replica of a shard with the leadership checks that the store cannot perform itself. A

@@ -1,6 +1,6 @@
 import type { Env } from '@themisdb/base';
 import type { Replica } from '@themisdb/replication';
-import { participantOf, type Shard } from '@themisdb/storage';
+import { type Shard } from '@themisdb/storage';
 import { Leadership } from '../leadership/leadership.ts';
 import type { ShardGuard } from '../members/shard-guard.ts';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
@@ -89,7 +89,7 @@ export class ShardAccess {
     const leadership = this.#leaderships.get(shard)!;
     const timeoutMs = this.#options.leaderWaitMs;
     this.#guard?.watch(shard, replica);
-    this.#led.set(shard, new LeaderShard(participantOf(replica.store), leadership, { timeoutMs }));
+    this.#led.set(shard, new LeaderShard(replica.store.participant, leadership, { timeoutMs }));
     leadership.attach(replica);
   }
 }

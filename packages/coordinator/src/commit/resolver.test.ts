@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { isThemisError } from '@themisdb/base';
 import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
-import type { ShardStore } from '@themisdb/storage/internal';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { commitCalls, openCoordinator, type Carry } from '../testing/coordinators.ts';
 import { withShards } from '../testing/with-shards.ts';
@@ -63,7 +62,7 @@ test.each([true, false])(
         outcomes.push(values[0] === calls + 1);
         await env.timers.sleep(2000);
         for (const each of stores.values()) {
-          const { prepared } = (each as ShardStore).context;
+          const { prepared } = each.context;
           expect([...prepared.all, ...prepared.decisions]).toEqual([]);
         }
       }

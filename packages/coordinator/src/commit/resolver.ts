@@ -9,6 +9,7 @@ export interface ResolverOptions {
   readonly stores: ReadonlyMap<number, ShardStore>;
   /** Undoes abandoned schema changes. Called periodically while this node leads shard 1. */
   recoverSchema(): Promise<void>;
+  readonly everyMs?: number | undefined;
 }
 
 /**
@@ -42,7 +43,7 @@ export class Resolver {
   }
 
   #schedule(): void {
-    this.#timer = this.#options.env.timers.after(everyMs, () => {
+    this.#timer = this.#options.env.timers.after(this.#options.everyMs ?? everyMs, () => {
       this.#round();
       this.#schedule();
     });

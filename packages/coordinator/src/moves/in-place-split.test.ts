@@ -54,11 +54,11 @@ async function countsOf(store: Store, { id }: CollectionInfo): Promise<number[]>
   return counting.result;
 }
 
-function contextOf(stores: ReadonlyMap<number, Store>, shard: number): ShardStore['context'] {
-  return (stores.get(shard) as ShardStore).context;
+function contextOf(stores: ReadonlyMap<number, ShardStore>, shard: number): ShardStore['context'] {
+  return stores.get(shard)!.context;
 }
 
-async function mustBeIntact(stores: ReadonlyMap<number, Store>): Promise<void> {
+async function mustBeIntact(stores: ReadonlyMap<number, ShardStore>): Promise<void> {
   for (const shard of stores.keys()) await contextOf(stores, shard).splits.disowned.pending;
   expect((await verify(...stores.values())).faults).toEqual([]);
 }
@@ -73,7 +73,7 @@ test.each([10, 3000])(
         const c = await fill(store, 'c', count);
         const { pipeline } = contextOf(stores, 1);
         // Raising the read timestamp limit for a snapshot is not counted.
-        const { participant } = stores.get(1) as ShardStore;
+        const { participant } = stores.get(1)!;
         const entries = (): number => pipeline.applied.index - participant.readLimitRaises;
         const [before, bytes] = [entries(), pipeline.bytesLogged];
         await finish(split(store));

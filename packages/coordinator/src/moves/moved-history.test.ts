@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import { runTransaction } from '@themisdb/storage';
-import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -34,7 +34,7 @@ test('moved history is garbage collected, so a removed entity does not reappear 
       await store.checkpoint();
       expect(await readAt(store.lastCommit)).toBeUndefined();
       await expect(readAt(first.timestamp)).rejects.toMatchObject({ code: 'SNAPSHOT_TOO_OLD' });
-      const { engine, keys } = (stores.get(2) as ShardStore).context;
+      const { engine, keys } = stores.get(2)!.context;
       expect(await allOf(engine.scan(rangeOf(keys.whole(space.history))))).toEqual([]);
     },
     { map: equalArcs(1), retention: { historyMs } },

@@ -87,7 +87,7 @@ test.each([1, 2])('points move with their series while they are written: seed %i
       const expected = [...written[n]!].sort(([a], [b]) => a - b);
       expect(await readSeries(store, cpu, host)).toEqual(expected);
     }
-    const blocks = await Promise.all([1, 2, 3].map((n) => blocksIn(stores.get(n) as ShardStore)));
+    const blocks = await Promise.all([1, 2, 3].map((n) => blocksIn(stores.get(n)!)));
     expect(blocks).toEqual([0, expect.any(Number), 0]);
     expect((await verify(...stores.values())).faults).toEqual([]);
   }),

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
-import { participantOf, preparedOn, runTransaction, verify } from '@themisdb/storage';
-import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { runTransaction, verify } from '@themisdb/storage';
+import { rangeOf, space } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
@@ -141,24 +141,22 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
     );
     await store.recordOwners();
     // The source shard is not told of the decision, and has to ask for it.
-    vi.spyOn(participantOf(stores.get(1)!), 'commitPrepared').mockRejectedValueOnce(
-      new Error('lost'),
-    );
+    vi.spyOn(stores.get(1)!.participant, 'commitPrepared').mockRejectedValueOnce(new Error('lost'));
     const range = { start: tokenOf(moving!), end: tokenOf(moving!) + 1n };
     await store.moveRange({ from: 1, to: 2, range }).next();
     await env.timers.sleep(1);
 
     await runTransaction(store, {}, (t) => t.update(books, staying!, doc({ n: 1 })));
-    expect(preparedOn(stores.get(1)!)).toHaveLength(1);
+    expect(stores.get(1)!.context.prepared.all.map(({ id }) => id)).toHaveLength(1);
     await runTransaction(store, {}, (t) => t.get(books, moving!));
-    expect(preparedOn(stores.get(1)!)).toHaveLength(0);
+    expect(stores.get(1)!.context.prepared.all.map(({ id }) => id)).toHaveLength(0);
     expect((await verify(...stores.values())).faults).toEqual([]);
   }));
 
 test('idempotency records move with their expiry entries, and expire on the target shard', () =>
   withShards(11, 2, async ({ store, stores, env }) => {
     const keyCount = async (shard: number): Promise<number> => {
-      const { engine, keys } = (stores.get(shard) as ShardStore).context;
+      const { engine, keys } = stores.get(shard)!.context;
       return (await allOf(engine.scan(rangeOf(keys.whole(space.dedup))))).length;
     };
     const records = 20;

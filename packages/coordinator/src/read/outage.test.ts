@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { equalArcs, loadTokenHash } from '@themisdb/sharding';
-import { participantOf, runTransaction, type Shard } from '@themisdb/storage';
+import { runTransaction, type Shard } from '@themisdb/storage';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
@@ -19,7 +19,7 @@ test('a node whose first read comes while a shard is down serves the other shard
     const outage = themisError('NO_LEADER', { message: 'shard 2 is down' });
     const down: Partial<Shard> = { id: 2, outage, read: () => Promise.reject(outage) };
     const shards = new Map<number, Shard>([
-      [1, participantOf(stores.get(1)!)],
+      [1, stores.get(1)!.participant],
       [2, down as Shard],
     ]);
     const map = equalArcs(2);
@@ -38,12 +38,12 @@ test('a read waits for a shard that its node has not heard of yet, but not for e
     const books = await store.createCollection('default', { name: 'books' });
     const documents = Array.from({ length: 20 }, (_, n) => doc({ _key: `b${n}` }));
     await runTransaction(store, {}, (t) => t.insertMany(books, documents));
-    const shards = new Map<number, Shard>([[1, participantOf(stores.get(1)!)]]);
+    const shards = new Map<number, Shard>([[1, stores.get(1)!.participant]]);
     const behind = new Coordinator({ env, map: equalArcs(1), shards, stores });
     const count = async (): Promise<number> =>
       (await runTransaction(behind, { readOnly: true }, (t) => t.count(books))).result;
     await expect(count()).rejects.toMatchObject({ code: 'NO_LEADER' });
-    env.timers.after(1000, () => behind.addShard(participantOf(stores.get(2)!)));
+    env.timers.after(1000, () => behind.addShard(stores.get(2)!.participant));
     expect(await count()).toBe(20);
     await behind.close();
   }));

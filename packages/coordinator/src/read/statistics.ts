@@ -50,7 +50,7 @@ export class Statistics {
 
   /** Returns the expected number of hits of a search, or undefined if a replica cannot tell. */
   hitsOf(index: IndexInfo, query: Value): number | undefined {
-    const parts = this.held.map((store) => store.estimateSearch(index, query));
+    const parts = this.held.map((store) => store.context.searchIndexes.estimate(index, query));
     const known = parts.filter((part) => part !== undefined);
     if (known.length < parts.length || known.length === 0) return undefined;
     return this.#estimate(known.reduce((sum, part) => sum + part));

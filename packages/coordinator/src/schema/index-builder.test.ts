@@ -5,7 +5,7 @@ import { runTransaction, verify, type IndexInfo, type Store } from '@themisdb/st
 import { allOf, doc, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
-import { openLocalShards, type LocalShards } from '../local-shards.ts';
+import { openLocalShards, type LocalShards } from '../testing/local-shards.ts';
 
 const count = 3000;
 const byN = { type: 'persistent', fields: ['n'] };

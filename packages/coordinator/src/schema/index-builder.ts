@@ -35,7 +35,7 @@ const saveEveryMs = 1000;
 const zero = new Uint8Array(1);
 
 /**
- * Backfills an index on the leaders of the shards; see `buildIndex` for the protocol. The node that changes
+ * Backfills an index on the leaders of the shards; see `backfillRange` for the protocol. The node that changes
  * the schema keeps only a position in each ring range, and sends each batch to the leader that owns it.
  *
  * A batch is an ordinary transaction of that leader's node, so it is correct on any node and may be

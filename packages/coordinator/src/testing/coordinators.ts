@@ -1,6 +1,6 @@
 import type { Env } from '@themisdb/base';
 import { equalArcs } from '@themisdb/sharding';
-import { participantOf, type Shard, type Store } from '@themisdb/storage';
+import { type Shard, type ShardStore } from '@themisdb/storage';
 import type { ShardGroup } from '@themisdb/storage/testing';
 import { Coordinator } from '../coordinator.ts';
 
@@ -37,12 +37,10 @@ export function carried(shard: Shard, carry: Carry): Shard {
 /** Opens an additional coordinator over the same shards, which it reaches through the transport `carry`. */
 export function openCoordinator(
   env: Env,
-  stores: ReadonlyMap<number, Store>,
+  stores: ReadonlyMap<number, ShardStore>,
   carry: Carry,
 ): Promise<Coordinator> {
-  const shards = new Map(
-    [...stores].map(([id, store]) => [id, carried(participantOf(store), carry)]),
-  );
+  const shards = new Map([...stores].map(([id, store]) => [id, carried(store.participant, carry)]));
   return Promise.resolve(new Coordinator({ env, map: equalArcs(stores.size), shards, stores }));
 }
 

@@ -1,10 +1,10 @@
 import { openWal } from '@themisdb/wal';
 import { makeMemoryEngine } from '@themisdb/kv';
 import type { ShardMap } from '@themisdb/sharding';
-import type { OpenStoreOptions } from '@themisdb/storage';
+import type { OpenStoreOptions } from '@themisdb/storage/testing';
 import { longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { openLocalShards, type LocalShards } from '../local-shards.ts';
+import { openLocalShards, type LocalShards } from './local-shards.ts';
 
 /** Runs a test body in simulated time with a fresh store that spans several shards. */
 export async function withShards(

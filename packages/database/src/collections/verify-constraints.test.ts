@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { makeMemoryEngine } from '@themisdb/kv';
-import { openLocalShards } from '@themisdb/coordinator';
+import { openLocalShards } from '@themisdb/coordinator/testing';
 import { runTransaction } from '@themisdb/storage';
-import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/internal';
 import { doc, idOf, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
@@ -36,7 +36,7 @@ test('a unique value that is held twice and an orphan are found across shards', 
     expect(await verifyConstraints(store, signal)).toEqual([]);
 
     for (const each of stores.values()) {
-      const { keys } = (each as ShardStore).context;
+      const { keys } = each.context;
       await engine.write([{ type: 'deleteRange', ...rangeOf(keys.whole(space.placed)) }]);
     }
     // A commit on every shard makes the lost claims visible.

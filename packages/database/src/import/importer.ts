@@ -368,7 +368,7 @@ export class Importer implements NdjsonSink {
   #split(whole: ImportPart): Pick<ImportBatch, 'parts' | 'plan'> {
     const { store, env } = this.#options;
     const byShard = store
-      .splitRows?.(this.#collectionIn(store.catalog()), whole.documents)
+      .splitRows(this.#collectionIn(store.catalog()), whole.documents)
       ?.map((part) => ({ ...part, lines: part.positions.map((i) => whole.lines[i]!) }));
     if (byShard === undefined) return { parts: [whole] };
     const plan = planOf(`${env.random.u32()}-${env.random.u32()}`, whole.lines.at(-1)!, byShard);

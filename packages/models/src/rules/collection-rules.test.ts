@@ -3,12 +3,12 @@ import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
 import {
-  openStore,
   type CollectionInfo,
   type CollectionSpec,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
+import { openStore } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import { checkCollectionSpec } from './check-spec.ts';

@@ -3,8 +3,8 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import { indexKinds as builtInKinds } from '@themisdb/models';
 import { EphemeralCipher } from '@themisdb/pki';
 import { loadTokenHash } from '@themisdb/sharding';
-import { openLocalShards } from '@themisdb/coordinator';
-import { openStore, type CollectionInfo, type IndexSpec, type Store } from '@themisdb/storage';
+import { openLocalShards } from '@themisdb/coordinator/testing';
+import type { CollectionInfo, IndexSpec, Store } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import { makeQueryEngine } from '../engine.ts';
@@ -40,8 +40,7 @@ export class TestDatabase {
       // Text and vector indexes then have segments on disk as well as in memory.
       const segmentLimits = { memoryEntities: 24, builtEntities: 384 };
       const options = { env, engine: makeMemoryEngine(), wal, indexKinds, segmentLimits };
-      const several = shards === 1 ? undefined : await openLocalShards(options, shards);
-      const store = several?.store ?? (await openStore(options));
+      const { store, close } = await openLocalShards(options, shards);
       const engine = makeQueryEngine({
         store,
         env,
@@ -51,7 +50,7 @@ export class TestDatabase {
       });
       await body(new TestDatabase(env, store, engine));
       await engine.spill?.close();
-      await (several ?? store).close();
+      await close();
       await wal.close();
     });
   }

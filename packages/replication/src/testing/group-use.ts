@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { objectFrom, toHex, type ValueObject } from '@themisdb/base';
-import { verify, type CollectionInfo, type Store } from '@themisdb/storage';
+import { verify, type CollectionInfo, type ShardStore } from '@themisdb/storage';
+import { withCoordinator } from '@themisdb/storage/testing';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { Replica } from '../contract.ts';
 import type { SimOptions } from './sim-group.ts';
@@ -13,13 +14,17 @@ function doc(attributes: Record<string, unknown>): ValueObject {
   return objectFrom(attributes as never);
 }
 
-function collectionOf(store: Store): CollectionInfo {
+function collectionOf(store: ShardStore): CollectionInfo {
   return store.catalog().find('default', 'c')!;
 }
 
+export function createCollection(store: ShardStore): Promise<CollectionInfo> {
+  return withCoordinator(store, (all) => all.createCollection('default', { name: 'c' }));
+}
+
 export async function makeCollection({ store }: Replica): Promise<CollectionInfo> {
-  const c = await store.createCollection('default', { name: 'c' });
-  await store.createIndex(c, { type: 'persistent', fields: ['n'] });
+  const c = await createCollection(store);
+  await withCoordinator(store, (all) => all.createIndex(c, { type: 'persistent', fields: ['n'] }));
   return c;
 }
 

@@ -1,4 +1,4 @@
-import { preparedOn, verify } from '@themisdb/storage';
+import { verify } from '@themisdb/storage';
 import { Session } from '../work/session.ts';
 import type { Repairs } from '../world/repairs.ts';
 import type { World } from '../world/world.ts';
@@ -53,7 +53,7 @@ export async function settleDown(
 
 function locks(world: World): readonly string[] {
   const leaders = world.shards.flatMap((shard) => world.leader(shard) ?? []);
-  return leaders.flatMap(({ replica }) => preparedOn(replica.store));
+  return leaders.flatMap(({ replica }) => replica.store.context.prepared.all.map(({ id }) => id));
 }
 
 function heal(world: World): void {

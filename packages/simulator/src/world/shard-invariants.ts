@@ -1,11 +1,5 @@
 import { latin1Decode } from '@themisdb/base';
-import {
-  preparedOn,
-  type Shard,
-  type ShardWriteSet,
-  type Store,
-  type Timestamp,
-} from '@themisdb/storage';
+import { type Shard, type ShardWriteSet, type ShardStore, type Timestamp } from '@themisdb/storage';
 import { overriding } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 
@@ -25,7 +19,7 @@ const snapshotsKept = 50;
  */
 export class ShardInvariants {
   readonly #violations: Violations;
-  readonly #newestStore: (shard: number) => Store | undefined;
+  readonly #newestStore: (shard: number) => ShardStore | undefined;
   readonly #returned = new Map<number, ReturnedTimestamps>();
   /**
    * The read set of each prepared transaction, by shard and id. An entry is removed when its commit or
@@ -35,7 +29,7 @@ export class ShardInvariants {
   readonly #outcomes = new Map<string, Timestamp | 'aborted'>();
 
   /** `newestStore` returns a replica's store that has applied all committed entries, if one exists. */
-  constructor(violations: Violations, newestStore: (shard: number) => Store | undefined) {
+  constructor(violations: Violations, newestStore: (shard: number) => ShardStore | undefined) {
     this.#violations = violations;
     this.#newestStore = newestStore;
   }
@@ -106,7 +100,8 @@ export class ShardInvariants {
         this.#noteOutcome(id, version);
         const wasThere = await shard.commitPrepared(id, version);
         const store = this.#newestStore(shard.id);
-        const isOver = store === undefined || !preparedOn(store).includes(id);
+        const isOver =
+          store === undefined || !store.context.prepared.all.map(({ id }) => id).includes(id);
         this.#violations.check(
           isOver,
           'a confirmed part has ended',
@@ -168,7 +163,7 @@ export class ShardInvariants {
   #noteAbort(id: string): void {
     const isPrepared = [...this.#returned.keys()].some((shard) => {
       const store = this.#newestStore(shard);
-      return store !== undefined && preparedOn(store).includes(id);
+      return store !== undefined && store.context.prepared.all.map(({ id }) => id).includes(id);
     });
     if (isPrepared) this.#noteOutcome(id, 'aborted');
   }

@@ -1,7 +1,7 @@
 import { crc32c, probes, Prng, utf8Encode } from '@themisdb/base';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { Replica } from '@themisdb/replication';
-import type { LogEntry, Store } from '@themisdb/storage';
+import type { LogEntry, ShardStore } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import { SimScheduler, Trace } from '@themisdb/testing';
 import { CoverageCounters } from '../coverage/marks.ts';
@@ -152,7 +152,7 @@ export class World {
     return best;
   }
 
-  #newestStore(shard: number): Store | undefined {
+  #newestStore(shard: number): ShardStore | undefined {
     const { lastCommitted } = this.watches.of(shard);
     const replicas = this.running().map((node) => node.replicas.get(shard)!);
     return replicas.find((replica) => replica.status().appliedIndex >= lastCommitted)?.store;

@@ -129,7 +129,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     this.sequences = new SessionSequences(engine.sequences, this);
     this.advisoryLocks = new SessionAdvisoryLocks(
       () =>
-        database.store.openAdvisoryLocks!(this.lockSession, () =>
+        database.store.openAdvisoryLocks(this.lockSession, () =>
           this.terminate(advisoryLocksLost()),
         ),
       this.memory,

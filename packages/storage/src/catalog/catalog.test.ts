@@ -11,9 +11,9 @@ test('collections are found by namespace, name and id; ids are not used again', 
     const a = await store.createCollection('default', { name: 'a' });
     const b = await store.createCollection('tenant', { name: 'a', model: 'graph', type: 'edge' });
     const catalog = store.catalog();
-    expect(catalog.find('default', 'a')).toBe(a);
-    expect(catalog.find('tenant', 'a')).toBe(b);
-    expect(catalog.byId(b.id)).toBe(b);
+    expect(catalog.find('default', 'a')).toEqual(a);
+    expect(catalog.find('tenant', 'a')).toEqual(b);
+    expect(catalog.byId(b.id)).toEqual(b);
     expect(catalog.namespaces()).toEqual(['default', 'tenant']);
     expect(catalog.collections('tenant')).toEqual([b]);
     await expect(store.createCollection('default', { name: 'a' })).rejects.toMatchObject({
@@ -21,7 +21,7 @@ test('collections are found by namespace, name and id; ids are not used again', 
     });
     await store.dropCollection(a);
     expect(store.catalog().find('default', 'a')).toBeUndefined();
-    expect(catalog.find('default', 'a')).toBe(a);
+    expect(catalog.find('default', 'a')).toEqual(a);
     const again = await store.createCollection('default', { name: 'a' });
     expect(again.id).toBeGreaterThan(b.id);
     await expect(store.dropCollection(a)).rejects.toMatchObject({ code: 'COLLECTION_NOT_FOUND' });

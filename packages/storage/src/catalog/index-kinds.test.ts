@@ -5,9 +5,9 @@ import { valueAt } from '../format/codec/path-reader.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
 import type { IndexKind } from '../contract/index-kind.ts';
 import type { IndexRange, Transaction } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, openTestStore, plain, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 // A complete example of an index kind, which indexes entities by the length of a text.
 const lengthIndex: IndexKind = {
@@ -35,7 +35,7 @@ async function texts(t: Transaction, index: IndexInfo, range: IndexRange): Promi
   return (await allOf(t.scanIndex(collection, index, range))).map(({ stored }) => stored[0]);
 }
 
-async function makeWords(store: ShardStore): Promise<IndexInfo> {
+async function makeWords(store: OneShard): Promise<IndexInfo> {
   const words = await store.createCollection('default', { name: 'words' });
   await write(store, (t) => t.insert(words, doc({ _key: 'a', text: 'four' })));
   return store.createIndex(words, { type: 'length', fields: ['text'] });
@@ -81,21 +81,5 @@ test('an index of an unknown kind is not read, and protected from writes that wo
     await older.dropIndex(words, words.indexes[0]!);
     await write(older, (again) => again.insert(words, doc({ text: 'x' })));
     expect((await verify(older)).faults).toEqual([]);
-  });
-});
-
-test('ids may come from a source that several stores share', async () => {
-  let next = 100;
-  const ids = { take: (_: string, count: number) => Promise.resolve((next += count) - count) };
-  const env = makeSimEnv(3);
-  await env.run(async () => {
-    const { engine, store, wal } = await openTestStore(env, undefined, { ids });
-    const edges = await store.createCollection('default', { name: 'edges', type: 'edge' });
-    expect([edges.id, ...edges.indexes.map(({ id }) => id)]).toEqual([100, 101, 102]);
-    await store.close();
-    await wal.close();
-    const { store: alone } = await openTestStore(env, engine);
-    const more = await alone.createCollection('default', { name: 'more', type: 'edge' });
-    expect([more.id, ...more.indexes.map(({ id }) => id)]).toEqual([101, 103, 104]);
   });
 });

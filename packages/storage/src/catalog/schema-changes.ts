@@ -84,11 +84,6 @@ export class SchemaChanges {
     });
   }
 
-  /** Resolves when all running index builds have ended, successfully or not. */
-  async idle(): Promise<void> {
-    await Promise.allSettled(this.#builds.values());
-  }
-
   createCollection(
     namespace: string,
     spec: CollectionSpec,

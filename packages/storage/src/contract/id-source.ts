@@ -1,6 +1,6 @@
 /**
  * Allocates ids for collections and indexes. All shards share one source, so a collection has the same
- * id on each. A store without one uses its own counter.
+ * id on each.
  */
 export interface IdSource {
   /**

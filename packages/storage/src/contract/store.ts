@@ -32,8 +32,8 @@ import type {
 } from './transaction.ts';
 
 /**
- * A transactional store: catalog, entities, indexes and change log. `ShardStore` implements it for one
- * shard, and `Coordinator` for all shards of a database. Acknowledged commits are durable. Methods take
+ * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
+ * for all shards of a database. Acknowledged commits are durable. Methods take
  * descriptions from `catalog()` rather than names.
  */
 export interface Store {
@@ -50,10 +50,10 @@ export interface Store {
    */
   syncCatalog(): Promise<void> | undefined;
   /**
-   * Opens the advisory locks of a session. Only the coordinator has them.
+   * Opens the advisory locks of a session.
    * @param onLost Called if the locks are gone, for example after a change of leader.
    */
-  openAdvisoryLocks?(session: string, onLost: (error: Error) => void): AdvisoryLocks;
+  openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   /**
@@ -138,13 +138,13 @@ export interface Store {
    * Returns undefined if one shard holds the whole collection, or if an insert involves other entities or
    * shards, as it does with a unique or global index, a foreign key, or a time series.
    */
-  splitRows?(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined;
+  splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined;
 
   /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
   approximateCount(collection: CollectionInfo): number;
   indexStatistics(index: IndexInfo): IndexStatistics;
-  /** The last saved progress of an index in state `building`. Absent if the store does not save it. */
-  indexBuildProgress?(index: IndexInfo): Promise<IndexBuildProgress>;
+  /** The last saved progress of an index in state `building`. */
+  indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress>;
   /** Estimates the number of hits in a search index. Returns undefined if there is no estimate. */
   estimateSearch(index: IndexInfo, query: Value): number | undefined;
 

@@ -3,8 +3,6 @@ import { expect, test } from 'vitest';
 import { toHex, tryFromHex } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import { openStore } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { logOf } from '../testing/fixed-log.ts';
 import { allOf, doc, idOf, openTestStore, plain, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
@@ -12,6 +10,7 @@ import { KeySpace, metaName } from './keys.ts';
 import { sealValue } from './sealed-value.ts';
 import { checkFormatVersion, formatVersion } from './versions.ts';
 import { loggedChanges } from '../testing/logged-changes.ts';
+import { openStore, type OneShard } from '../testing/one-shard.ts';
 
 // A fixture holds a store in one on-disk format, with half of its data only in the log.
 // `THEMIS_WRITE_FIXTURES=1` writes it when the format is introduced; it must never be regenerated.
@@ -102,7 +101,7 @@ function fixtureFile(version: number): URL {
 }
 
 async function contents(
-  store: ShardStore,
+  store: OneShard,
   namespace: string,
   name: string,
   asOf?: bigint,
@@ -138,7 +137,7 @@ test('a store of the current format opens and has its data', async () => {
       kind,
       payload: fromHex(payload),
     }));
-    const store = (await openStore({ env, engine, wal: logOf(records) })) as ShardStore;
+    const store = await openStore({ env, engine, wal: logOf(records) });
     const { expected } = fixture;
     expect(await contents(store, 'default', 'users')).toEqual(expected.collections['users']);
     expect(await contents(store, 'tenant', 'knows')).toEqual(expected.collections['knows']);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { ownerOf, rangeOf, space } from '../format/keys.ts';
-import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, withStore, write, type TestStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 const unique = { type: 'persistent', unique: true } as const;
 
@@ -11,7 +11,7 @@ async function claimsIn({ store, engine }: TestStore): Promise<number[]> {
   return all.map(({ key }) => ownerOf(key)).sort((a, b) => a - b);
 }
 
-function insert(store: ShardStore, key: string, x: number): Promise<void> {
+function insert(store: OneShard, key: string, x: number): Promise<void> {
   const c = store.catalog().find('default', 'c')!;
   return write(store, (t) => t.insert(c, doc({ _key: key, x })));
 }

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openMachine } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { failingEngine } from '../testing/failing-engine.ts';
 import { openHeld } from '../testing/held-log.ts';
 import { doc, idOf, openTestStore, write } from '../testing/test-store.ts';
@@ -141,7 +140,7 @@ test('entries that arrive while the store closes are applied', async () => {
     const { index } = machine.applied;
     await machine.apply([{ index: index + 1, term: 2, data: undefined }]);
     expect(engine.stats().snapshotsOpen).toBe(0);
-    const again = (await openMachine({ env, engine })).store as ShardStore;
+    const again = (await openMachine({ env, engine })).store;
     expect(again.catalog().find('default', 'c')).toBeDefined();
   });
 });

@@ -9,10 +9,9 @@ import { makeNodeEnv } from '@themisdb/server/env';
 import { spawnSource } from '@themisdb/testing/spawn-source';
 import { openWal } from '@themisdb/wal';
 import { byEffort } from '@themisdb/testing/effort';
-import { openStore } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { CrashWorkload, type WorkloadEvent } from '../testing/crash-workload.ts';
 import { killOptions } from '../testing/kill-options.ts';
+import { openStore } from '../testing/one-shard.ts';
 
 // Repeatedly kills a writer on RocksDB and a real disk with SIGKILL, after a random number of output lines.
 // After each kill, the store is reopened and checked.
@@ -60,7 +59,7 @@ async function check(dataRoot: string, workload: CrashWorkload): Promise<void> {
   const env = makeNodeEnv({ dataRoot });
   const engine = await openRocksDB({ path: join(dataRoot, 'db') });
   const wal = await openWal(env, killOptions.wal);
-  const store = (await openStore({ env, engine, wal, ...killOptions.store })) as ShardStore;
+  const store = await openStore({ env, engine, wal, ...killOptions.store });
   await workload.check(store);
   await store.close();
   await wal.close();

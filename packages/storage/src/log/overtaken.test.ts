@@ -3,7 +3,6 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import type { StateMachine } from '../contract/command-log.ts';
 import { openMachine } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { HeldLog, openHeld } from '../testing/held-log.ts';
 import { doc, idOf, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
@@ -40,8 +39,7 @@ test('own commits known to be committed succeed when a snapshot overtakes them',
     const log = new HeldLog(next.machine);
     next.machine.attach(log);
     await next.machine.lead(2);
-    for (let n = 0; n < 5; n++)
-      await write(next.store as ShardStore, (u) => u.insert(c, doc({ n })));
+    for (let n = 0; n < 5; n++) await write(next.store, (u) => u.insert(c, doc({ n })));
     await install(next.machine, old.machine);
     expect(await commit).toBe(seen);
 

@@ -5,10 +5,10 @@ import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { byEffort } from '@themisdb/testing/effort';
 import type { LogEntry, StateMachine } from '../contract/command-log.ts';
 import { openMachine } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { HeldLog } from '../testing/held-log.ts';
 import { doc, idOf, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import { OneShard } from '../testing/one-shard.ts';
 
 // A leader proposes commands that span several log entries, and is deposed between any two entries. The
 // next leader commits some of the uncommitted entries, and the old leader may crash before it is re-elected.
@@ -25,7 +25,7 @@ class Leader {
   /** All committed entries, starting at index 1. */
   readonly entries: LogEntry[] = [];
   engine: KvEngine = makeMemoryEngine({ crashable: true });
-  #store!: ShardStore;
+  #store!: OneShard;
   #machine!: StateMachine;
   #log!: HeldLog;
   #term = 0;
@@ -42,7 +42,7 @@ class Leader {
       engine: this.engine,
       ...options,
     });
-    this.#store = store as ShardStore;
+    this.#store = new OneShard(store);
     this.#machine = machine;
     this.#log = new HeldLog(machine);
     this.#log.isHeld = true;
@@ -133,7 +133,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
       const { store, machine } = await openMachine({ env, engine, ...options });
       await machine.apply(leader.entries);
       expect(await stateOf(leader.engine)).toEqual(await stateOf(engine));
-      expect((await verify(store as ShardStore)).faults).toEqual([]);
+      expect((await verify(store)).faults).toEqual([]);
       expect(leader.acknowledged.length).toBeGreaterThan(2);
       const t = store.begin({ readOnly: true });
       const c = store.catalog().find('default', 'c')!;

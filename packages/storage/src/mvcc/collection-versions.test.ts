@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { makeSimEnv } from '@themisdb/testing';
+import { OneShard } from '../testing/one-shard.ts';
 import { ShardGroup } from '../testing/shard-group.ts';
 import { doc, withStore, write } from '../testing/test-store.ts';
 
@@ -18,7 +19,7 @@ test('a replica that installs a snapshot reuses no collection version or catalog
   await env.run(async () => {
     const [ahead, behind] = [await ShardGroup.open(env, 1, 1), await ShardGroup.open(env, 1, 2)];
     const [source, follower] = [ahead.replicas[0]!, behind.replicas[1]!];
-    const books = await source.store.createCollection('default', { name: 'books' });
+    const books = await new OneShard(source.store).createCollection('default', { name: 'books' });
     const [collectionVersions, versions] = [new Set<unknown>(), new Set<unknown>()];
     for (let n = 0; n < 2; n++) {
       await write(source.store, (t) => t.insert(books, doc({ n })));

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import {
   allOf,
@@ -16,11 +15,12 @@ import {
 import { rangeOf, space } from '../format/keys.ts';
 import { makeSimEnv } from '@themisdb/testing';
 import type { MemoryEngine } from '@themisdb/kv';
+import type { OneShard } from '../testing/one-shard.ts';
 
 type State = Record<string, unknown>;
 
 async function stateAt(
-  store: ShardStore,
+  store: OneShard,
   collection: CollectionInfo,
   asOf: Timestamp,
 ): Promise<State> {
@@ -42,7 +42,7 @@ async function stateAt(
   return byScan;
 }
 
-async function present(store: ShardStore, collection: CollectionInfo): Promise<State> {
+async function present(store: OneShard, collection: CollectionInfo): Promise<State> {
   const t = store.begin({ readOnly: true });
   const rows = await allOf(t.scan(collection));
   t.rollback();
@@ -51,7 +51,7 @@ async function present(store: ShardStore, collection: CollectionInfo): Promise<S
 
 /** Applies random changes to four entities, and returns the state after each change. */
 async function changeAtRandom(
-  store: ShardStore,
+  store: OneShard,
   collection: CollectionInfo,
   prng: { pick<T>(items: readonly T[]): T; chance(p: number): boolean },
   steps: number,
@@ -101,7 +101,7 @@ test.each([1, 2, 3, 4])(
       await store.checkpoint();
       const cutoff = timestampOfMs(env.clock.nowMs() - 24 * hour);
       expect(late[0]!.at > cutoff && early[19]!.at < cutoff).toBe(true);
-      expect(() => store.begin({ asOf: early[18]!.at })).toThrow(
+      await expect(stateAt(store, collection, early[18]!.at)).rejects.toThrow(
         expect.objectContaining({ code: 'SNAPSHOT_TOO_OLD' }),
       );
       for (const { at, state } of [early[19]!, ...late])
@@ -129,7 +129,8 @@ test('the start of history survives a restart', async () => {
   env.crash();
   await env.run(async () => {
     const { store } = await openTestStore(env, (first.engine as MemoryEngine).crash(env.prng));
-    expect(() => store.begin({ asOf: 1n })).toThrow(
+    const collection = store.catalog().find('default', 'c')!;
+    await expect(stateAt(store, collection, 1n)).rejects.toThrow(
       expect.objectContaining({ code: 'SNAPSHOT_TOO_OLD' }),
     );
   });
@@ -140,7 +141,7 @@ test('future and truncated states cannot be read', async () => {
     const collection = await store.createCollection('default', { name: 'c' });
     await write(store, (t) => t.insert(collection, doc({ _key: 'a' })));
     const before = store.lastCommit;
-    expect(() => store.begin({ asOf: before + timestampOfMs(1000) })).toThrow(
+    await expect(stateAt(store, collection, before + timestampOfMs(60_000))).rejects.toThrow(
       expect.objectContaining({ code: 'SNAPSHOT_IN_FUTURE' }),
     );
     await store.truncateCollection(collection);
@@ -188,7 +189,7 @@ test('history above its size limit loses its oldest versions, and no more', () =
       await store.checkpoint();
       expect(await size()).toBeLessThanOrEqual(500_000);
       expect(await size()).toBeGreaterThan(300_000);
-      expect(() => store.begin({ asOf: commits[1]! })).toThrow(
+      await expect(stateAt(store, collection, commits[1]!)).rejects.toThrow(
         expect.objectContaining({ code: 'SNAPSHOT_TOO_OLD' }),
       );
       const t = store.begin({ asOf: commits[6]! });

@@ -3,9 +3,9 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { openHeld, type HeldStore } from '../testing/held-log.ts';
 import { allOf, doc, idOf, write } from '../testing/test-store.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 // A commit gets its timestamp when it enters the log, but is visible only once applied. A read at a
 // later timestamp must wait for it, or the read would not be repeatable.
@@ -36,8 +36,8 @@ async function withPendingCommit(
   });
 }
 
-async function readAt(store: ShardStore, c: CollectionInfo, asOf: Timestamp): Promise<unknown> {
-  const t = store.begin({ asOf });
+async function readAt(store: OneShard, c: CollectionInfo, asOf: Timestamp): Promise<unknown> {
+  const t = store.shard.begin({ asOf });
   try {
     const [a, count, rows] = await Promise.all([
       t.get(c, idOf(c, 'a')),

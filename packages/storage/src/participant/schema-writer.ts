@@ -6,7 +6,6 @@ import { isBuilding } from '../catalog/index-info.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
 import {
   catalogAfter,
-  changesOfStep,
   clearingsOf,
   entriesOfStep,
   stepAt,
@@ -14,9 +13,7 @@ import {
   type SchemaStep,
 } from '../catalog/schema-step.ts';
 import type { IndexInfo } from '../contract/catalog.ts';
-import type { Timestamp } from '../contract/transaction.ts';
-import { encodeChanges } from '../format/change-codec.ts';
-import { CommandWriter } from '../format/command.ts';
+import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
 import {
   keyText,
@@ -42,18 +39,6 @@ export class SchemaWriter {
 
   constructor(context: ParticipantContext) {
     this.#context = context;
-  }
-
-  /** Commits a change on this shard alone. */
-  commit(step: SchemaStep): Promise<unknown> {
-    const build = (timestamp: Timestamp): BuiltCommand => {
-      const command = new CommandWriter(timestamp, 1024);
-      const built = this.build(command, step, { timestamp, version: timestamp });
-      const changes = changesOfStep(step);
-      if (changes.length > 0) command.changes(encodeChanges(timestamp, changes));
-      return { command: command.finish(), ...built };
-    };
-    return this.#context.pipeline.submit({ build, sizeHint: 1024 });
   }
 
   /** Adds a schema change to a command, except for its entries in the change log. */

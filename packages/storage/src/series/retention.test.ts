@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import { rangeOf, space } from '../format/keys.ts';
-import type { ShardStore } from '../store.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { oldestKept } from './retention.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 const hour = 3_600_000;
 const day = 24 * hour;
 
-async function valuesOf(store: ShardStore, cpu: CollectionInfo): Promise<number[]> {
+async function valuesOf(store: OneShard, cpu: CollectionInfo): Promise<number[]> {
   const transaction = store.begin({ readOnly: true });
   const values: number[] = [];
   const series = idOf(cpu, JSON.stringify({ host: 'a' }));
@@ -17,7 +17,7 @@ async function valuesOf(store: ShardStore, cpu: CollectionInfo): Promise<number[
   return values;
 }
 
-async function blocksIn({ context }: ShardStore): Promise<number> {
+async function blocksIn({ context }: OneShard): Promise<number> {
   let count = 0;
   const range = rangeOf(context.keys.whole(space.series));
   for await (const batch of context.engine.scan(range)) count += batch.length;

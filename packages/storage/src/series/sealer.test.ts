@@ -2,20 +2,20 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { rangeOf, space } from '../format/keys.ts';
-import type { ShardStore } from '../store.ts';
 import { doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { isFresh, recordKeyOfSeries } from './keys.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 const start = Date.UTC(2026, 0, 1);
 const cpuSpec = { name: 'cpu', model: 'timeseries' } as const;
 
-async function put(store: ShardStore, from: number, count: number): Promise<void> {
+async function put(store: OneShard, from: number, count: number): Promise<void> {
   const cpu = store.catalog().find('default', 'cpu')!;
   const times = Array.from({ length: count }, (_, i) => start + (from + i) * 1000);
   await write(store, (t) => t.putPoints(cpu, [{ tags: doc({ host: 'a' }), times, values: times }]));
 }
 
-async function countPoints(store: ShardStore): Promise<number> {
+async function countPoints(store: OneShard): Promise<number> {
   const cpu = store.catalog().find('default', 'cpu')!;
   const transaction = store.begin({ readOnly: true });
   let count = 0;
@@ -28,7 +28,7 @@ async function countPoints(store: ShardStore): Promise<number> {
 /**
  * Returns the keys of the blocks that are still uncompacted, after waiting for any compaction in progress.
  */
-async function freshBlocks({ context }: ShardStore): Promise<Uint8Array[]> {
+async function freshBlocks({ context }: OneShard): Promise<Uint8Array[]> {
   await context.sealer.idle();
   const keys: Uint8Array[] = [];
   for await (const batch of context.engine.scan(rangeOf(context.keys.whole(space.series))))

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { hasCode, type Env, type Prng, type Value } from '@themisdb/base';
 import type { CollectionInfo } from '../contract/catalog.ts';
-import type { ShardStore } from '../store.ts';
 import { verify } from '../verify.ts';
 import { allOf, doc, idOf } from './test-store.ts';
 import { loggedChanges } from './logged-changes.ts';
+import type { OneShard } from './one-shard.ts';
 
 const membersPerGroup = 3;
 
@@ -57,7 +57,7 @@ export class CrashWorkload {
   }
 
   /** Initializes the expected state from the store's contents. */
-  async resume(store: ShardStore): Promise<void> {
+  async resume(store: OneShard): Promise<void> {
     const collection = this.#collection(store);
     const t = store.begin({ readOnly: true });
     for (const [g, group] of this.#groups.entries()) {
@@ -67,7 +67,7 @@ export class CrashWorkload {
     t.rollback();
   }
 
-  async prepare(store: ShardStore): Promise<void> {
+  async prepare(store: OneShard): Promise<void> {
     const collection = await store.createCollection('default', { name: 'c' });
     await store.createIndex(collection, { type: 'persistent', fields: ['n'] });
     await store.createIndex(collection, {
@@ -79,11 +79,11 @@ export class CrashWorkload {
   }
 
   /** Starts the workers, which run until the store fails. */
-  start(store: ShardStore, env: Env): Promise<void>[] {
+  start(store: OneShard, env: Env): Promise<void>[] {
     return this.#groups.map((group, g) => this.#work(store, env, group, g));
   }
 
-  async #work(store: ShardStore, env: Env, group: Group, g: number): Promise<void> {
+  async #work(store: OneShard, env: Env, group: Group, g: number): Promise<void> {
     for (;;) {
       await env.timers.sleep(this.#prng.float() * 2);
       const n = group.attempted + 1;
@@ -104,7 +104,7 @@ export class CrashWorkload {
     }
   }
 
-  async #writeGroup(store: ShardStore, g: number, n: number): Promise<void> {
+  async #writeGroup(store: OneShard, g: number, n: number): Promise<void> {
     const collection = this.#collection(store);
     const t = store.begin();
     try {
@@ -125,7 +125,7 @@ export class CrashWorkload {
   }
 
   /** Checks that reads still work while the disk is full, and do not see rejected writes. */
-  async checkWhileFull(store: ShardStore): Promise<void> {
+  async checkWhileFull(store: OneShard): Promise<void> {
     const collection = this.#collection(store);
     const t = store.begin({ readOnly: true });
     for (const [g, group] of this.#groups.entries()) {
@@ -136,7 +136,7 @@ export class CrashWorkload {
   }
 
   /** Checks the invariants after a restart, and adopts the recovered state as the expected one. */
-  async check(store: ShardStore): Promise<void> {
+  async check(store: OneShard): Promise<void> {
     const collection = this.#collection(store);
     expect((await verify(store)).faults).toEqual([]);
     const t = store.begin({ readOnly: true });
@@ -159,7 +159,7 @@ export class CrashWorkload {
   }
 
   /** Checks that each entity's last change matches its current state. */
-  async #checkChanges(store: ShardStore, collection: CollectionInfo): Promise<void> {
+  async #checkChanges(store: OneShard, collection: CollectionInfo): Promise<void> {
     const changes = await loggedChanges(store);
     const last = new Map(changes.map((change) => [change.uuid!, change]));
     const t = store.begin({ readOnly: true });
@@ -172,7 +172,7 @@ export class CrashWorkload {
     t.rollback();
   }
 
-  #collection(store: ShardStore): CollectionInfo {
+  #collection(store: OneShard): CollectionInfo {
     return store.catalog().find('default', 'c')!;
   }
 }

@@ -1,6 +1,6 @@
 import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
 import { openMachine, type OpenMachineOptions } from '../open.ts';
-import type { ShardStore } from '../store.ts';
+import { OneShard } from './one-shard.ts';
 
 /** An in-memory log for one replica, whose commit index is controlled by the test. */
 export class HeldLog implements CommandLog {
@@ -55,7 +55,7 @@ export class HeldLog implements CommandLog {
 }
 
 export interface HeldStore {
-  readonly store: ShardStore;
+  readonly store: OneShard;
   readonly machine: StateMachine;
   readonly log: HeldLog;
 }
@@ -66,5 +66,5 @@ export async function openHeld(options: OpenMachineOptions): Promise<HeldStore> 
   const log = new HeldLog(machine);
   machine.attach(log);
   await machine.lead(log.term);
-  return { store: store as ShardStore, machine, log };
+  return { store: new OneShard(store), machine, log };
 }

@@ -4,3 +4,4 @@ export * from './test-store.ts';
 export * from './near-index.ts';
 export * from './failing-engine.ts';
 export { Participant } from '../participant/participant.ts';
+export * from './one-shard.ts';

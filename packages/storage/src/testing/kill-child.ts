@@ -8,16 +8,15 @@ import { Prng } from '@themisdb/base';
 import { openRocksDB } from '@themisdb/kv-rocksdb';
 import { makeNodeEnv } from '@themisdb/server/env';
 import { openWal } from '@themisdb/wal';
-import { openStore } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { CrashWorkload } from './crash-workload.ts';
 import { killOptions } from './kill-options.ts';
+import { openStore } from './one-shard.ts';
 
 const [dataRoot, seed] = argv.slice(2);
 const env = makeNodeEnv({ dataRoot: dataRoot! });
 const engine = await openRocksDB({ path: join(dataRoot!, 'db') });
 const wal = await openWal(env, killOptions.wal);
-const store = (await openStore({ env, engine, wal, ...killOptions.store })) as ShardStore;
+const store = await openStore({ env, engine, wal, ...killOptions.store });
 const workload = new CrashWorkload(new Prng(BigInt(seed!)), killOptions.groups, say);
 if (store.catalog().find('default', 'c') === undefined) await workload.prepare(store);
 await workload.resume(store);

@@ -1,12 +1,12 @@
 import { findChange, changesPage, type FoundChange } from '../changes/describe-changes.ts';
-import type { Change, Store } from '../contract/store.ts';
+import type { Change } from '../contract/store.ts';
 import { decodeChanges } from '../format/change-codec.ts';
 import { rangeOf, space } from '../format/keys.ts';
 import type { ShardStore } from '../store.ts';
 
 /** Returns the whole change log of one shard, in log order and without resume tokens. */
-export async function loggedChanges(store: Store): Promise<Change[]> {
-  const { context } = store as ShardStore;
+export async function loggedChanges(store: Pick<ShardStore, 'context'>): Promise<Change[]> {
+  const { context } = store;
   const { engine, keys, views } = context;
   const view = views.hold();
   try {

@@ -57,7 +57,7 @@ export class ShardGroup {
         initialRanges: equalArcs(shards).rangesOf(id),
       };
       const { store, machine } = await openMachine(options);
-      group.replicas.push(new ShardReplica(group, store as ShardStore, machine));
+      group.replicas.push(new ShardReplica(group, store, machine));
     }
     await group.elect(0);
     return group;

@@ -8,8 +8,7 @@ import { defineIndex } from '../catalog/definition.ts';
 import { IndexKinds } from '../catalog/index-kinds.ts';
 import type { CollectionInfo, IndexInfo, IndexSpec } from '../contract/catalog.ts';
 import type { StoredRecord, Transaction } from '../contract/transaction.ts';
-import { openStore, type OpenStoreOptions } from '../open.ts';
-import type { ShardStore } from '../store.ts';
+import { openStore, type OneShard, type OpenStoreOptions } from './one-shard.ts';
 
 // Compiling WebAssembly takes real time, which simulated time does not wait for.
 await loadTokenHash();
@@ -22,7 +21,7 @@ export interface TestStore {
   readonly env: SimEnv;
   readonly engine: KvEngine;
   readonly wal: Wal;
-  readonly store: ShardStore;
+  readonly store: OneShard;
 }
 
 export async function openTestStore(
@@ -31,7 +30,7 @@ export async function openTestStore(
   options: Partial<OpenStoreOptions> = {},
 ): Promise<TestStore> {
   const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
-  const store = (await openStore({ env, engine, wal, ...options })) as ShardStore;
+  const store = await openStore({ env, engine, wal, ...options });
   return { env, engine, wal, store };
 }
 
@@ -84,7 +83,7 @@ export function plain(record: StoredRecord | undefined): unknown {
 
 /** Commits what `body` writes. */
 export async function write(
-  store: ShardStore,
+  store: Pick<OneShard, 'begin'>,
   body: (transaction: Transaction) => Promise<unknown>,
 ): Promise<void> {
   const transaction = store.begin();

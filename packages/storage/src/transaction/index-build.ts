@@ -12,24 +12,17 @@ import type { KvEntry } from '@themisdb/kv';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { declaredFields, encryptionOf } from '../catalog/encryption.ts';
 import { isPersistent } from '../catalog/persistent-index.ts';
-import type { IndexProgress } from '../catalog/schema-changes.ts';
 import type { Catalog, CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { IndexedBatch } from '../contract/shard.ts';
 import { decodeValue } from '../format/codec/decode.ts';
 import { PathReader, valueAt } from '../format/codec/path-reader.ts';
 import { checkEnvelope, envelopeBytes } from '../format/envelope.ts';
-import { keyText, rangeOf, space, type KeyText } from '../format/keys.ts';
+import { keyText, type KeyText } from '../format/keys.ts';
 import { ownerOfEntry, type EntryEncoder, type RawEntry } from '../index/entries.ts';
 import type { KeyRange } from '../index/range.ts';
 import type { TransactionContext } from './context.ts';
 import { TransactionState } from './state.ts';
 import { PendingEntry } from './write-buffer.ts';
-
-export interface IndexFiller {
-  readonly context: TransactionContext;
-  /** Returns the approximate number of records in a collection. */
-  readonly count: (collectionId: number) => number;
-}
 
 const batchRowsFirst = 32;
 const batchRowsMax = 1000;
@@ -41,7 +34,8 @@ const zero = new Uint8Array(1);
 
 /**
  * Online index build: indexes the existing records without blocking writers. `SchemaChanges` performs
- * steps 1 and 3, and this function step 2.
+ * steps 1 and 3, and this function step 2 for a range of record keys, in batches whose size adapts to conflicts,
+ * bytes and time.
  *
  * 1. Add the index to the catalog in state `building`. From then on, every writer maintains it. Writers
  * that began earlier conflict on the collection's catalog key and retry.
@@ -59,23 +53,6 @@ const zero = new Uint8Array(1);
  * 3. The backfill advances strictly in key order. Every record before its position has all its entries,
  * and writers keep them current.
  */
-export async function buildIndex(
-  { context, count }: IndexFiller,
-  index: IndexInfo,
-  onProgress: IndexProgress | undefined,
-): Promise<void> {
-  const all = rangeOf(context.keys.owned(space.record, index.collectionId));
-  let done = 0;
-  await backfillRange(context.env, all, async (range, rows) => {
-    const batch = await backfillBatch(context, index, range, rows);
-    if (batch === undefined) return undefined;
-    done += batch.rows;
-    onProgress?.(done, Math.max(done, count(index.collectionId)));
-    return batch;
-  });
-}
-
-/** Backfills a range of record keys, in batches whose size adapts to conflicts, bytes and time. */
 export async function backfillRange(
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
   { gte, lt }: KeyRange,

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { Isolation, Transaction } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, withStore, write } from '../testing/test-store.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 // Tests for the anomalies of Berenson et al., "A Critique of ANSI SQL Isolation Levels" (1995).
 
 interface Bank {
-  readonly store: ShardStore;
+  readonly store: OneShard;
   readonly accounts: CollectionInfo;
   readonly byOwner: IndexInfo;
   begin(): Transaction;

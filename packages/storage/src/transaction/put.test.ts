@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { StoredRecord } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { doc, idOf, plain, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 import { runTransaction } from './run.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 async function withEntity(
-  body: (place: { readonly store: ShardStore; readonly c: CollectionInfo }) => Promise<void>,
+  body: (place: { readonly store: OneShard; readonly c: CollectionInfo }) => Promise<void>,
 ): Promise<void> {
   await withStore(1, async ({ store }) => {
     const made = await store.createCollection('default', { name: 'c' });

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { hasCode, invariants, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo, IndexSpec } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
-import type { ShardStore } from '../store.ts';
 import { makeWorld, randomDocument, type Model, type ModelWorld } from '../testing/model.ts';
 import { allOf, idOf, plain, withStore } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
 import { mergePatch } from './document.ts';
+import type { OneShard } from '../testing/one-shard.ts';
 
 // Runs transactions of random reads and writes against a map as the model. Every read must match the model,
 // a rollback must leave no trace, and after every commit the records, index entries and counts must be
@@ -45,7 +45,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])('random transactions equal a map, seed %i', 
 
 /** Existing data may violate a unique index. In that case, the index must be removed. */
 async function tryIndex(
-  store: ShardStore,
+  store: OneShard,
   collection: CollectionInfo,
   spec: IndexSpec,
 ): Promise<void> {
@@ -55,7 +55,7 @@ async function tryIndex(
 }
 
 async function oneTransaction(
-  store: ShardStore,
+  store: OneShard,
   collection: CollectionInfo,
   world: ModelWorld,
   before: Model,

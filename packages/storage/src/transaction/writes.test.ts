@@ -5,15 +5,14 @@ import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { CollectionRules, RulesFactory } from '../contract/store.ts';
 import type { Transaction } from '../contract/transaction.ts';
-import type { OpenStoreOptions } from '../open.ts';
-import type { ShardStore } from '../store.ts';
 import { allOf, doc, idOf, plain, withStore, write } from '../testing/test-store.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import { verify } from '../verify.ts';
 import { runTransaction } from './run.ts';
+import { type OneShard, type OpenStoreOptions } from '../testing/one-shard.ts';
 
 interface Place {
-  readonly store: ShardStore;
+  readonly store: OneShard;
   readonly c: CollectionInfo;
   readonly t: Transaction;
 }
@@ -369,7 +368,7 @@ describe('rules', () => {
           },
         };
 
-  async function tree(store: ShardStore): Promise<CollectionInfo> {
+  async function tree(store: OneShard): Promise<CollectionInfo> {
     const made = await store.createCollection('default', { name: 'tree' });
     await store.createIndex(made, { type: 'persistent', fields: ['parent'] });
     const c = store.catalog().byId(made.id)!;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { objectFrom } from '@themisdb/base';
-import { Coordinator, openLocalShards } from '@themisdb/coordinator';
+import { Coordinator } from '@themisdb/coordinator';
+import { openLocalShards } from '@themisdb/coordinator/testing';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { collectionRules, indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
@@ -12,7 +13,7 @@ import {
   tokensPerValue,
   tokenOf,
 } from '@themisdb/sharding';
-import { participantOf, type Shard } from '@themisdb/storage';
+import { type Shard } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
 import { makeQueryEngine } from '../../engine.ts';
@@ -84,7 +85,7 @@ async function withTenants(
     const shards = new Map(
       [...local.stores].map(([id, store]) => [
         id,
-        owners.includes(id) ? participantOf(store) : untouchable(id),
+        owners.includes(id) ? store.participant : untouchable(id),
       ]),
     );
     const narrow = new Coordinator({ env, map, shards, stores: local.stores });

@@ -1,6 +1,6 @@
 import { isThemisError, type Env } from '@themisdb/base';
 import type { Replica } from '@themisdb/replication';
-import { participantOf, type OwnedRanges } from '@themisdb/storage';
+import { type OwnedRanges } from '@themisdb/storage';
 
 /** A shard that is being written is measured at most this often. */
 const everyMs = 10_000;
@@ -38,7 +38,7 @@ export class ShardSizes {
     for (const shard of isSweep ? replicas.keys() : this.#large) {
       const store = replicas.get(shard)?.store;
       if (store === undefined) continue;
-      const participant = participantOf(store);
+      const participant = store.participant;
       if (!participant.isLocal) continue;
       const { owned } = participant;
       const last = this.#last.get(shard);

@@ -36,7 +36,6 @@ import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import {
   isRecordKey,
   ownedPrefixBytes,
-  participantOf,
   regionBytesOf,
   type Retention,
   type RulesFactory,
@@ -266,7 +265,7 @@ function openCoordinator(
 
 /** Shards whose only replicas are on this node. */
 function localShards(replicas: ReadonlyMap<number, Replica>): ReadonlyMap<number, Shard> {
-  return new Map([...replicas].map(([shard, { store }]) => [shard, participantOf(store)]));
+  return new Map([...replicas].map(([shard, { store }]) => [shard, store.participant]));
 }
 
 interface OnEngine {

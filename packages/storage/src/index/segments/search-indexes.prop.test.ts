@@ -5,13 +5,13 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { LogEntry } from '../../contract/command-log.ts';
 import type { Transaction } from '../../contract/transaction.ts';
-import type { ShardStore } from '../../store.ts';
 import type { SegmentLimits } from './limits.ts';
 import { openMachine } from '../../open.ts';
 import { openHeld } from '../../testing/held-log.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';
 import { runTransaction } from '../../transaction/run.ts';
 import { doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';
+import type { OneShard } from '../../testing/one-shard.ts';
 
 const indexKinds = [nearIndex];
 /** Even seeds use segments that are so small that most commits seal or merge one. */
@@ -25,7 +25,7 @@ async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<vo
   else await t.put(c, doc({ _key: key, n: prng.below(1000) }));
 }
 
-async function workOn(store: ShardStore, c: CollectionInfo, prng: Prng): Promise<void> {
+async function workOn(store: OneShard, c: CollectionInfo, prng: Prng): Promise<void> {
   const open: Transaction[] = [];
   for (let step = 0; step < 80; step++) {
     const what = prng.below(12);
@@ -81,7 +81,7 @@ test.each([1, 2, 3, 4, 6])(
   },
 );
 
-async function writeMuch(store: ShardStore, c: CollectionInfo, prng: Prng): Promise<void> {
+async function writeMuch(store: OneShard, c: CollectionInfo, prng: Prng): Promise<void> {
   for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
 }
 

@@ -6,7 +6,6 @@ import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import { rangeOf, space, spaceOf } from '../../format/keys.ts';
 import { openMachine } from '../../open.ts';
-import type { ShardStore } from '../../store.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';
 import {
   allOf,
@@ -20,6 +19,7 @@ import { runTransaction } from '../../transaction/run.ts';
 import { LocalKeys, segmentIdOf } from './local-keys.ts';
 import { NodeResources } from './node-resources.ts';
 import type { SegmentedIndex } from './segmented-index.ts';
+import { OneShard } from '../../testing/one-shard.ts';
 
 const options = {
   indexKinds: [nearIndex],
@@ -57,14 +57,14 @@ async function close({ store, wal }: TestStore): Promise<void> {
   await wal.close();
 }
 
-async function insert(store: ShardStore, c: CollectionInfo, count: number): Promise<void> {
+async function insert(store: OneShard, c: CollectionInfo, count: number): Promise<void> {
   for (let n = 0; n < count; n += 5)
     await write(store, async (t) => {
       for (let i = 0; i < 5; i++) await t.insert(c, doc({ n: n + i }));
     });
 }
 
-async function check(store: ShardStore): Promise<void> {
+async function check(store: OneShard): Promise<void> {
   const t = store.begin({ readOnly: true });
   try {
     await mustAgree(t, t.catalog.find('default', 'c')!, 42);
@@ -86,13 +86,13 @@ async function blocksIn(engine: KvEngine): Promise<KvEntry[]> {
   return (await allOf(engine.scan(allLocal))).filter(isBlock);
 }
 
-function layoutOf(store: ShardStore): number[] {
+function layoutOf(store: OneShard): number[] {
   const [index] = store.catalog().find('default', 'c')!.indexes;
   const { disk } = store.context.searchIndexes.find(index!).layout;
   return disk.map(({ segment }) => segment.info.id).sort((a, b) => a - b);
 }
 
-async function mustHaveNoOrphans(engine: KvEngine, store: ShardStore): Promise<void> {
+async function mustHaveNoOrphans(engine: KvEngine, store: OneShard): Promise<void> {
   const ids = new Set((await blocksIn(engine)).map(({ key }) => segmentIdOf(key)));
   expect([...ids]).toEqual(layoutOf(store));
 }
@@ -151,7 +151,7 @@ test('the index is complete after a crash at any write of a build, a sealing or 
     await env.run(async () => {
       const recovered = makeMemoryEngine();
       await recovered.write(batches.slice(0, end).flat());
-      const store = (await openMachine({ env, engine: recovered, ...options })).store as ShardStore;
+      const store = new OneShard((await openMachine({ env, engine: recovered, ...options })).store);
       const [index] = store.catalog().find('default', 'c')!.indexes;
       if (index !== undefined) {
         await store.context.searchIndexes.loaded(index);
@@ -216,17 +216,17 @@ test('many indexes together leave as little work for a restart as two', () =>
   }));
 
 /** Creates indexed collections, and returns them. */
-async function createMany(store: ShardStore, count: number): Promise<CollectionInfo[]> {
+async function createMany(store: OneShard, count: number): Promise<CollectionInfo[]> {
   for (let i = 0; i < count; i++)
     await store.createIndex(await store.createCollection('default', { name: `c${i}` }), spec);
   return Array.from({ length: count }, (_, i) => store.catalog().find('default', `c${i}`)!);
 }
 
-function indexOf(store: ShardStore, { id }: CollectionInfo): SegmentedIndex {
+function indexOf(store: OneShard, { id }: CollectionInfo): SegmentedIndex {
   return store.context.searchIndexes.find(store.catalog().byId(id)!.indexes[0]!);
 }
 
-function unsealedIn(store: ShardStore, all: readonly CollectionInfo[]): number {
+function unsealedIn(store: OneShard, all: readonly CollectionInfo[]): number {
   return all
     .flatMap((each) => indexOf(store, each).layout.memory)
     .reduce((sum, { writes }) => sum + writes, 0);

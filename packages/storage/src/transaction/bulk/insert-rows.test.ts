@@ -4,7 +4,6 @@ import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo, IndexSpec } from '../../contract/catalog.ts';
 import type { EncodedRows } from '../../contract/transaction.ts';
-import type { ShardStore } from '../../store.ts';
 import { makeWorld, randomDocument } from '../../testing/model.ts';
 import {
   allOf,
@@ -17,6 +16,7 @@ import {
 } from '../../testing/test-store.ts';
 import { verify } from '../../verify.ts';
 import { loggedChanges } from '../../testing/logged-changes.ts';
+import type { OneShard } from '../../testing/one-shard.ts';
 
 const specs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['a'] },
@@ -28,13 +28,13 @@ const specs: readonly IndexSpec[] = [
   { type: 'persistent', fields: ['_key'] },
 ];
 
-async function makeCollection(store: ShardStore, name = 'c'): Promise<CollectionInfo> {
+async function makeCollection(store: OneShard, name = 'c'): Promise<CollectionInfo> {
   const made = await store.createCollection('default', { name });
   for (const spec of specs) await store.createIndex(made, spec);
   return store.catalog().byId(made.id)!;
 }
 
-function encode(store: ShardStore, c: CollectionInfo, documents: readonly unknown[]): EncodedRows {
+function encode(store: OneShard, c: CollectionInfo, documents: readonly unknown[]): EncodedRows {
   const encoder = store.rowEncoder(c)!;
   for (const document of documents) {
     const bytes = utf8Encode(JSON.stringify(document));
@@ -43,14 +43,14 @@ function encode(store: ShardStore, c: CollectionInfo, documents: readonly unknow
   return encoder.take();
 }
 
-async function load(store: ShardStore, c: CollectionInfo, documents: readonly unknown[]) {
+async function load(store: OneShard, c: CollectionInfo, documents: readonly unknown[]) {
   const t = store.begin({ isolation: 'snapshot' });
   const refused = await t.insertRows(encode(store, c, documents));
   await t.commit();
   return refused.map((each) => (each === undefined ? 'ok' : (each.error as { code: string }).code));
 }
 
-async function contentOf(store: ShardStore, c: CollectionInfo): Promise<unknown> {
+async function contentOf(store: OneShard, c: CollectionInfo): Promise<unknown> {
   const t = store.begin({ readOnly: true });
   const records = (await allOf(t.scan(c))).map(plain);
   const entries = [];

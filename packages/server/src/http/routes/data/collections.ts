@@ -375,7 +375,7 @@ export const collectionRoutes: readonly Route[] = [
         const progress =
           inMemory !== undefined
             ? { done: inMemory.entities, total: Math.max(inMemory.entities, inMemory.expected) }
-            : await store.indexBuildProgress?.(index);
+            : await store.indexBuildProgress(index);
         return progress ? { ...described, progress } : described;
       });
       return json(200, { indexes: await Promise.all(indexes) });

@@ -2,7 +2,7 @@ import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Wal, WalRecord } from '@themisdb/wal';
 import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
-import { entryDataOf, entryRecordKind } from './wal-records.ts';
+import { entryDataOf, entryRecordKind } from '../log/wal-records.ts';
 
 const term = 1;
 const replayBytes: number = 8 * 1024 * 1024;

@@ -1,12 +1,7 @@
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
-import {
-  openStore,
-  participantOf,
-  type OpenStoreOptions,
-  type Shard,
-  type Store,
-} from '@themisdb/storage';
-import { Coordinator } from './coordinator.ts';
+import { type Shard, type ShardStore } from '@themisdb/storage';
+import { openLocalShard, type OpenStoreOptions } from '@themisdb/storage/testing';
+import { Coordinator } from '../coordinator.ts';
 
 /** Opens several unreplicated shards that share one engine and one log, and a coordinator over them. */
 export async function openLocalShards(
@@ -14,12 +9,12 @@ export async function openLocalShards(
   count: number,
   map: ShardMap = equalArcs(count),
 ): Promise<LocalShards> {
-  const stores = new Map<number, Store>();
+  const stores = new Map<number, ShardStore>();
   const shards = new Map<number, Shard>();
   for (let shard = 1; shard <= count; shard++) {
-    const store = await openStore({ ...options, shard, initialRanges: map.rangesOf(shard) });
+    const store = await openLocalShard({ ...options, shard, initialRanges: map.rangesOf(shard) });
     stores.set(shard, store);
-    shards.set(shard, participantOf(store));
+    shards.set(shard, store.participant);
   }
   const { env } = options;
   const store = new Coordinator({ env, map, shards, stores });
@@ -32,6 +27,6 @@ export async function openLocalShards(
 
 export interface LocalShards {
   readonly store: Coordinator;
-  readonly stores: ReadonlyMap<number, Store>;
+  readonly stores: ReadonlyMap<number, ShardStore>;
   close(): Promise<void>;
 }

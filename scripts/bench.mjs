@@ -1,5 +1,4 @@
-// `npm run bench [-- W1 W2 …] [--rows N] [--seconds N] [--no-postgres] [--nodes N] [--shards N,N]
-// [--processes N,N] [--megabytes N] [--document-bytes N] [--clients N] [--kill-leaders]`
+// `npm run bench`: builds, and runs the benchmarks. `npm run bench -- --help` lists the options.
 import { join } from 'node:path';
 import { build, checkNode, install, root, run } from './lib/prepare.mjs';
 

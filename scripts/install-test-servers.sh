@@ -8,9 +8,9 @@ say() { echo "test servers: $*"; }
 
 # Each entry lists the required program, its package and its purpose.
 wanted=(
-  'etcd etcd-server the metadata store, W12 and W13 of the benchmarks'
+  'etcd etcd-server the metadata store, the benchmarks'
   'etcdctl etcd-client looking into etcd'
-  'initdb postgresql the metadata store, W1 to W6 of the benchmarks'
+  'initdb postgresql the metadata store, the benchmarks'
   'redis-server redis-server the example of a read-through cache'
   'promtool prometheus the alert rules and the dashboard'
   'softhsm2-util softhsm2 a root key in an HSM'

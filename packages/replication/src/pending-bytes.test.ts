@@ -54,7 +54,10 @@ test('a leader accepts at most 128 MiB of unapplied proposals', async () => {
     const { store, proposals } = (await group.open(1, [1])) as RaftReplica;
     await createCollection(store);
     const part = new Uint8Array(mib);
-    proposals.propose(Array.from({ length: 127 }, () => part), false);
+    proposals.propose(
+      Array.from({ length: 127 }, () => part),
+      false,
+    );
     proposals.propose([new Uint8Array(mib - 100)], false);
     expect(proposals.reserve(1)).toBeUndefined();
     proposals.propose([new Uint8Array(200)], false);

@@ -114,3 +114,4 @@ export {
 } from './transaction/staging.ts';
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
+export { defaultSegmentLimits } from './index/segments/limits.ts';

@@ -72,7 +72,7 @@ export async function startEtcd(
 ): Promise<Etcd | undefined> {
   const version = installedVersion();
   if (version === undefined) {
-    console.log('etcd is not installed (Debian package etcd-server): continuing without it.');
+    console.error('etcd is not installed (Debian package etcd-server): continuing without it.');
     return undefined;
   }
   mkdirSync(folder, { recursive: true });

@@ -30,7 +30,7 @@ export class PostgresProcess {
   ): Promise<PostgresProcess | undefined> {
     const bin = binaries();
     if (bin === undefined) {
-      console.log(
+      console.error(
         'PostgreSQL is not installed (Debian package postgresql): continuing without it.',
       );
       return undefined;
@@ -42,7 +42,9 @@ export class PostgresProcess {
   static async withPostgis(folder: string): Promise<PostgresProcess | undefined> {
     const bin = process.env['POSTGIS_BIN'] ?? '/opt/themisdb-postgis/bin';
     if (!existsSync(join(bin, 'initdb'))) {
-      console.log('PostGIS is not installed (conda-forge package postgis): continuing without it.');
+      console.error(
+        'PostGIS is not installed (conda-forge package postgis): continuing without it.',
+      );
       return undefined;
     }
     const postgres = await PostgresProcess.#open(bin, folder, ['fsync=off', 'jit=off']);

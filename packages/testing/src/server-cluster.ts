@@ -6,6 +6,8 @@ export interface ServerClusterOptions {
   /** The number of nodes. With 1, the server runs standalone. */
   readonly nodes: number;
   readonly config?: AdditionalConfig;
+  /** The `themisdb` command of another build. */
+  readonly command?: string;
   readonly variablesOf?: (node: number) => Readonly<Record<string, string>>;
   /** Returns the Node.js flags for a node's process. */
   readonly nodeFlagsOf?: (node: number) => readonly string[];
@@ -109,6 +111,7 @@ export class ServerCluster {
     const [port] = await freePorts(1);
     const config = { roles: ['router'], cluster: { node, peers } };
     return new ServerProcess({
+      command: this.#options.command,
       folder: join(this.#options.folder, `node${node}`),
       port: port!,
       config,
@@ -119,6 +122,7 @@ export class ServerCluster {
     const { folder, variablesOf, nodeFlagsOf } = this.#options;
     const { id, httpPort } = this.#members[n]!;
     return new ServerProcess({
+      command: this.#options.command,
       folder: join(folder, `node${id}`),
       port: httpPort,
       config: this.#configOf(n, membership),

@@ -23,6 +23,8 @@ export interface ServerProcessOptions {
   /** The rest of the configuration file. */
   readonly config?: AdditionalConfig;
   readonly variables?: Readonly<Record<string, string>>;
+  /** The `themisdb` command of another build. Default: `commandPath`. */
+  readonly command?: string | undefined;
   /** Node.js flags. */
   readonly nodeFlags?: readonly string[];
 }
@@ -91,7 +93,7 @@ export class ServerProcess {
     if (this.isRunning) throw new Error(`the server at ${this.url} runs already`);
     const { nodeFlags = [] } = this.#options;
     const flags = ['--disallow-code-generation-from-strings', ...nodeFlags];
-    const command = [commandPath, 'start', '--config', this.#configPath];
+    const command = [this.#options.command ?? commandPath, 'start', '--config', this.#configPath];
     const child = spawn(process.execPath, [...flags, ...command], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {

@@ -1,7 +1,7 @@
 import { openWal } from '@themisdb/wal';
 import { makeMemoryEngine } from '@themisdb/kv';
 import type { ShardMap } from '@themisdb/sharding';
-import type { OpenStoreOptions } from '@themisdb/storage/testing';
+import type { OpenMachineOptions } from '@themisdb/storage';
 import { longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openLocalShards, type LocalShards } from './local-shards.ts';
@@ -11,7 +11,7 @@ export async function withShards(
   seed: number,
   count: number,
   body: (test: LocalShards & { readonly env: SimEnv }) => Promise<void>,
-  { map, ...options }: Partial<OpenStoreOptions> & { readonly map?: ShardMap } = {},
+  { map, ...options }: Partial<OpenMachineOptions> & { readonly map?: ShardMap } = {},
 ): Promise<void> {
   const env = makeSimEnv(seed);
   await env.run(async () => {

@@ -9,7 +9,7 @@ const semiSpaceBytesMax = 64 * 2 ** 20;
 
 /**
  * Tunes V8's garbage collector for a server. Node 24 runs very frequent full collections when large
- * buffers are allocated and freed: 56 to 102 per node in benchmark W14 with 80 MB, against 13 to 21 with
+ * buffers are allocated and freed: 56 to 102 per node in the benchmark `merge` with 80 MB, against 13 to 21 with
  * this flag. Other Node versions are left alone, because V8's flags differ between releases.
  */
 export function tuneGarbageCollector(): void {

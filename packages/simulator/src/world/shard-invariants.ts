@@ -1,5 +1,5 @@
 import { latin1Decode } from '@themisdb/base';
-import { type Shard, type ShardWriteSet, type ShardStore, type Timestamp } from '@themisdb/storage';
+import type { Shard, ShardStore, ShardWriteSet, Timestamp } from '@themisdb/storage';
 import { overriding } from './shard-calls.ts';
 import type { Violations } from './violation.ts';
 
@@ -101,7 +101,7 @@ export class ShardInvariants {
         const wasThere = await shard.commitPrepared(id, version);
         const store = this.#newestStore(shard.id);
         const isOver =
-          store === undefined || !store.context.prepared.all.map(({ id }) => id).includes(id);
+          store === undefined || !store.context.prepared.all.some((each) => each.id === id);
         this.#violations.check(
           isOver,
           'a confirmed part has ended',
@@ -163,7 +163,7 @@ export class ShardInvariants {
   #noteAbort(id: string): void {
     const isPrepared = [...this.#returned.keys()].some((shard) => {
       const store = this.#newestStore(shard);
-      return store !== undefined && store.context.prepared.all.map(({ id }) => id).includes(id);
+      return store !== undefined && store.context.prepared.all.some((each) => each.id === id);
     });
     if (isPrepared) this.#noteOutcome(id, 'aborted');
   }

@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { generatedFiles } from './page.ts';
+import { benchPath } from './paths.ts';
+import { rowsOf } from './stored.ts';
+import { ours } from './workload.ts';
+
+test('the page shows the stored results (run: npm run bench -- --page)', () => {
+  const files = generatedFiles();
+  for (const [path, text] of Object.entries(files))
+    expect(readFileSync(benchPath(`../docs/${path}`), 'utf8')).toBe(text);
+  expect(Buffer.byteLength(files['performance.md']!)).toBeLessThanOrEqual(10_240);
+});
+
+test.each([
+  ['ms', 0.25, true],
+  ['rows/s', 4, false],
+])('four times the value of the peer in %s is a ratio of %d', (unit, ratio, isMissed) => {
+  const result = ours('rows of three columns', 40, unit);
+  const peer = { ...result, system: 'PostgreSQL', value: 10 };
+  expect(rowsOf('copy', [result, peer])).toMatchObject([{ ratio, isMissed }]);
+});
+
+test('a target cannot be hidden by leaving out a result or its peer', () => {
+  expect(() => rowsOf('copy', [])).toThrow('lacks the result');
+  expect(() => rowsOf('copy', [ours('rows of three columns', 1, 'rows/s')])).toThrow(
+    "lacks the peer's",
+  );
+});

@@ -1,0 +1,77 @@
+import { writeFileSync } from 'node:fs';
+import { benchPath } from './paths.ts';
+import { plot } from './plot.ts';
+import { published, type Section } from './published.ts';
+import { figure } from './report.ts';
+import { load, rowsOf, type Measurement, type Row } from './stored.ts';
+
+const introduction = `# Performance
+
+![The speed of ThemisDB relative to other systems, for each workload](images/performance.svg)
+
+A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
+**Missed targets are bold.** Clients and all servers share one small machine, where runs can differ by a third or more.
+
+To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). This page is generated from
+\`bench/results\`; see [the benchmarks](../bench/README.md).`;
+
+/** Returns the generated files, by their paths in `docs/`. */
+export function generatedFiles(): Record<string, string> {
+  const sections = published.map((section) => ({ ...section, measured: measuredIn(section) }));
+  const texts = sections.flatMap(({ title, text, measured }) => [
+    `## ${title}`,
+    text,
+    table(
+      ['Workload', 'Case', 'ThemisDB', 'Peer', 'Ratio', 'Target'],
+      measured.flatMap(({ name, rows }) =>
+        rows.map((row, n) => [n === 0 ? `\`${name}\`` : '', ...cellsOf(row)]),
+      ),
+    ),
+  ]);
+  const bars = sections
+    .filter(({ isPlotted }) => isPlotted)
+    .flatMap(({ measured }) =>
+      measured.flatMap(({ name, rows }) => rows.map((row) => ({ name, ...row }))),
+    );
+  const all = sections.flatMap(({ measured }) => measured);
+  return {
+    'performance.md': `${[introduction, ...texts, '## Measurements', originsOf(all)].join('\n\n')}\n`,
+    'images/performance.svg': plot(bars),
+  };
+}
+
+export function writePage(): void {
+  for (const [path, text] of Object.entries(generatedFiles()))
+    writeFileSync(benchPath(`../docs/${path}`), text);
+}
+
+function measuredIn({ workloads }: Section): (Measurement & { name: string; rows: Row[] })[] {
+  return Object.keys(workloads).flatMap((name) => {
+    const stored = load(name);
+    return stored === undefined ? [] : { ...stored, name, rows: rowsOf(name, stored.results) };
+  });
+}
+
+function cellsOf({ result, peer, ratio, target, isMissed }: Row): string[] {
+  const withUnit = (value: number): string =>
+    `${figure(value)} ${result.unit}`.replace(/ \w+s\/s$/, '/s').trim();
+  const wanted = target.value === undefined ? String(target.ratio ?? '') : withUnit(target.value);
+  const compared = peer ? [`${peer.system} ${figure(peer.value)}`, ratio!.toFixed(2)] : ['', ''];
+  return [result.what, withUnit(result.value), ...compared, isMissed ? `**${wanted}**` : wanted];
+}
+
+function originsOf(measurements: readonly Measurement[]): string {
+  const commands = new Map<string, string[]>();
+  for (const { commit, date, machine, command } of measurements) {
+    const origin = `${date} | ${commit} | ${machine.split(';')[0]}`;
+    commands.set(origin, [...(commands.get(origin) ?? []), `\`${command}\``]);
+  }
+  const rows = [...commands].map(([origin, each]) => [origin, each.join(', ')]);
+  return table(['Date', 'Commit', 'Machine', 'Workloads'], rows.sort().reverse());
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.join(' | ')} |`.replaceAll('  ', ' ');
+  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
+}

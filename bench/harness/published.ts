@@ -1,0 +1,146 @@
+/** A lower bound for the ratio to the peer, or a bound for the value itself. */
+export interface Target {
+  readonly ratio?: number;
+  readonly value?: number;
+}
+
+export interface Section {
+  readonly title: string;
+  readonly text: string;
+  readonly isPlotted: boolean;
+  /** By workload and by `Result.what`. A workload is left out until it has a stored measurement. */
+  readonly workloads: Readonly<Record<string, Readonly<Record<string, Target>>>>;
+}
+
+/** The results that docs/performance.md shows, and their targets. */
+export const published: readonly Section[] = [
+  {
+    title: 'Documents',
+    text: 'One node with a million documents of 250 bytes, through the TypeScript client. `spill` is the CPU time for each of 1.2 million documents, with 32 MiB for a query.',
+    isPlotted: true,
+    workloads: {
+      'point-read': { 'coalesced by the SDK': {}, 'one request each': {} },
+      'durable-write': {
+        'coalesced by the SDK': { value: 10_000 },
+        'one request each': { ratio: 1 },
+      },
+      import: { 'two indexes': { value: 100_000 } },
+      scan: { 'filter, count and sum': {} },
+      lookup: {
+        'by key, 64 in flight': { ratio: 1 },
+        'by key, one at a time': { ratio: 0.5 },
+        'count of 100 rows': { ratio: 1 },
+        '100 whole rows': { ratio: 0.4 },
+      },
+      join: { 'by key, then count by group': {} },
+      spill: {
+        import: { ratio: 0.67 },
+        'cold scan': { ratio: 1 },
+        sort: { ratio: 0.5 },
+        group: { ratio: 0.5 },
+        'distinct values': { ratio: 0.5 },
+        'hash join': { ratio: 0.5 },
+        'index build': { ratio: 0.33 },
+        'scattered reads': { ratio: 0.33 },
+        'update in batches': { ratio: 0.33 },
+      },
+    },
+  },
+  {
+    title: 'SQL',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1. ThemisDB executes statements on one thread.',
+    isPlotted: true,
+    workloads: {
+      pgbench: {
+        'lookup, simple protocol': { ratio: 0.7 },
+        'lookup, prepared': { ratio: 0.7 },
+        'TPC-B, simple protocol': { ratio: 0.5 },
+        'TPC-B, prepared': { ratio: 0.5 },
+      },
+      copy: { 'rows of three columns': { ratio: 0.5 } },
+      tpch: {
+        'geometric mean': { ratio: 0.5 },
+        'worst query': { ratio: 0.1 },
+        'geometric mean, 8 shards': { ratio: 0.5 },
+      },
+      'sql-and-aql': { 'by key': { ratio: 0.91 }, join: { ratio: 0.91 } },
+    },
+  },
+  {
+    title: 'Graphs, vectors, texts, series and places',
+    text: 'One query at a time. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
+    isPlotted: true,
+    workloads: {
+      traversal: { '2 hops': { ratio: 3 }, '3 hops': { ratio: 3 } },
+      'vector-search': { '128 dimensions': { ratio: 1.5 }, '768 dimensions': { ratio: 1.5 } },
+      'vector-filter': {
+        '128 dimensions, 10 %': { ratio: 2 },
+        '128 dimensions, 1 %': { ratio: 2 },
+        '768 dimensions, 10 %': { ratio: 2 },
+        '768 dimensions, 1 %': { ratio: 2 },
+      },
+      'text-search': { 'ten best, all words': { value: 600 }, 'count the matches': {} },
+      'time-series': { write: { value: 500_000 } },
+      geo: { 'the ten nearest': {}, 'all within 5000 m': {} },
+    },
+  },
+  {
+    title: 'Several replicas',
+    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` kills the leader; a partition takes two to four seconds.',
+    isPlotted: true,
+    workloads: {
+      'replicated-write': {
+        '1 in flight at the leader': {},
+        '64 in flight at the leader': { ratio: 0.8 },
+        '64 in flight at all nodes': { ratio: 0.8 },
+      },
+      failover: { 'next write, p99': {} },
+    },
+  },
+  {
+    title: 'Several shards',
+    text: 'CPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three, so 1 is perfect scaling. `3x8` means three nodes and eight shards.',
+    isPlotted: false,
+    workloads: {
+      'shard-cost': {
+        get: { ratio: 0.67 },
+        put: { ratio: 0.67 },
+        unique: { ratio: 0.33 },
+        transfer: { ratio: 0.33 },
+      },
+      'scale-out': {
+        get: { value: 1.25 },
+        put: { value: 1.25 },
+        unique: { value: 1.4 },
+        transfer: { value: 1.4 },
+      },
+      'request-cost': { 'counts above their limit': { value: 0 } },
+      'round-trips': {
+        'update by key on 3x1, best node': {},
+        'three updates on 3x8, worst node': {},
+      },
+      forwarding: { 'at a router': { value: 0.3 } },
+      idle: { '1000 shards': { value: 2 } },
+    },
+  },
+  {
+    title: 'Operations',
+    text: 'Data moves while clients write. Backups count megabytes of JSON per second of CPU time. `restart` follows `kill -9`.',
+    isPlotted: false,
+    workloads: {
+      'replica-move': { rate: { value: 10 }, 'throughput lost': { value: 5 } },
+      split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },
+      merge: { rate: {} },
+      backup: {
+        'full backup': { value: 25 },
+        'restore into a folder': { value: 100 },
+        'online restore': { value: 100 },
+      },
+      restart: { 'first search': { value: 5 } },
+      'security-cost': {
+        'reads, one request each': { ratio: 0.75 },
+        'writes to three nodes': { ratio: 0.9 },
+      },
+    },
+  },
+];

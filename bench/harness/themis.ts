@@ -1,0 +1,38 @@
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { ThemisClient } from '@themisdb/client';
+import {
+  freePortRange,
+  ServerProcess,
+  type AdditionalConfig,
+} from '@themisdb/testing/server-process';
+
+/** A single server, started with the normal command. */
+export interface ThemisServer {
+  readonly server: ServerProcess;
+  readonly url: string;
+  readonly client: ThemisClient;
+  readonly pid: number;
+  stop(): Promise<void>;
+}
+
+export async function startThemis(
+  { folder, command }: { readonly folder: string; readonly command: string },
+  config: AdditionalConfig = {},
+): Promise<ThemisServer> {
+  const port = await freePortRange(1);
+  const server = new ServerProcess({
+    folder: mkdtempSync(join(folder, 'themis-')),
+    port,
+    config,
+    command,
+  });
+  server.start();
+  await server.untilReady();
+  const client = new ThemisClient({ url: server.url, connectionsMax: 64, timeoutMs: 600_000 });
+  const stop = async (): Promise<void> => {
+    await client.close();
+    await server.stop();
+  };
+  return { server, url: server.url, client, pid: server.pid!, stop };
+}

@@ -1,0 +1,68 @@
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+import { PostgresProcess } from '@themisdb/testing/postgres-process';
+import pg from 'pg';
+
+/** A dedicated PostgreSQL server with its own folder and port, and with fsync and synchronous_commit on. */
+export interface Postgres {
+  readonly url: string;
+  readonly pid: number;
+  readonly pool: pg.Pool;
+  copyFile(table: string, path: string): void;
+  stop(): Promise<void>;
+}
+
+/** Starts PostgreSQL. If it is not installed, prints the reason and returns undefined. */
+export async function startPostgres(
+  folder: string,
+  overrides: readonly string[] = [],
+): Promise<Postgres | undefined> {
+  const settings = [
+    'fsync=on',
+    'synchronous_commit=on',
+    'shared_buffers=1GB',
+    'max_wal_size=4GB',
+    'max_connections=200',
+    ...overrides,
+  ];
+  const server = await PostgresProcess.create(folder, settings);
+  if (server === undefined) return undefined;
+  const pool = new pg.Pool({ connectionString: server.url, max: 64 });
+  // Ignore errors from idle connections when the server stops. Queries report their own errors.
+  pool.on('error', () => undefined);
+  const { rows } = await pool.query<{ server_version: string }>('SHOW server_version');
+  console.error(`  peer: PostgreSQL ${rows[0]!.server_version}`);
+  return {
+    url: server.url,
+    pid: server.pid,
+    pool,
+    copyFile: (table, path) => {
+      const copy = `\\copy ${table}(doc) from '${path}' with (format csv, quote e'\\x01', delimiter e'\\x02')`;
+      execFileSync('psql', ['-q', '-d', server.url, '-c', copy]);
+    },
+    stop: async () => {
+      await pool.end();
+      await server.end('SIGINT');
+    },
+  };
+}
+
+export async function mustStartPostgres(
+  { folder }: { readonly folder: string },
+  overrides?: readonly string[],
+): Promise<Postgres> {
+  const postgres = await startPostgres(join(folder, 'postgres'), overrides);
+  if (postgres === undefined) throw new Error('this workload needs PostgreSQL');
+  return postgres;
+}
+
+/** Loads an extension. If it is not installed, prints the reason and returns false. */
+export async function hasExtension({ pool }: Postgres, name: string): Promise<boolean> {
+  try {
+    await pool.query(`CREATE EXTENSION IF NOT EXISTS ${name}`);
+    return true;
+  } catch {
+    console.error(`  PostgreSQL lacks the extension ${name}: measured without it.`);
+    return false;
+  }
+}

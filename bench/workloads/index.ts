@@ -1,0 +1,93 @@
+import type { CommandLine } from '../harness/options.ts';
+import type { SharedWorkload, Workload } from '../harness/workload.ts';
+import { clientRouting } from './cluster/client-routing.ts';
+import { failover } from './cluster/failover.ts';
+import { forwarding } from './cluster/forwarding.ts';
+import { processes } from './cluster/processes.ts';
+import { merge, split, replicaMove } from './cluster/rebalancing.ts';
+import { replicatedWrite } from './cluster/replicated-write.ts';
+import { shardScans } from './cluster/shard-scans.ts';
+import { writeProfile } from './cluster/write-profile.ts';
+import { channelCost } from './components/channel.ts';
+import { raft } from './components/raft.ts';
+import { requestCost } from './cost/request-cost.ts';
+import { roundTrips } from './cost/round-trips.ts';
+import { scaleOut, shardCost, sqlCost } from './cost/under-load.ts';
+import { durableWrite } from './documents/durable-write.ts';
+import { bulkImport } from './documents/import.ts';
+import { joinByKey } from './documents/join.ts';
+import { lookup } from './documents/lookup.ts';
+import { pointRead } from './documents/point-read.ts';
+import { scan } from './documents/scan.ts';
+import { spill } from './documents/spill.ts';
+import { geo } from './models/geo.ts';
+import { recall } from './models/recall.ts';
+import { relevance } from './models/relevance.ts';
+import { textSearch } from './models/text-search.ts';
+import { timeSeries } from './models/time-series.ts';
+import { traversal } from './models/traversal.ts';
+import { vectorFilter } from './models/vector-filter.ts';
+import { vectorSearch } from './models/vector-search.ts';
+import { backup } from './operations/backup.ts';
+import { idle } from './operations/idle.ts';
+import { memory } from './operations/memory.ts';
+import { restart } from './operations/restart.ts';
+import { securityCost } from './security/cost.ts';
+import { securityDrills } from './security/drills.ts';
+import { pgbenchRates, copy } from './sql/pgbench.ts';
+import { sqlAndAql } from './sql/sql-and-aql.ts';
+import { tpch } from './sql/tpch.ts';
+
+export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
+  [
+    pointRead,
+    durableWrite,
+    bulkImport,
+    scan,
+    lookup,
+    joinByKey,
+    spill,
+    pgbenchRates,
+    copy,
+    sqlAndAql,
+    tpch,
+    geo,
+    recall,
+    relevance,
+    textSearch,
+    timeSeries,
+    traversal,
+    vectorFilter,
+    vectorSearch,
+    clientRouting,
+    failover,
+    forwarding,
+    processes,
+    merge,
+    split,
+    replicaMove,
+    replicatedWrite,
+    shardScans,
+    writeProfile,
+    requestCost,
+    roundTrips,
+    scaleOut,
+    shardCost,
+    sqlCost,
+    backup,
+    idle,
+    memory,
+    restart,
+    securityCost,
+    securityDrills,
+    channelCost,
+    raft,
+  ].map((workload) => [workload.name, workload]),
+);
+
+/** What `npm run bench` runs without names. It needs no other program, and must end within five minutes. */
+export const shortRun: CommandLine = {
+  names: ['point-read', 'durable-write', 'import', 'scan', 'lookup', 'join', 'traversal'],
+  rows: 100_000,
+  seconds: 2,
+};

@@ -9,7 +9,7 @@ import {
   type QueryLimits,
 } from '@themisdb/query';
 import { loadTokenHash } from '@themisdb/sharding';
-import { openLocalShards, type LocalShards } from '@themisdb/coordinator';
+import { openLocalShards, type LocalShards } from '@themisdb/coordinator/testing';
 import type { RulesFactory, StoreLimits } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';

@@ -1,6 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
 import { sqlError } from '@themisdb/sql';
-import { participantOf } from '@themisdb/storage';
 import { bump, withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -136,7 +135,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
   ])('once the lock of "%s" is lost, "%s" fails', (lock, text) =>
     withAccounts({ shards }, async ({ a, b, stores, env }) => {
       await a.must(lock);
-      participantOf(stores.get(1)!).stepDown();
+      stores.get(1)!.participant.stepDown();
       expect([await a.query(text), await b.must('SELECT sum(n) FROM t')]).toEqual([
         'ERROR 40001',
         '0',
@@ -149,7 +148,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
   test('a session gives up an advisory lock that it cannot renew, before another one gets it', () =>
     withAccounts({ shards }, async ({ a, b, stores }) => {
       await a.must('SELECT pg_advisory_lock(1)');
-      const leader = participantOf(stores.get(1)!);
+      const leader = stores.get(1)!.participant;
       const lock = leader.lock.bind(leader);
       vi.spyOn(leader, 'lock').mockImplementation((request) =>
         request.session === a.session.lockSession ? new Promise(() => undefined) : lock(request),

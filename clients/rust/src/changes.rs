@@ -17,6 +17,7 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct ChangeFeed {
     session: Session,
     collection: Option<String>,
+    previous: bool,
     page: std::vec::IntoIter<Change>,
     page_end: Option<String>,
     token: Option<String>,
@@ -28,10 +29,18 @@ impl ChangeFeed {
         Self {
             session,
             collection: collection.map(str::to_owned),
+            previous: false,
             page: Vec::new().into_iter(),
             page_end: after.clone(),
             token: after,
         }
+    }
+
+    /// Makes updates and removals include the entity as it was before.
+    #[must_use]
+    pub fn with_previous(mut self) -> Self {
+        self.previous = true;
+        self
     }
 
     /// Returns the resume token of the most recently returned change. Pass it as `after` to resume the
@@ -63,7 +72,7 @@ impl ChangeFeed {
         let (after, collection) = (self.page_end.as_deref(), self.collection.as_deref());
         let start = Instant::now();
         loop {
-            match read_changes(&self.session, after, collection, None, WAIT).await {
+            match read_changes(&self.session, after, collection, self.previous, None, WAIT).await {
                 Err(error) if error.is_retryable() && start.elapsed() < RETRY_TIMEOUT + WAIT => {
                     sleep(Duration::from_secs(2).mul_f64(fastrand::f64())).await;
                 }
@@ -77,6 +86,7 @@ pub(crate) async fn read_changes(
     session: &Session,
     after: Option<&str>,
     collection: Option<&str>,
+    previous: bool,
     limit: Option<u32>,
     wait: Duration,
 ) -> Result<Changes> {
@@ -85,6 +95,9 @@ pub(crate) async fn read_changes(
         if let Some(value) = value {
             let _ = write!(path, "&{name}={}", encode(value));
         }
+    }
+    if previous {
+        path.push_str("&previous=true");
     }
     if let Some(limit) = limit {
         let _ = write!(path, "&limit={limit}");

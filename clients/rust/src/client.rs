@@ -421,7 +421,7 @@ impl ThemisClient {
         limit: Option<u32>,
         wait: Duration,
     ) -> Result<Changes> {
-        read_changes(&self.0, after, collection, limit, wait).await
+        read_changes(&self.0, after, collection, false, limit, wait).await
     }
 }
 

@@ -101,8 +101,14 @@ pub struct Change {
     pub namespace: String,
     pub collection: String,
     pub urn: Option<String>,
+    /// The `_key` of the entity.
+    pub key: Option<String>,
+    /// For a table of SQL: the values of its primary key.
+    pub primary_key: Option<Document>,
     /// The entity after the change.
     pub document: Option<Document>,
+    /// The entity before the change; see [`crate::ChangeFeed::with_previous`].
+    pub previous: Option<Document>,
     pub previous_rev: Option<String>,
 }
 

@@ -8,6 +8,8 @@ export interface ChangesOptions {
    */
   readonly after?: string | undefined;
   readonly collection?: string | undefined;
+  /** Whether updates and removals have the document as it was before, in `previous`. */
+  readonly previous?: boolean | undefined;
   readonly limit?: number | undefined;
   /** How long one request waits for new changes. Default 25 s. */
   readonly waitMs?: number | undefined;
@@ -71,6 +73,7 @@ export async function readChanges(
   const query = new URLSearchParams();
   if (options.after !== undefined) query.set('after', options.after);
   if (options.collection !== undefined) query.set('collection', options.collection);
+  if (options.previous === true) query.set('previous', 'true');
   if (options.limit !== undefined) query.set('limit', String(options.limit));
   const waitMs = options.waitMs ?? 0;
   query.set('wait_ms', String(waitMs));

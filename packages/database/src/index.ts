@@ -28,11 +28,14 @@ export {
 } from './access/roles.ts';
 export { backUp, BackupSnapshot, documentsAsOf } from './backup/backup.ts';
 export {
-  copyRestored,
-  mustBeVacant,
-  type CopyLedger,
-  type CopyRequest,
-} from './backup/copy-restored.ts';
+  checkRestore,
+  gapWarning,
+  missingPeriodWarning,
+  olderPointsWarning,
+  restoreOnline,
+  type OnlineRestoreDeps,
+  type RestorePlan,
+} from './backup/restore-online.ts';
 export type { BackupEnd, BackupHead } from './backup/format.ts';
 export { Restore, type RestoreOptions } from './backup/restore.ts';
 export { embeddedCaller, type Caller, type IdempotencyKey } from './access/caller.ts';

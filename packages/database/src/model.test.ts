@@ -1,8 +1,17 @@
+import { sqlError } from '@themisdb/sql';
+import { TestConnection } from '@themisdb/sql-session/testing';
 import { test } from 'vitest';
 import { seedsByEffort } from '@themisdb/testing/effort';
-import { runModel } from './testing/model/run.ts';
+import { runModel, type RunSql } from './testing/model/run.ts';
+
+const runSql: RunSql = async (database, text) => {
+  const connection = new TestConnection(database);
+  const outcome = await connection.query(text);
+  connection.session.close();
+  if (outcome.startsWith('ERROR')) throw sqlError(outcome.slice(-5), connection.lastMessage);
+};
 
 // Even seeds use three shards, odd seeds one.
 test.each(seedsByEffort(2, 16, 50))('the database behaves like the model with seed %i', (seed) =>
-  runModel(seed, 150),
+  runModel(seed, 150, runSql),
 );

@@ -629,7 +629,13 @@ export interface ChangeBody {
   readonly namespace: string;
   readonly collection: string;
   readonly urn?: string;
+  /** The `_key` of the entity. */
+  readonly key?: string;
+  /** For a table of SQL: the values of its primary key. */
+  readonly primary_key?: ValueObject;
   readonly document?: ValueObject;
+  /** On request: the entity before an update or a removal. */
+  readonly previous?: ValueObject;
   readonly previous_rev?: string;
 }
 

@@ -1,6 +1,6 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
-export { gapWarning } from './backup/jobs/restore-online.ts';
+export { gapWarning, missingPeriodWarning, olderPointsWarning } from '@themisdb/database';
 export { peekHead } from './backup/repository/files.ts';
 export type { Manifest } from './backup/repository/manifest.ts';
 export { openRepository } from './backup/repository/open-repository.ts';

@@ -115,3 +115,4 @@ export {
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './transaction/write-buffer.ts';
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 export { defaultSegmentLimits } from './index/segments/limits.ts';
+export { definitionsOf } from './catalog/schema-step.ts';

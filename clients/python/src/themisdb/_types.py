@@ -102,7 +102,10 @@ class Change(TypedDict):
     namespace: str
     collection: str
     urn: NotRequired[str]
+    key: NotRequired[str]
+    primary_key: NotRequired[Document]
     document: NotRequired[Document]
+    previous: NotRequired[Document]
     previous_rev: NotRequired[str]
 
 

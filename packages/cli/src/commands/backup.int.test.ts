@@ -84,10 +84,17 @@ function filesIn(path: string): string[] {
   return readdirSync(path, { recursive: true, encoding: 'utf8' }).sort();
 }
 
+const olderPoints: unknown = expect.stringMatching(
+  /^(warning: default\/(cpu|disk): the points are those of the backup of .*\n)+$/,
+);
+
 async function restored(name: string, ...flags: readonly string[]): Promise<Database> {
   const data = join(folder, name);
   const { code, err } = await run('restore', target, '--data', data, ...flags);
-  expect([code, err.replaceAll(/^(building index .*|.*documents.*)\n/gm, '')]).toEqual([0, '']);
+  expect([code, err.replaceAll(/^(building index .*|.*documents.*)\n/gm, '')]).toEqual([
+    0,
+    flags.includes('--to') ? olderPoints : '',
+  ]);
   return open(data, { log: silentLog });
 }
 

@@ -90,7 +90,7 @@ function restoreIntoCluster(flags: RestoreFlags, terminal: Terminal): Promise<vo
         () => (isSubmitted = true),
       );
       const name = as ?? collection ?? namespace ?? 'all namespaces';
-      report(terminal, { name, count: result!.count, timeMs: result!.time_ms, wantedMs: to_ms });
+      report(terminal, { name, count: result!.count, timeMs: result!.time_ms });
     } catch (error) {
       // Restoring the users is the last step, and ends anonymous access.
       if (!all || !isSubmitted || !hasCode(error, 'UNAUTHENTICATED')) throw error;
@@ -110,7 +110,8 @@ async function restoreIntoFolder(
   const plan = isFile
     ? undefined
     : await (await repositoryAt(target, flags, terminal)).plan(flags.to);
-  const { gapWarning, restoreInto } = await import('@themisdb/server');
+  const { gapWarning, missingPeriodWarning, olderPointsWarning, restoreInto } =
+    await import('@themisdb/server');
   const progress = new Progress(progressSink(terminal), 'documents');
   const note = (text: string): void => void terminal.stderr.write(`${text}\n`);
   const count = await restoreInto(flags.data, plan?.parts ?? [readDownload(target, flags)], {
@@ -119,25 +120,23 @@ async function restoreIntoFolder(
     onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),
     onExpired: (name, points) => note(`${name}: left out ${plural(points, 'expired point')}`),
     onGap: (name, version) => note(`warning: ${gapWarning(name, version)}`),
+    onOlderPoints: (name, version) => note(`warning: ${olderPointsWarning(name, version)}`),
     onIndex: (name) => note(`building index ${name}`),
   });
   progress.end();
-  report(terminal, { name: flags.data, count, timeMs: plan?.timeMs, wantedMs: flags.to });
+  if (plan !== undefined && plan.timeMs < (flags.to ?? 0))
+    note(`warning: ${missingPeriodWarning(plan.timeMs, flags.to!)}`);
+  report(terminal, { name: flags.data, count, timeMs: plan?.timeMs });
 }
 
 interface Outcome {
   readonly name: string;
   readonly count: number;
-  /** The time that was reached, if it is known, and the time that was requested. */
+  /** The time that was reached, if it is known. */
   readonly timeMs: number | undefined;
-  readonly wantedMs: number | undefined;
 }
 
-function report({ stdout, stderr }: Terminal, { name, count, timeMs, wantedMs }: Outcome): void {
-  if (timeMs !== undefined && wantedMs !== undefined && timeMs < wantedMs)
-    stderr.write(
-      `the backup does not have the changes from ${timeText(timeMs)} to ${timeText(wantedMs)}\n`,
-    );
+function report({ stdout }: Terminal, { name, count, timeMs }: Outcome): void {
   stdout.write(
     `${name}: ${plural(count, 'record')}${timeMs === undefined ? '' : `, as of ${timeText(timeMs)}`}\n`,
   );

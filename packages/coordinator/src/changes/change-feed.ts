@@ -1,13 +1,20 @@
 import { themisError } from '@themisdb/protocol';
-import type { ChangesPage, ChangesRequest, ShardSnapshot, Timestamp } from '@themisdb/storage';
+import type {
+  ChangesPage,
+  ChangesRequest,
+  DefinitionChange,
+  ShardSnapshot,
+  Timestamp,
+} from '@themisdb/storage';
 import {
   changeOfKey,
+  changesPage,
   decodeChanges,
   decodeRetained,
+  definitionsOf,
   findChange,
   KeySpace,
   metaName,
-  changesPage,
   type CatalogView,
   type FoundChange,
   type TransactionContext,
@@ -40,10 +47,15 @@ export async function readDistributedChanges(
   const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
   const after = startOf(request, end, await trimmedVersion(states));
   const found: FoundChange[] = [];
+  const definitions: DefinitionChange[] = [];
   let next = after;
   let looked = 0;
   const page = (hasMore: boolean): Promise<ChangesPage> =>
-    changesPage(context, snapshot, found, { next: tokenOfVersion(next), hasMore });
+    changesPage(context, snapshot, found, {
+      next: tokenOfVersion(next),
+      hasMore,
+      ...(request.includesDefinitions && { definitions }),
+    });
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { snapshot, batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1 };
@@ -56,6 +68,12 @@ export async function readDistributedChanges(
         // When a collection is dropped or truncated, every shard logs the change. Report only the entry of
         // shard 1, to avoid duplicates.
         if (record.uuid === undefined && shard !== 1) continue;
+        if (record.operation === 'define') {
+          const isRead = version === after.version && after.n === Infinity;
+          if (request.includesDefinitions && !isRead)
+            definitions.push(definitionsOf(record.detail!, version));
+          continue;
+        }
         current = { version, n: current.n + 1 };
         if (version === after.version && current.n <= after.n) continue;
         if (found.length >= limit || looked >= changesExaminedMax) return page(true);

@@ -8,7 +8,7 @@ import { anonymous, type Principal } from './principal.ts';
 
 /** The permission that each member needs; null if it touches no collection's data. */
 const required: Record<
-  Exclude<keyof Transaction, 'chargeTo' | 'locks' | 'schema'>,
+  Exclude<keyof Transaction, 'chargeTo' | 'locks' | 'schema' | 'writeAs'>,
   Permission | null
 > = {
   get: 'entity:read',

@@ -3,7 +3,8 @@
 //
 // 1. Open an MVCC snapshot. In the same event loop turn, take a resume token for the current end of the
 // change log.
-// 2. Write the header: the catalog as of the snapshot, and the token.
+// 2. Write the header: the catalog as of the snapshot, and the token. An incremental part also lists the
+// schema changes since the previous one, so that a recovery knows the catalog at any time in between.
 // 3. For a full part, scan every collection in the snapshot. For an incremental part, copy the change
 // log from the previous part's token up to the new one.
 // 4. Write all time series points, which the change log does not contain.
@@ -37,10 +38,12 @@ import {
   tryTimestamp,
   writeRecordJson,
   type Change,
-  type ChangesRequest,
-  type ResumeToken,
-  type CollectionInfo,
   type ChangeFeed,
+  type ChangesPage,
+  type ChangesRequest,
+  type CollectionInfo,
+  type DefinitionChange,
+  type ResumeToken,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -53,6 +56,7 @@ import {
   backupFormat,
   type BackedUpChange,
   type BackedUpCollection,
+  type BackedUpSchemaChange,
   type BackupEnd,
   type BackupHead,
 } from './format.ts';
@@ -105,6 +109,8 @@ type Lines<Result = void> = AsyncGenerator<string, Result>;
 /** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
 export class BackupSnapshot {
   readonly head: BackupHead;
+  /** The periods in which a collection cannot be restored, because a drop or a truncation has erased its writes. */
+  readonly gaps: readonly Gap[];
   readonly #database: OpenDatabase;
   readonly #transaction: Transaction;
   readonly #collections: readonly CollectionInfo[];
@@ -113,13 +119,17 @@ export class BackupSnapshot {
   private constructor(
     database: OpenDatabase,
     transaction: Transaction,
-    { erased, ...bounds }: HeadBounds & { readonly erased: Erasures },
+    { erased, gaps, schemaChanges, ...bounds }: HeadBounds & Survey,
   ) {
     this.#database = database;
     this.#transaction = transaction;
     this.#collections = allCollections(transaction);
     this.#erased = erased;
-    this.head = headOf(database.store, transaction, bounds);
+    this.gaps = gaps;
+    this.head = {
+      ...headOf(database.store, transaction, bounds),
+      ...(schemaChanges.length > 0 && { schemaChanges }),
+    };
   }
 
   /** @throws The errors of `backUp`. */
@@ -136,9 +146,8 @@ export class BackupSnapshot {
     const transaction = await store.beginSnapshot({ readOnly: true });
     try {
       const to = await store.changesEnd(transaction);
-      const erased =
-        after === undefined ? new Map() : await findErasures(store, { after, to, acceptsGaps });
-      return new BackupSnapshot(database, transaction, { after, to, timeMs, erased });
+      const survey = await surveyChanges(store, { after, to, acceptsGaps });
+      return new BackupSnapshot(database, transaction, { after, to, timeMs, ...survey });
     } catch (error) {
       transaction.rollback();
       throw error;
@@ -367,7 +376,7 @@ async function* changesOf(
 ): Lines<BackupEnd> {
   let count = 0;
   const inGap = new Set<string>();
-  for await (const changes of pagesOf(store, request)) {
+  for await (const { changes } of pagesOf(store, request)) {
     let chunk = '';
     for (const change of changes) {
       const { namespace, collection, timestamp, uuid } = change;
@@ -394,38 +403,58 @@ function lacksDocument({ operation, document }: Change): boolean {
 async function* pagesOf(
   store: Store & ChangeFeed,
   request: Omit<ChangesRequest, 'limit'>,
-): AsyncGenerator<readonly Change[]> {
+): AsyncGenerator<ChangesPage> {
   for (let { after } = request; ;) {
-    const { changes, next, hasMore } = await store.readChanges({
+    const page = await store.readChanges({
       ...request,
       after,
       limit: changesPerRead,
     });
-    yield changes.filter(
+    const changes = page.changes.filter(
       (change) => change.urn?.startsWith(series) !== true && !isTemporary(change.collection),
     );
-    if (!hasMore) return;
-    after = next;
+    yield { ...page, changes };
+    if (!page.hasMore) return;
+    after = page.next;
   }
 }
 
+/** The versions from the first lost write of a collection to the drop or truncation that erased it. */
+export interface Gap {
+  /** As `namespace/name`. */
+  readonly collection: string;
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
+interface Survey {
+  readonly erased: Erasures;
+  readonly gaps: readonly Gap[];
+  readonly schemaChanges: readonly BackedUpSchemaChange[];
+}
+
 /**
- * Finds the drops and truncations between `after` and `to`, and checks that a restore can replay the changes.
+ * Finds the schema changes between `after` and `to`, and checks that a restore can replay the other changes.
  * The check runs before the backup's header is written. Once the response has begun, it is too late to tell the
  * client to take a full backup instead.
  *
  * @throws CHANGES_TRIMMED
  */
-async function findErasures(
+async function surveyChanges(
   store: Store & ChangeFeed,
   { after, to, acceptsGaps }: BackupOptions & { readonly to: ResumeToken },
-): Promise<Erasures> {
-  const written = new Set<string>();
+): Promise<Survey> {
+  const written = new Map<string, bigint>();
   const erased = new Map<string, bigint>();
-  for await (const changes of pagesOf(store, { after, upTo: to, omitsDocuments: true })) {
+  const [gaps, schemaChanges]: [Gap[], BackedUpSchemaChange[]] = [[], []];
+  if (after === undefined) return { erased, gaps, schemaChanges };
+  const request = { after, upTo: to, omitsDocuments: true, includesDefinitions: true };
+  for await (const { changes, definitions = [] } of pagesOf(store, request)) {
+    for (const change of definitions) schemaChanges.push(...schemaChangeOf(store, change));
     for (const { namespace, collection, operation, uuid, timestamp } of changes) {
       const name = `${namespace}/${collection}`;
-      if (operation === 'insert' || operation === 'update') written.add(name);
+      if ((operation === 'insert' || operation === 'update') && !written.has(name))
+        written.set(name, timestamp);
       if (uuid !== undefined) continue;
       erased.set(name, timestamp);
       // Truncating or rewriting a collection also deletes the document versions that its earlier
@@ -433,10 +462,26 @@ async function findErasures(
       if (operation === 'rewrite' || (written.has(name) && acceptsGaps !== true))
         throw themisError('CHANGES_TRIMMED', {
           message: `the changes of ${name} before its ${operation} are no longer kept: make a full backup`,
+          details: operation === 'rewrite' ? { rewritten: name } : {},
         });
+      if (written.has(name))
+        gaps.push({ collection: name, from: written.get(name)!, to: timestamp });
+      written.delete(name);
     }
   }
-  return erased;
+  return { erased, gaps, schemaChanges };
+}
+
+/** Returns nothing for a change that concerns only temporary or hidden collections. */
+function schemaChangeOf(
+  store: Store,
+  { timestamp, dropped: gone, collections: changed, ...named }: DefinitionChange,
+): BackedUpSchemaChange[] {
+  const isKept = ({ name }: CollectionInfo): boolean => !isTemporary(name);
+  const dropped = gone.filter(isKept).map(({ namespace, name }) => `${namespace}/${name}`);
+  const collections = changed.filter(isKept).map((each) => declarationOf(store, each));
+  if (dropped.length + collections.length + Object.keys(named).length === 0) return [];
+  return [{ version: formatTimestamp(timestamp), dropped, collections, ...named }];
 }
 
 function changeOf(change: Change): BackedUpChange {

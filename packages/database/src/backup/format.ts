@@ -36,6 +36,24 @@ export interface BackupHead {
   readonly analyzers?: readonly AnalyzerInfo[];
   /** The co-located namespaces. Absent in older backups. */
   readonly colocated?: readonly string[];
+  /** In an incremental part: the schema changes that lead from the previous part's catalog to this one, in order. */
+  readonly schemaChanges?: readonly BackedUpSchemaChange[];
+}
+
+/** The definitions of a database at one time. */
+export type BackedUpCatalog = Pick<
+  BackupHead,
+  'collections' | 'graphs' | 'analyzers' | 'colocated'
+>;
+
+/**
+ * `collections` has only the new and the changed ones, whose keyrings have no keys. The other lists are complete if
+ * they are present.
+ */
+export interface BackedUpSchemaChange extends Partial<BackedUpCatalog> {
+  readonly version: string;
+  /** As `namespace/name`. */
+  readonly dropped: readonly string[];
 }
 
 export interface BackedUpCollection {

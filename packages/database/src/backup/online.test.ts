@@ -3,9 +3,14 @@ import { restoreRules } from '@themisdb/models';
 import { tokensEnd } from '@themisdb/sharding';
 import { formatTimestamp } from '@themisdb/storage';
 import { expect, test } from 'vitest';
-import { restoreBackup, takeBackup } from '../testing/backups.ts';
+import { restoreBackup, restoreIntoRunning, takeBackup } from '../testing/backups.ts';
 import { TestSql } from '@themisdb/sql-session/testing';
-import { openTestDatabase, withDatabase, type TestDatabase } from '../testing/test-database.ts';
+import {
+  openTestDatabase,
+  testRootKeys,
+  withDatabase,
+  type TestDatabase,
+} from '../testing/test-database.ts';
 import { BackupSnapshot, documentsAsOf } from './backup.ts';
 import { copyRestored, type CopyRequest } from './copy-restored.ts';
 import { Restore } from './restore.ts';
@@ -71,6 +76,7 @@ test('writes that a truncation has erased are reported as a gap of that collecti
     await database.collection('erased').put('b', { n: 100 });
     const snapshot = await BackupSnapshot.open(open, { after, acceptsGaps: true });
     parts.push(await all(snapshot.whole()));
+    expect(snapshot.gaps).toMatchObject([{ collection: 'default/erased' }]);
     snapshot.close();
     for (const [upTo, expected] of [
       [before, [6, 16, 'default/erased']],
@@ -226,4 +232,35 @@ test('a copy gets no default and passes no check that applies to new rows', () =
     });
     await scratch.open.close();
     expect(await sql.rows('SELECT * FROM restored')).toEqual(await sql.rows('SELECT * FROM t'));
+  }));
+
+test('a recovery gives the definitions of its time, which neither backup around it has', () =>
+  withDatabase({ shards: 2 }, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows('CREATE TABLE t (n int)', 'INSERT INTO t VALUES (-1), (-1)');
+    const full = await takeBackup(live);
+    await sql.rows('ALTER TABLE t ALTER n SET DEFAULT -1', 'CREATE VIEW v AS SELECT sum(n) FROM t');
+    const upTo = await live.open.store.changesEnd();
+    await sql.rows(
+      'DROP VIEW v',
+      'DELETE FROM t',
+      'ALTER TABLE t ALTER n DROP DEFAULT, ADD CHECK (n >= 0), ADD UNIQUE (n), ADD later int',
+    );
+    await restoreIntoRunning(live, await takeBackup(live, full), {
+      namespace: 'default',
+      as: 'before',
+      upTo,
+    });
+    const before = new TestSql(live.open, undefined, 'before');
+    expect(await before.rows('INSERT INTO t DEFAULT VALUES RETURNING *')).toEqual(['-1']);
+    expect(await before.rows('SELECT * FROM v')).toEqual(['-3']);
+  }));
+
+test('the change log has no data keys', () =>
+  withDatabase({ rootKeys: () => testRootKeys(1) }, async ({ database, open }) => {
+    await database.createCollection({ name: 'secret', encryption: { fields: { pin: [] } } });
+    const { definitions } = await open.store.readChanges({ limit: 1, includesDefinitions: true });
+    expect(definitions).toMatchObject([
+      { collections: [{ encryption: { keyring: { wrapped: '' } } }] },
+    ]);
   }));

@@ -4,8 +4,8 @@
 // (`early-indexes.ts`). Bulk-import the documents.
 // 2. Replay the changes of each incremental part in log order, skipping those newer than `upTo`.
 // Replace the time series points with those of each part that ends at or before `upTo`.
-// 3. In `finish`, create the analyzers, build the other indexes, apply the latest collection definitions and
-// create the graphs.
+// 3. In `finish`, create the analyzers, build the other indexes, apply the collection definitions and create the
+// graphs, all as they were at `upTo` (`catalog-at.ts`).
 //
 // A restore has no single commit point. It commits in many transactions, and the database is usable
 // only after `finish` resolves. After a crash or an error, discard the target and start again.
@@ -17,7 +17,7 @@
 // R4. Restored data is never validated against the constraints that apply to new writes. Changes are
 // replayed one by one, so even a unique value may occur twice until the replay has finished.
 
-import { assert, concatBytes, hasCode, retentionNowMs, utf8Decode } from '@themisdb/base';
+import { assert, concatBytes, retentionNowMs, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
   parseJson,
@@ -28,11 +28,9 @@ import {
 } from '@themisdb/protocol';
 import {
   hasTarget,
-  oldestKept,
   runTransaction,
   type AlterableSpec,
   type CollectionInfo,
-  type CollectionSpec,
   type IndexSpec,
   type Transaction,
 } from '@themisdb/storage';
@@ -41,10 +39,12 @@ import { writeIn } from '../entities/write-entity.ts';
 import { Importer } from '../import/importer.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { sequenceNamesOf } from '../collections/dependents.ts';
+import { catalogAt } from './catalog-at.ts';
 import { EarlyIndexes } from './early-indexes.ts';
 import { countExpired, RestorePoints } from './restore-points.ts';
 import {
   backupFormat,
+  type BackedUpCatalog,
   type BackedUpChange,
   type BackedUpCollection,
   type BackedUpPoints,
@@ -75,12 +75,11 @@ export interface RestoreOptions {
   readonly onGap?: ((collection: string, version: string) => void) | undefined;
   /** Called for each foreign key that is left out, because the collection that it refers to is not restored. */
   readonly onForeignKeyOmitted?: ((collection: string, column: string) => void) | undefined;
-  /**
-   * Decides whether an index is built. Default: all are. `canWait` is false if a foreign key may need the index, or if
-   * the index may have been created after `upTo`, so that the documents may violate it.
-   */
+  /** Decides whether an index is built. Default: all are. `canWait` is false if a foreign key may need the index. */
   readonly buildsIndex?:
     ((collection: CollectionInfo, index: IndexSpec, canWait: boolean) => boolean) | undefined;
+  /** Called for each time series if `upTo` lies between two backups, so that its points are those of `version`. */
+  readonly onOlderPoints?: ((collection: string, version: string) => void) | undefined;
   /** Called for each replayed drop of a collection. */
   readonly onDrop?: ((collection: string, version: string) => void) | undefined;
   /** Called with the number of documents and changes written so far. */
@@ -101,7 +100,7 @@ export interface RestoreOptions {
 export class Restore implements NdjsonSink {
   readonly #database: OpenDatabase;
   readonly #options: RestoreOptions;
-  /** The header of the current part, without the objects that `only` excludes. */
+  /** The header of the current part. Its definitions are those as of `upTo`, without the objects that `only` excludes. */
   #head: BackupHead | undefined;
   /** All collections of the current part, to which its `$collection` lines refer. */
   #listed: readonly BackedUpCollection[] = [];
@@ -109,12 +108,10 @@ export class Restore implements NdjsonSink {
   #isSkipping = false;
   /** The version from which the writes to a collection are missing, by `namespace/name`. */
   readonly #gaps = new Map<string, string>();
-  /**
-   * The header of the last backup part that ends at or before the point in time being restored (`upTo`).
-   */
-  #earlier: BackupHead | undefined;
-  /** Collections that were dropped after the restore target, as `namespace/name`. */
-  readonly #droppedLater = new Set<string>();
+  /** The version of the last part that ends at or before `upTo`. */
+  #wholeVersion = '';
+  /** All definitions after the parts that were read, as of `upTo`. */
+  #catalog: BackedUpCatalog = { collections: [], graphs: [] };
   #end: BackupEnd | undefined;
   /** The importer of the collection whose documents are being read. */
   #importer: Importer | undefined;
@@ -139,12 +136,13 @@ export class Restore implements NdjsonSink {
   async read(part: AsyncIterable<Uint8Array>): Promise<void> {
     const chunks = part[Symbol.asyncIterator]();
     const { head: complete, rest } = await readHead(chunks);
-    const head = (this.#head = selected(complete, this.#options.only));
+    const { upTo = complete.version, only } = this.#options;
+    const isWhole = complete.kind === 'full' || complete.version <= upTo;
+    if (isWhole) this.#wholeVersion = complete.version;
+    this.#catalog = isWhole ? complete : catalogAt(upTo, this.#catalog, complete);
+    const head = (this.#head = selected({ ...complete, ...this.#catalog }, only));
     this.#listed = complete.collections;
     this.#end = undefined;
-    const { upTo = head.version } = this.#options;
-    const isWhole = head.kind === 'full' || head.version <= upTo;
-    if (isWhole) this.#earlier = head;
     for (const declared of head.kind === 'full' ? head.collections : []) {
       const collection = await this.#declare(declared);
       if (this.#options.buildsIndex === undefined)
@@ -162,87 +160,46 @@ export class Restore implements NdjsonSink {
     if (this.#end === undefined) throw damaged('the last line is missing: it was cut off');
     assert(this.#finishing.length + this.#changes.length === 0, 'R3: a part has unwritten records');
     // A new collection that is still empty does not appear in the changes.
-    if (isWhole) for (const declared of head.collections) await this.#declare(declared);
+    for (const declared of head.collections) await this.#declare(declared);
   }
 
   /**
-   * Applies the latest collection declarations and builds the indexes. Returns the number of documents
+   * Applies the collection declarations and builds the indexes. Returns the number of documents
    * and changes written.
    */
   async finish(onIndex?: (name: string) => void): Promise<number> {
     const { store } = this.#database;
-    const { collections, graphs, analyzers = [] } = this.#declarations();
+    if (this.#head === undefined) return 0;
+    const { collections, graphs, analyzers = [], colocated = [] } = this.#head;
     await this.#early.keepOnly(collections);
-    const { colocated = [] } = this.#earlier ?? {};
     for (const namespace of [...store.catalog().namespaces(), ...colocated])
-      await this.#place(namespace, this.#earlier);
+      await this.#place(namespace);
     for (const { namespace, name, definition } of analyzers)
       await store.createAnalyzer(namespace, name, definition);
-    // Collections that do not exist at this point were created after `upTo`, and are not restored.
-    const restored = collections.filter(({ namespace, spec }) => this.#find(namespace, spec.name));
-    for (const { namespace, spec, indexes } of restored) {
-      const earlier = this.#earlierOf(namespace, spec.name)?.indexes.map((one) =>
-        JSON.stringify(one),
-      );
+    for (const { namespace, spec, indexes } of collections)
       for (const index of indexes) {
-        const isOlder = earlier?.includes(JSON.stringify(index)) === true;
-        // A TTL index that was created after `upTo` would remove the entities that are being recovered.
-        if (index.type === 'ttl' && !isOlder) continue;
         const collection = this.#find(namespace, spec.name)!;
-        const canWait = isOlder && (spec.foreignKeys ?? []).length === 0;
+        const canWait = (spec.foreignKeys ?? []).length === 0;
         if (this.#options.buildsIndex?.(collection, index, canWait) === false) continue;
         onIndex?.(`${spec.name}.${index.name}`);
-        await this.#createIndex(collection, index);
+        await store.createIndex(collection, index);
       }
-    }
     // Foreign keys need the unique indexes of their targets.
-    for (const declared of restored) await this.#bringUpToDate(declared);
-    for (const { namespace, ...spec } of graphs) {
-      const names = spec.edgeDefinitions.map(({ collection }) => collection);
-      const isLater =
-        this.#earlier !== this.#head && names.some((name) => !this.#find(namespace, name));
-      if (!isLater) await store.createGraph(namespace, spec, { isRestored: true });
-    }
+    for (const declared of collections) await this.#bringUpToDate(declared);
+    for (const { namespace, ...spec } of graphs)
+      await store.createGraph(namespace, spec, { isRestored: true });
     for (const [name, version] of this.#gaps) this.#options.onGap?.(name, version);
     return this.#count;
-  }
-
-  /**
-   * Chooses the definitions of collections, graphs and analyzers to restore. The change log does not
-   * record DDL, so definitions are known only from the header of each backup part. If `upTo` lies
-   * between two parts, the later part's definitions are used. An object that was dropped in between
-   * keeps its definition from the earlier part.
-   */
-  #declarations(): Pick<BackupHead, 'collections' | 'graphs' | 'analyzers'> {
-    const [earlier, later] = [this.#earlier, this.#head];
-    if (earlier === undefined || later === undefined) return { collections: [], graphs: [] };
-    const idOf = ({ namespace, spec }: BackedUpCollection): string =>
-      nameOf({ namespace, ...spec });
-    const dropped = earlier.collections.filter((each) => this.#droppedLater.has(idOf(each)));
-    return {
-      collections: lastOfEach([...earlier.collections, ...later.collections, ...dropped], idOf),
-      graphs: lastOfEach([...earlier.graphs, ...later.graphs], nameOf),
-      analyzers: lastOfEach([...(earlier.analyzers ?? []), ...(later.analyzers ?? [])], nameOf),
-    };
-  }
-
-  /** Finds a collection in the last part that was restored completely. */
-  #earlierOf(namespace: string, name: string): BackedUpCollection | undefined {
-    return this.#earlier!.collections.find(
-      (one) => one.namespace === namespace && one.spec.name === name,
-    );
   }
 
   async #bringUpToDate({ namespace, spec }: BackedUpCollection): Promise<void> {
     const { store, env } = this.#database;
     const collection = this.#find(namespace, spec.name)!;
-    const earlier = this.#earlierOf(namespace, spec.name);
-    const { schema, encryption } = spec;
+    const { schema, encryption, retention, columns, foreignKeys } = spec;
     const nowMs = retentionNowMs(env.clock);
-    // A retention that was shortened after `upTo` would remove the points that are being recovered.
-    const keptFrom = (one: typeof spec): number =>
-      oldestKept({ ...collection, retention: one.retention }, nowMs);
-    const { retention } = earlier && keptFrom(earlier.spec) < keptFrom(spec) ? earlier.spec : spec;
+    const { pointsVersion = this.#wholeVersion, onOlderPoints } = this.#options;
+    if (spec.model === 'timeseries' && this.#wholeVersion < this.#head!.version)
+      onOlderPoints?.(nameOf(collection), pointsVersion);
 
     if (retention !== undefined) {
       const count = await countExpired(store, collection, { retention, nowMs });
@@ -250,45 +207,21 @@ export class Restore implements NdjsonSink {
       if (count > 0) this.#options.onExpired?.(nameOf(collection), count);
     }
 
-    // Use the later keyring, because the keys may have been rotated since the full backup. But if the
-    // collection was dropped and recreated, its keyring has a different id and cannot decrypt these
-    // documents.
-    const isSameRing = encryption?.keyring?.id === (collection.encryption?.keyring?.id ?? '');
-    const { columns, foreignKeys } = constraintsThatHold(collection, spec, earlier?.spec);
     const wanted = {
       schema,
       retention,
       columns,
       sql: spec.sql,
-      // Earlier releases allowed dropping a collection that a foreign key referred to. Omit such
-      // foreign keys.
+      // The target is missing if only one collection is restored.
       foreignKeys: foreignKeys?.filter((key) => {
         const isKept = hasTarget(store.catalog(), { from: collection, key });
         if (!isKept) this.#options.onForeignKeyOmitted?.(nameOf(collection), key.column);
         return isKept;
       }),
-      ...(isSameRing && { encryption: withRotationInProgress(encryption) }),
+      ...(encryption?.keyring && { encryption: withRotationInProgress(encryption) }),
     };
     if (Object.values(wanted).some((each) => each !== undefined))
       await store.alterCollection(collection, wanted);
-  }
-
-  async #createIndex(collection: CollectionInfo, index: IndexSpec): Promise<void> {
-    try {
-      await this.#database.store.createIndex(collection, index);
-    } catch (error) {
-      // When restoring to a point in time between two backup parts, the index definitions come from the
-      // later part. If the restored documents violate an index, that index cannot have existed yet at
-      // that time, so it is skipped.
-      const isRefusal = hasCode(
-        error,
-        'UNIQUE_VIOLATION',
-        'INVALID_VECTOR',
-        'INVALID_FIELD',
-        'LIMIT_EXCEEDED',
-      );
-      if (!isRefusal || this.#earlier === this.#head) throw error;
-    }
   }
 
   /** Passes documents to the importer as raw bytes. */
@@ -319,7 +252,7 @@ export class Restore implements NdjsonSink {
       // Each incremental part contains all points as of its end.
       const replacesAll = this.#head!.kind === 'changes';
       const isSuperseded = this.#head!.version < (this.#options.pointsVersion ?? '');
-      const isSkipped = isSuperseded || this.#head !== this.#earlier;
+      const isSkipped = isSuperseded || this.#head!.version !== this.#wholeVersion;
       this.#points.begin(declared, { replacesAll, isSkipped });
       return;
     }
@@ -352,10 +285,6 @@ export class Restore implements NdjsonSink {
     const { upTo } = this.#options;
     const changes = this.#changes.splice(0);
     const wanted = upTo === undefined ? changes : changes.filter(({ version }) => version <= upTo);
-    for (const { namespace, collection: name, operation, version } of changes) {
-      if (operation === 'drop' && upTo !== undefined && version > upTo)
-        this.#droppedLater.add(nameOf({ namespace, name }));
-    }
     for (let i = 0; i < wanted.length; i += changesPerCommit) {
       await this.#apply(wanted.slice(i, i + changesPerCommit));
     }
@@ -386,15 +315,14 @@ export class Restore implements NdjsonSink {
         this.#gaps.delete(id);
         if (collection === undefined) continue;
         if (operation === 'drop') this.#options.onDrop?.(id, change.version);
-        await (operation === 'drop'
-          ? store.dropCollection(collection)
-          : store.truncateCollection(collection));
+        // A transaction may have truncated a table and then replaced it, so the collection is declared again.
+        await store.dropCollection(collection);
         continue;
       }
       const declared = this.#head?.collections.find(
         (one) => one.namespace === namespace && one.spec.name === name,
       );
-      // Changes of a collection that was dropped later are skipped.
+      // The changes of a collection that does not exist at `upTo` are skipped.
       if (collection === undefined && declared !== undefined)
         collection = await this.#declare(declared);
       if (collection === undefined) continue;
@@ -413,7 +341,7 @@ export class Restore implements NdjsonSink {
    * that no restored record is rejected or expired (R4).
    */
   async #declare({ namespace, spec }: BackedUpCollection): Promise<CollectionInfo> {
-    await this.#place(namespace, this.#head);
+    await this.#place(namespace);
     const columns = spec.columns?.map((column) => ({ ...column, unique: false }));
     const bare = {
       ...spec,
@@ -429,13 +357,13 @@ export class Restore implements NdjsonSink {
   }
 
   /**
-   * Makes a namespace co-located or distributed, as recorded in `head`. Does nothing once the namespace
+   * Makes a namespace co-located or distributed, as it was. Does nothing once the namespace
    * has collections.
    */
-  async #place(namespace: string, head: BackupHead | undefined): Promise<void> {
+  async #place(namespace: string): Promise<void> {
     const { store } = this.#database;
     if (store.catalog().collections(namespace).length === 0)
-      await store.setColocated(namespace, head?.colocated?.includes(namespace) === true);
+      await store.setColocated(namespace, this.#head!.colocated?.includes(namespace) === true);
   }
 
   #addProgress(count: number): void {
@@ -468,10 +396,6 @@ function selected(head: BackupHead, only: RestoreOptions['only']): BackupHead {
     analyzers: collection === undefined ? (head.analyzers ?? []).filter(isInside) : [],
     colocated: (head.colocated ?? []).filter((each) => each === namespace),
   };
-}
-
-function lastOfEach<T>(items: readonly T[], idOf: (item: T) => string): T[] {
-  return [...new Map(items.map((item) => [idOf(item), item])).values()];
 }
 
 async function readHead(
@@ -508,32 +432,6 @@ async function applyIn(transaction: Transaction, change: BackedUpChange): Promis
   const value = document as never;
   const target = targetOfKey(collection, (document as { readonly _key: string })._key);
   await writeIn(transaction, target, value, { mode: 'put' });
-}
-
-/**
- * Returns the columns and foreign keys to declare on a restored collection. When restoring to a point in
- * time between two backup parts, a constraint from the later part may not have existed yet. NOT NULL and
- * foreign keys are therefore kept only if the earlier part has them too. UNIQUE is kept only if its
- * index could be built.
- */
-function constraintsThatHold(
-  { indexes }: CollectionInfo,
-  later: CollectionSpec,
-  earlier: CollectionSpec = later,
-): AlterableSpec {
-  const isUnique = (name: string): boolean =>
-    indexes.some(({ unique, fields }) => unique && fields.join() === name);
-  const wasNotNull = (name: string): boolean =>
-    earlier.columns?.some((old) => old.name === name && old.notNull) === true;
-  const oldKeys = new Set(earlier.foreignKeys?.map((key) => JSON.stringify(key)));
-  return {
-    columns: later.columns?.map((column) => ({
-      ...column,
-      ...(column.unique && { unique: isUnique(column.name) }),
-      ...(column.notNull && { notNull: wasNotNull(column.name) }),
-    })),
-    foreignKeys: later.foreignKeys?.filter((key) => oldKeys.has(JSON.stringify(key))),
-  };
 }
 
 /**

@@ -11,7 +11,7 @@ import type { Session } from '../session/session.ts';
 
 const changesPerRead = 1000;
 
-export type ChangesFilter = Pick<ChangesRequest, 'collection' | 'limit'>;
+export type ChangesFilter = Pick<ChangesRequest, 'collection' | 'limit' | 'includesPrevious'>;
 
 /**
  * Reads one page of the change feed of the caller's namespace.
@@ -62,6 +62,7 @@ export interface FollowOptions {
   /** The token of the last change seen, or `now`. Default: start at the oldest change that is kept. */
   readonly after: ResumeToken | undefined;
   readonly collection: string | undefined;
+  readonly previous: boolean | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -71,10 +72,10 @@ export interface FollowOptions {
  */
 export async function* followChanges(
   session: Session,
-  { after, collection, signal }: FollowOptions,
+  { after, collection, previous, signal }: FollowOptions,
 ): AsyncIterableIterator<Change> {
   const { store, closing } = session.database;
-  const filter = { collection, limit: changesPerRead };
+  const filter = { collection, limit: changesPerRead, includesPrevious: previous };
   const end = new Cancellation().follow(closing);
   if (signal !== undefined) end.follow(signal);
   let token = after;

@@ -62,9 +62,9 @@ export function makeDatabase(open: OpenDatabase, namespace: string, runSql?: Sql
       });
       return result;
     },
-    changes({ after, collection, signal } = {}) {
+    changes({ after, collection, previous, signal } = {}) {
       open.mustBeOpen();
-      return followChanges(session, { after, collection, signal });
+      return followChanges(session, { after, collection, previous, signal });
     },
     async checkpoint() {
       open.mustBeOpen();

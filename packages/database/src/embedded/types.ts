@@ -131,6 +131,8 @@ export interface ChangesOptions {
   /** The token of the last change seen, or `now`. Default: start at the oldest change that is kept. */
   readonly after?: ResumeToken | undefined;
   readonly collection?: string | undefined;
+  /** Whether updates and removals have the document as it was before, in `previous`. */
+  readonly previous?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

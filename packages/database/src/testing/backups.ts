@@ -1,9 +1,11 @@
 import { hasCode, utf8Encode } from '@themisdb/base';
 import { restoreRules } from '@themisdb/models';
+import type { RestoreRequest } from '@themisdb/protocol';
 import { embeddedCaller } from '../access/caller.ts';
 import { unrestricted } from '../access/principal.ts';
 import { backUp } from '../backup/backup.ts';
 import type { BackupHead } from '../backup/format.ts';
+import { restoreOnline, type OnlineRestoreDeps, type Restored } from '../backup/restore-online.ts';
 import { Restore, type RestoreOptions } from '../backup/restore.ts';
 import { Session } from '../session/session.ts';
 import { openTestDatabase, type TestDatabase, type TestDatabaseOptions } from './test-database.ts';
@@ -48,6 +50,39 @@ export async function restoreBackup(
     await open.close();
   }
   return openTestDatabase(env, { ...options, files });
+}
+
+/** Restores a backup into a running database, as a cluster does. */
+export function restoreIntoRunning(
+  { env, open }: TestDatabase,
+  parts: readonly Part[],
+  { upTo, ...request }: RestoreRequest & Pick<RestoreOptions, 'upTo'>,
+  options: Pick<TestDatabaseOptions, 'rootKeys'> = {},
+): Promise<Restored> {
+  const ids = new Map<string, number>();
+  const deps: OnlineRestoreDeps = {
+    database: open,
+    restoreUsers: () => Promise.resolve(true),
+    async withScratch(work) {
+      const scratch = await openTestDatabase(env, { ...options, shards: 1, rules: restoreRules });
+      try {
+        return await work(scratch.open);
+      } finally {
+        await scratch.open.close();
+      }
+    },
+    ledger: {
+      get: (name) => ids.get(name),
+      set: (name, id) => Promise.resolve(void ids.set(name, id)),
+    },
+    signal: new AbortController().signal,
+    onProgress() {},
+  };
+  return restoreOnline(
+    deps,
+    { parts: parts.map(bytesOf), bounds: { upTo, pointsVersion: undefined }, timeMs: 0, count: 0 },
+    request,
+  );
 }
 
 async function* bytesOf(part: Part): AsyncGenerator<Uint8Array> {

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
 import type { AnalyzerInfo, GraphInfo } from '../contract/catalog.ts';
+import type { DefinitionChange } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation, ChangeRecord } from '../format/change-codec.ts';
 import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
@@ -165,9 +166,40 @@ export function clearingsOf(step: SchemaStep): readonly Clearing[] {
 
 /** Returns the entries of a step in the change log. */
 export function changesOfStep(step: SchemaStep): ChangeRecord[] {
-  return clearingsOf(step).flatMap(({ entry, change: operation }) =>
+  const erasures = clearingsOf(step).flatMap(({ entry, change: operation }) =>
     operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
   );
+  const logged = {
+    ...step,
+    ...(step.related && { related: step.related.map(withoutKeys) }),
+    ...(step.type === 'collection' && { entry: withoutKeys(step.entry) }),
+  };
+  return [
+    ...erasures,
+    { operation: 'define', collectionId: 0, detail: encodeStep(logged as SchemaStep) },
+  ];
+}
+
+/** The change log must not keep a data key that has since been destroyed. */
+function withoutKeys(entry: CatalogEntry): CatalogEntry {
+  const { encryption } = entry.info;
+  if (encryption?.keyring === undefined) return entry;
+  const keyring = { ...encryption.keyring, wrapped: '', state: 'destroyed' } as const;
+  return { ...entry, info: { ...entry.info, encryption: { ...encryption, keyring } } };
+}
+
+/** Decodes the detail of a `define` entry of the change log. */
+export function definitionsOf(detail: Uint8Array, timestamp: Timestamp): DefinitionChange {
+  const step = decodeStep(detail);
+  const visible = entriesOfStep(step).filter(({ info }) => info.state !== 'hidden');
+  return {
+    timestamp,
+    dropped: visible.filter(({ isDropped }) => isDropped).map(({ info }) => info),
+    collections: visible.filter(({ isDropped }) => !isDropped).map(({ info }) => info),
+    ...('graphs' in step && { graphs: step.graphs }),
+    ...('analyzers' in step && { analyzers: step.analyzers }),
+    ...('colocated' in step && { colocated: [...step.colocated] }),
+  };
 }
 
 /** Returns the catalog after a step. */

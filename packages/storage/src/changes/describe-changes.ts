@@ -4,7 +4,9 @@ import { tokenOf } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { Change, ChangesRequest, ChangesPage } from '../contract/store.ts';
+import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeRecord } from '../format/change-codec.ts';
+import { decodeRemovedKey, keyOfRecord } from '../format/entity-key.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
@@ -12,28 +14,36 @@ import type { ShardState } from '../mvcc/shard-state.ts';
 /** A change that matches a request's filter. */
 export interface FoundChange {
   readonly change: Change;
-  /** The collection from which to read the changed document; undefined if there is no document. */
-  readonly collection: CollectionInfo | undefined;
+  readonly collection: CollectionInfo;
+  /** The versions to read for `document` and for `previous`. */
+  readonly document?: Timestamp | undefined;
+  readonly previous?: Timestamp | undefined;
 }
 
 /** Converts a change record to its public form. Returns undefined if the request filters it out. */
 export function findChange(
   catalog: CatalogView,
-  request: Pick<ChangesRequest, 'namespace' | 'collection' | 'omitsDocuments'>,
-  { operation, collectionId, uuid, previousVersion }: ChangeRecord,
+  request: Pick<ChangesRequest, 'namespace' | 'collection' | 'omitsDocuments' | 'includesPrevious'>,
+  { operation, collectionId, uuid, previousVersion, detail }: ChangeRecord,
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
+  if (operation === 'define') return undefined;
   const { info, publishedAt = 0n } = catalog.entry(collectionId) ?? {};
   if (info === undefined || info.state === 'hidden' || at.timestamp < publishedAt) return undefined;
   const { namespace, name, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   if (request.collection !== undefined && request.collection !== name) return undefined;
   const shared = { ...at, operation, namespace, collection: name };
-  if (uuid === undefined) return { change: shared, collection: undefined };
+  if (uuid === undefined) return { change: shared, collection: info };
   const urn = formatUrn({ model, namespace, collection: name, uuid });
-  const change = { ...shared, uuid, urn, previousVersion };
+  const change = { ...shared, uuid, urn, previousVersion, ...(detail && decodeRemovedKey(detail)) };
   const hasDocument = operation !== 'remove' && request.omitsDocuments !== true;
-  return { change, collection: hasDocument ? info : undefined };
+  return {
+    change,
+    collection: info,
+    document: hasDocument ? at.timestamp : undefined,
+    previous: request.includesPrevious === true ? previousVersion : undefined,
+  };
 }
 
 type DocumentSource = Pick<ShardState, 'keys'> & { readonly engine: Pick<KvEngine, 'multiGet'> };
@@ -58,29 +68,37 @@ export async function changesPage(
     // The sizes so far predict how many more documents fit.
     const count = bytes === 0 ? 32 : Math.ceil((changes.length * pageBytesMax) / bytes);
     const part = found.slice(changes.length, changes.length + count);
-    const records = await readVersions(source, snapshot, part);
-    for (const [i, { change }] of part.entries()) {
-      if (bytes >= pageBytesMax) return { changes, next: changes.at(-1)!.token, hasMore: true };
-      const record = records[i];
-      changes.push(record === undefined ? change : { ...change, document: record.document() });
-      bytes += record?.byteLength ?? 0;
+    const records = await readVersions(source, snapshot, part, 'document');
+    const earlier = await readVersions(source, snapshot, part, 'previous');
+    for (const [i, { change, collection }] of part.entries()) {
+      if (bytes >= pageBytesMax)
+        return { ...end, changes, next: changes.at(-1)!.token, hasMore: true };
+      const [record, before] = [records[i], earlier[i]];
+      changes.push({
+        ...change,
+        ...(record && { ...keyOfRecord(collection, record), document: record.document() }),
+        ...(before && { previous: before.document() }),
+      });
+      bytes += (record?.byteLength ?? 0) + (before?.byteLength ?? 0);
     }
   }
   return { changes, ...end };
 }
 
-/** Reads the document version that each change wrote, from the current records or from history. */
+/** Reads the document version that each change wrote or replaced, from the current records or from history. */
 async function readVersions(
   { engine, keys }: DocumentSource,
   snapshot: KvSnapshot,
   found: readonly FoundChange[],
+  side: 'document' | 'previous',
 ): Promise<(CommittedRecord | undefined)[]> {
-  const wanted = found.flatMap(({ change, collection }, i) => {
-    if (collection === undefined) return [];
+  const wanted = found.flatMap(({ change, collection, [side]: version }, i) => {
+    if (version === undefined) return [];
     const uuid = change.uuid!;
     const key = keys.record(collection.id, tokenOf(collection, uuid), uuid);
-    return [{ i, collection, key, version: change.timestamp }];
+    return [{ i, collection, key, version }];
   });
+  if (wanted.length === 0) return [];
   const records: (CommittedRecord | undefined)[] = [];
   const put = ({ i, collection, key }: (typeof wanted)[number], value: Uint8Array): void => {
     records[i] = new CommittedRecord(collection, key, value);

@@ -199,6 +199,22 @@ export interface ChangesRequest {
   readonly collection?: string | undefined;
   /** Whether to leave out the changed documents, which saves reading them. */
   readonly omitsDocuments?: boolean | undefined;
+  /** Whether updates and removals have the document as it was before. */
+  readonly includesPrevious?: boolean | undefined;
+  /** Whether the page lists the schema changes of all namespaces. A later page may list one again. */
+  readonly includesDefinitions?: boolean | undefined;
+}
+
+/** One committed change of the catalog. Its keyrings have no keys. */
+export interface DefinitionChange {
+  readonly timestamp: Timestamp;
+  readonly dropped: readonly CollectionInfo[];
+  /** The new and the changed collections. */
+  readonly collections: readonly CollectionInfo[];
+  /** Each of these is complete if it is present. */
+  readonly graphs?: readonly GraphInfo[];
+  readonly analyzers?: readonly AnalyzerInfo[];
+  readonly colocated?: readonly string[];
 }
 
 export interface Change {
@@ -210,6 +226,12 @@ export interface Change {
   readonly collection: string;
   readonly uuid?: Uuid | undefined;
   readonly urn?: string | undefined;
+  /** The `_key` of the entity. A removal always has it, and any other change together with its document. */
+  readonly key?: string | undefined;
+  /** Beside `key`: the values of the primary key, if SQL has declared one. */
+  readonly primaryKey?: ValueObject | undefined;
+  /** On request: the value before the change, unless history no longer holds it. */
+  readonly previous?: ValueObject | undefined;
   /** The new value at that version; absent for removals, or when history no longer holds it. */
   readonly document?: ValueObject | undefined;
   readonly previousVersion?: Timestamp | undefined;
@@ -217,6 +239,7 @@ export interface Change {
 
 export interface ChangesPage {
   readonly changes: readonly Change[];
+  readonly definitions?: readonly DefinitionChange[];
   /** The token from which to resume: the last change read, or the end of the scanned range. */
   readonly next: ResumeToken;
   /** Whether more changes follow `next`. */

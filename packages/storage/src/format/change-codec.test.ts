@@ -16,17 +16,18 @@ const lists: (readonly ChangeRecord[])[] = [
   [{ operation: 'drop', collectionId: 2 ** 32 - 1 }],
   [
     { operation: 'insert', collectionId: 1, uuid },
-    { operation: 'remove', collectionId: 255, uuid, previousVersion: 2n ** 63n },
+    {
+      operation: 'remove',
+      collectionId: 255,
+      uuid,
+      previousVersion: 2n ** 63n,
+      detail: prng.bytes(17),
+    },
+    { operation: 'define', collectionId: 0, detail: prng.bytes(70_000) },
   ],
 ];
 
-const extras: (ChangeExtras | undefined)[] = [
-  undefined,
-  {},
-  { version: 5n },
-  { placedKeys: [prng.bytes(17), prng.bytes(0), prng.bytes(3000)] },
-  { version: 77n, placedKeys: [prng.bytes(1)] },
-];
+const extras: (ChangeExtras | undefined)[] = [undefined, {}, { version: 5n }];
 
 test.each(lists.flatMap((changes) => extras.map((each) => ({ changes, extras: each }))))(
   'changes round-trip, case %#',
@@ -37,7 +38,6 @@ test.each(lists.flatMap((changes) => extras.map((each) => ({ changes, extras: ea
       timestamp: 77n,
       version: extras?.version ?? 77n,
       changes: changes.map((each) => ({ uuid: undefined, previousVersion: undefined, ...each })),
-      placedKeys: extras?.placedKeys ?? [],
     });
     bytes[bytes.length - 1]! ^= 1;
     expect(() => decodeChanges(bytes)).toThrow(expect.objectContaining({ code: 'DATA_CORRUPT' }));
@@ -45,5 +45,5 @@ test.each(lists.flatMap((changes) => extras.map((each) => ({ changes, extras: ea
 );
 
 test('what most commands write has no room for extras', () => {
-  expect(encodeChanges(1n, lists[2]!).length).toBe(12 + 2 * 29);
+  expect(encodeChanges(1n, lists[2]!.slice(0, 1)).length).toBe(12 + 29);
 });

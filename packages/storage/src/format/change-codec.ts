@@ -1,5 +1,5 @@
 import { assert, crc32c, pooledBytes } from '@themisdb/base';
-import { getU16, getU32, getU64, setU16, setU32, setU64 } from './codec/integers.ts';
+import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
 import { themisError, uuidFromBytes, writeUuid, type Uuid } from '@themisdb/protocol';
 import type { Change } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -9,11 +9,14 @@ export type ChangeOperation = Change['operation'];
 
 /** A change as stored in the change space. The document is read separately, at the change's version. */
 export interface ChangeRecord {
-  readonly operation: ChangeOperation;
+  /** `define` is any schema change. Only backups read it. */
+  readonly operation: ChangeOperation | 'define';
   readonly collectionId: number;
   /** Absent for truncate and drop. */
   readonly uuid?: Uuid | undefined;
   readonly previousVersion?: Timestamp | undefined;
+  /** For `remove`, the result of `encodeRemovedKey`; for `define`, that of `encodeStep`. */
+  readonly detail?: Uint8Array | undefined;
 }
 
 /** Optional fields of a change log entry. Most entries have none. */
@@ -23,11 +26,6 @@ export interface ChangeExtras {
    * one version, but its command on each shard has its own timestamp.
    */
   readonly version?: Timestamp | undefined;
-  /**
-   * The keys of the unique index entries and idempotency records that the command wrote or removed, without
-   * the shard prefix. They are listed because, unlike record keys, they cannot be derived from a uuid.
-   */
-  readonly placedKeys?: readonly Uint8Array[] | undefined;
 }
 
 export interface DecodedChanges extends ChangeExtras {
@@ -35,7 +33,6 @@ export interface DecodedChanges extends ChangeExtras {
   readonly timestamp: Timestamp;
   readonly version: Timestamp;
   readonly changes: readonly ChangeRecord[];
-  readonly placedKeys: readonly Uint8Array[];
 }
 
 /**
@@ -43,17 +40,18 @@ export interface DecodedChanges extends ChangeExtras {
  * `[operation u8][collection u32][uuid 16][previous version u64, 0 = none]`.
  *
  * Extras, if any, precede the changes: `[0xff][bytes of the extras u32][version u64]`,
- * then each key as `[length u16][bytes]`.
+ * then the detail of each `remove` and `define` as `[length u32][bytes]`.
  */
 const headerBytes = 12;
 export const changeBytes = 29;
-const operations: readonly ChangeOperation[] = [
+const operations: readonly ChangeRecord['operation'][] = [
   'insert',
   'update',
   'remove',
   'truncate',
   'drop',
   'rewrite',
+  'define',
 ];
 const extrasMark = 0xff;
 const extrasHeaderBytes = 13;
@@ -63,10 +61,13 @@ export function encodeChanges(
   changes: readonly ChangeRecord[],
   extras?: ChangeExtras,
 ): Uint8Array {
-  const extraBytes = extras === undefined ? 0 : extrasBytes(extras);
+  let extraBytes = 0;
+  for (const { operation, detail } of changes)
+    if (hasDetail(operation)) extraBytes += 4 + detail!.length;
+  if (extras !== undefined || extraBytes > 0) extraBytes += extrasHeaderBytes;
   const out = pooledBytes(headerBytes + extraBytes + changes.length * changeBytes);
   setU64(out, 4, timestamp);
-  if (extras !== undefined) writeExtras(out, timestamp, extras);
+  if (extraBytes > 0) writeExtras(out, timestamp, changes, extras);
   let at = headerBytes + extraBytes;
   for (const { operation, collectionId, uuid, previousVersion } of changes) {
     out[at] = operations.indexOf(operation) + 1;
@@ -79,23 +80,27 @@ export function encodeChanges(
   return out;
 }
 
-function extrasBytes({ placedKeys = [] }: ChangeExtras): number {
-  return placedKeys.reduce((sum, key) => sum + 2 + key.length, extrasHeaderBytes);
+function hasDetail(operation: ChangeRecord['operation']): boolean {
+  return operation === 'remove' || operation === 'define';
 }
 
-function writeExtras(out: Uint8Array, timestamp: Timestamp, extras: ChangeExtras): void {
-  const { version = timestamp, placedKeys = [] } = extras;
+function writeExtras(
+  out: Uint8Array,
+  timestamp: Timestamp,
+  changes: readonly ChangeRecord[],
+  { version = timestamp }: ChangeExtras = {},
+): void {
   assert(version <= timestamp, 'the version is not later than the command');
   out[headerBytes] = extrasMark;
-  setU32(out, headerBytes + 1, extrasBytes(extras));
   setU64(out, headerBytes + 5, version);
   let at = headerBytes + extrasHeaderBytes;
-  for (const key of placedKeys) {
-    assert(key.length <= 0xffff, 'a key in the change log has a length of 16 bits');
-    setU16(out, at, key.length);
-    out.set(key, at + 2);
-    at += 2 + key.length;
+  for (const { operation, detail } of changes) {
+    if (!hasDetail(operation)) continue;
+    setU32(out, at, detail!.length);
+    out.set(detail!, at + 4);
+    at += 4 + detail!.length;
   }
+  setU32(out, headerBytes + 1, at - headerBytes);
 }
 
 /** Encodes the changes of a bulk insert. `keys` is the concatenation of the record keys. */
@@ -144,6 +149,13 @@ export function changeCount(bytes: Uint8Array): number {
   return count;
 }
 
+/** Whether the feed shows any of the changes. */
+export function hasFeedChange(bytes: Uint8Array): boolean {
+  for (let at = changesStart(bytes); at < bytes.length; at += changeBytes)
+    if (operations[bytes[at]! - 1] !== 'define') return true;
+  return false;
+}
+
 /** Returns the version of the command's writes. */
 export function versionOfChanges(bytes: Uint8Array): Timestamp {
   return getU64(bytes, changesStart(bytes) === headerBytes ? 4 : headerBytes + 5);
@@ -156,9 +168,10 @@ export function decodeChanges(bytes: Uint8Array): DecodedChanges {
   const timestamp = getU64(bytes, 4);
   const start = changesStart(bytes);
   const changes: ChangeRecord[] = [];
+  let detailAt = headerBytes + extrasHeaderBytes;
   for (let at = start; at < bytes.length; at += changeBytes) {
     const operation = operations[bytes[at]! - 1];
-    assert(operation !== undefined, 'the change log knows five operations');
+    assert(operation !== undefined, 'the change log has an unknown operation');
     const previous = getU64(bytes, at + 21);
     const ofEntity = operation === 'insert' || operation === 'update' || operation === 'remove';
     changes.push({
@@ -166,18 +179,11 @@ export function decodeChanges(bytes: Uint8Array): DecodedChanges {
       collectionId: getU32(bytes, at + 1),
       uuid: ofEntity ? uuidFromBytes(bytes, at + 5) : undefined,
       previousVersion: previous === 0n ? undefined : previous,
+      detail:
+        hasDetail(operation) && detailAt < start
+          ? bytes.subarray(detailAt + 4, (detailAt += 4 + getU32(bytes, detailAt)))
+          : undefined,
     });
   }
-  if (start === headerBytes) return { timestamp, version: timestamp, changes, placedKeys: none };
-  const version = getU64(bytes, headerBytes + 5);
-  return { timestamp, version, changes, placedKeys: readKeys(bytes, start) };
-}
-
-const none: readonly Uint8Array[] = [];
-
-function readKeys(bytes: Uint8Array, end: number): Uint8Array[] {
-  const keys: Uint8Array[] = [];
-  for (let at = headerBytes + extrasHeaderBytes; at < end; at += 2 + keys.at(-1)!.length)
-    keys.push(bytes.subarray(at + 2, at + 2 + getU16(bytes, at)));
-  return keys;
+  return { timestamp, version: versionOfChanges(bytes), changes };
 }

@@ -4,7 +4,7 @@ import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
-import { versionOfChanges } from '../format/change-codec.ts';
+import { hasFeedChange, versionOfChanges } from '../format/change-codec.ts';
 import { operationsOf, timestampOfCommand } from '../format/command.ts';
 import { isMeta, metaName } from '../format/keys.ts';
 import { encodeApplied } from './applied.ts';
@@ -102,7 +102,7 @@ export class ApplyStep {
     this.#setCatalog(entry.index, this.#replicated.note(entry.index, operations, this.catalog));
     const changes = this.#replicated.changesOf(operations);
     if (changes !== undefined) this.operations.push(this.#inOrder(entry.index, changes));
-    if (changes !== undefined) this.lastChange = { timestamp };
+    if (changes !== undefined && hasFeedChange(changes)) this.lastChange = { timestamp };
     clock.observe(timestamp);
     this.bytes += payload.length;
     this.commands++;
@@ -131,7 +131,7 @@ export class ApplyStep {
   #addChanges({ index, timestamp }: Proposed, changes: Uint8Array): void {
     const key = this.#context.keys.change(index);
     this.operations.push({ type: 'put', key, value: changes }, this.#inOrder(index, changes));
-    this.lastChange = { timestamp };
+    if (hasFeedChange(changes)) this.lastChange = { timestamp };
   }
 
   /** Indexes the changes by version. A sharded feed uses version order, which can differ from log order. */

@@ -5,6 +5,7 @@ import type { Timestamp } from '../contract/transaction.ts';
 import { encodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
+import { encodeRemovedKey } from '../format/entity-key.ts';
 import { makeTombstone } from '../format/envelope.ts';
 import { keyText, metaName, ownerBytes } from '../format/keys.ts';
 import type { CommittedRecord } from '../format/record.ts';
@@ -95,7 +96,8 @@ export class EffectsWriter {
       const operation =
         committed === undefined ? 'insert' : body === undefined ? 'remove' : 'update';
       const previousVersion = committed?.version;
-      changes.push({ operation, collectionId: collection.id, uuid, previousVersion });
+      const detail = body === undefined ? encodeRemovedKey(collection, committed!) : undefined;
+      changes.push({ operation, collectionId: collection.id, uuid, previousVersion, detail });
     });
     if (changes.length === 0) return;
     const extras = at.version === at.timestamp ? undefined : { version };

@@ -18,12 +18,14 @@ async def read_changes(
     *,
     after: str | None,
     collection: str | None,
+    previous: bool,
     limit: int | None,
     wait: float,
 ) -> Changes:
     fields = {
         "after": after,
         "collection": collection,
+        "previous": "true" if previous else None,
         "limit": limit,
         "wait_ms": int(wait * 1000),
     }
@@ -37,6 +39,7 @@ async def follow_changes(
     *,
     after: str | None,
     collection: str | None,
+    previous: bool,
     wait: float,
     retry_timeout: float,
     on_token: Callable[[str], object] | None,
@@ -46,7 +49,12 @@ async def follow_changes(
     while True:
         try:
             page = await read_changes(
-                session, after=after, collection=collection, limit=None, wait=wait
+                session,
+                after=after,
+                collection=collection,
+                previous=previous,
+                limit=None,
+                wait=wait,
             )
         except ThemisError as error:
             lost_since = lost_since or monotonic()

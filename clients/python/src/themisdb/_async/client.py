@@ -398,6 +398,7 @@ class AsyncThemisClient(AsyncScope):
         after: str | None = None,
         *,
         collection: str | None = None,
+        previous: bool = False,
         wait: float = 25,
         retry_timeout: float = 60,
         on_token: Callable[[str], object] | None = None,
@@ -408,6 +409,7 @@ class AsyncThemisClient(AsyncScope):
             after: The resume token to continue from, or `"now"` for new changes only. With
                 None, starts at the oldest retained change.
             collection: The collection to follow, or None for all collections.
+            previous: Whether updates and removals include the entity as it was before.
             wait: The duration of each long poll, in seconds.
             retry_timeout: How long to retry while the server is unavailable, in seconds.
             on_token: Receives a new resume token after each page has been processed, and
@@ -421,6 +423,7 @@ class AsyncThemisClient(AsyncScope):
             self._session,
             after=after,
             collection=collection,
+            previous=previous,
             wait=wait,
             retry_timeout=retry_timeout,
             on_token=on_token,
@@ -431,6 +434,7 @@ class AsyncThemisClient(AsyncScope):
         after: str | None = None,
         *,
         collection: str | None = None,
+        previous: bool = False,
         limit: int | None = None,
         wait: float = 0,
     ) -> Changes:
@@ -440,6 +444,7 @@ class AsyncThemisClient(AsyncScope):
             after: The resume token to continue from, or `"now"` for new changes only. With
                 None, starts at the oldest retained change.
             collection: The collection to read, or None for all collections.
+            previous: Whether updates and removals include the entity as it was before.
             limit: The maximum number of changes, or None for the server's default.
             wait: How long to wait for a change, in seconds.
 
@@ -450,7 +455,12 @@ class AsyncThemisClient(AsyncScope):
             ChangesTrimmed: If the changes after the resume token are no longer retained.
         """
         return await read_changes(
-            self._session, after=after, collection=collection, limit=limit, wait=wait
+            self._session,
+            after=after,
+            collection=collection,
+            previous=previous,
+            limit=limit,
+            wait=wait,
         )
 
     async def request(

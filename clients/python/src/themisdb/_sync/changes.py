@@ -19,12 +19,14 @@ def read_changes(
     *,
     after: str | None,
     collection: str | None,
+    previous: bool,
     limit: int | None,
     wait: float,
 ) -> Changes:
     fields = {
         "after": after,
         "collection": collection,
+        "previous": "true" if previous else None,
         "limit": limit,
         "wait_ms": int(wait * 1000),
     }
@@ -38,6 +40,7 @@ def follow_changes(
     *,
     after: str | None,
     collection: str | None,
+    previous: bool,
     wait: float,
     retry_timeout: float,
     on_token: Callable[[str], object] | None,
@@ -46,7 +49,14 @@ def follow_changes(
     lost_since: float | None = None
     while True:
         try:
-            page = read_changes(session, after=after, collection=collection, limit=None, wait=wait)
+            page = read_changes(
+                session,
+                after=after,
+                collection=collection,
+                previous=previous,
+                limit=None,
+                wait=wait,
+            )
         except ThemisError as error:
             lost_since = lost_since or monotonic()
             if not error.retryable or monotonic() - lost_since >= retry_timeout:

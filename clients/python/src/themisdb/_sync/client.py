@@ -397,6 +397,7 @@ class ThemisClient(Scope):
         after: str | None = None,
         *,
         collection: str | None = None,
+        previous: bool = False,
         wait: float = 25,
         retry_timeout: float = 60,
         on_token: Callable[[str], object] | None = None,
@@ -407,6 +408,7 @@ class ThemisClient(Scope):
             after: The resume token to continue from, or `"now"` for new changes only. With
                 None, starts at the oldest retained change.
             collection: The collection to follow, or None for all collections.
+            previous: Whether updates and removals include the entity as it was before.
             wait: The duration of each long poll, in seconds.
             retry_timeout: How long to retry while the server is unavailable, in seconds.
             on_token: Receives a new resume token after each page has been processed, and
@@ -420,6 +422,7 @@ class ThemisClient(Scope):
             self._session,
             after=after,
             collection=collection,
+            previous=previous,
             wait=wait,
             retry_timeout=retry_timeout,
             on_token=on_token,
@@ -430,6 +433,7 @@ class ThemisClient(Scope):
         after: str | None = None,
         *,
         collection: str | None = None,
+        previous: bool = False,
         limit: int | None = None,
         wait: float = 0,
     ) -> Changes:
@@ -439,6 +443,7 @@ class ThemisClient(Scope):
             after: The resume token to continue from, or `"now"` for new changes only. With
                 None, starts at the oldest retained change.
             collection: The collection to read, or None for all collections.
+            previous: Whether updates and removals include the entity as it was before.
             limit: The maximum number of changes, or None for the server's default.
             wait: How long to wait for a change, in seconds.
 
@@ -449,7 +454,12 @@ class ThemisClient(Scope):
             ChangesTrimmed: If the changes after the resume token are no longer retained.
         """
         return read_changes(
-            self._session, after=after, collection=collection, limit=limit, wait=wait
+            self._session,
+            after=after,
+            collection=collection,
+            previous=previous,
+            limit=limit,
+            wait=wait,
         )
 
     def request(

@@ -21,8 +21,20 @@ export interface Table {
   rows: Map<string, Row>;
 }
 
+/** A table that SQL has declared, with the primary key `id`. */
+export interface SqlTable {
+  /** The other columns. A default is a stored value, and the check is that an integer is not negative. */
+  columns: Map<
+    string,
+    { type: string; default: Value; notNull: boolean; unique: boolean; isChecked: boolean }
+  >;
+  /** The stored values by `id`, without nulls. */
+  rows: Map<string, Row>;
+}
+
 export interface Model {
   tables: Map<string, Table>;
+  sqlTables: Map<string, SqlTable>;
   /** Each graph's edge collection and vertex collection. */
   graphs: Map<string, { edges: string; vertices: string }>;
 }
@@ -35,7 +47,7 @@ export function refuseUnless(isAllowed: unknown, why: string): asserts isAllowed
 }
 
 export function emptyModel(): Model {
-  return { tables: new Map(), graphs: new Map() };
+  return { tables: new Map(), sqlTables: new Map(), graphs: new Map() };
 }
 
 export function tableOf(model: Model, name: string): Table {
@@ -59,6 +71,18 @@ export function applied(model: Model, change: (copy: Model) => void): Model | st
 
 /** @throws Refused if any declared constraint is broken. */
 export function mustHold(model: Model): void {
+  for (const { columns, rows } of model.sqlTables.values())
+    for (const [name, { notNull, unique, isChecked }] of columns) {
+      const values = [...rows.values()].flatMap((row) =>
+        name in row ? JSON.stringify(row[name]) : [],
+      );
+      refuseUnless(!notNull || values.length === rows.size, `${name} is null`);
+      refuseUnless(!unique || new Set(values).size === values.length, `${name} is not unique`);
+      refuseUnless(
+        !isChecked || values.every((value) => Number(value) >= 0),
+        `${name} is negative`,
+      );
+    }
   for (const [name, table] of model.tables) {
     const rows = [...table.rows.values()];
     if (table.kind === 'relational') mustFitColumns(name, table);

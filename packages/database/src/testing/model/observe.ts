@@ -3,16 +3,24 @@ import { decimalSortKey } from '@themisdb/models';
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
 import { declaredFields, type CollectionInfo, type Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
-import type { Model, Row, Table } from './model.ts';
+import type { Model, Row, SqlTable, Table } from './model.ts';
 
 /** Reads a whole database into the form of the model. Throws if an index differs from a scan. */
-export async function observe({ database, open }: TestDatabase): Promise<Model> {
+export async function observe({
+  database,
+  open,
+}: Pick<TestDatabase, 'database' | 'open'>): Promise<Model> {
   const tables = new Map<string, Table>();
+  const sqlTables = new Map<string, SqlTable>();
   for (const info of database.collections()) {
     const { name, model, type, columns = [], foreignKeys = [], schema, retention } = info;
     const found = await database
       .query<Row>('FOR row IN @@name RETURN row', { '@name': name })
       .all();
+    if (info.sql !== undefined) {
+      sqlTables.set(name, sqlTableOf(info, found));
+      continue;
+    }
     const extra = info.indexes.filter((index) => !/^(unique|foreign|edge)_/.test(index.name));
     tables.set(name, {
       kind: type === 'edge' ? type : (model as Table['kind']),
@@ -44,7 +52,33 @@ export async function observe({ database, open }: TestDatabase): Promise<Model> 
       ({ name, edgeDefinitions: [edges] }) =>
         [name, { edges: edges!.collection, vertices: edges!.from[0]! }] as const,
     );
-  return { tables, graphs: new Map(graphs) };
+  return { tables, sqlTables, graphs: new Map(graphs) };
+}
+
+function sqlTableOf(
+  { name: table, columns, indexes, sql }: CollectionInfo,
+  rows: readonly Row[],
+): SqlTable {
+  const unique = sql!.indexes!.filter(({ constraint }) => constraint === 'unique');
+  if (unique.length !== indexes.filter((index) => index.unique).length)
+    throw new Error(`the unique indexes of ${table} differ from its constraints`);
+  const described = columns!.slice(1).map(
+    ({ name, ...column }) =>
+      [
+        name,
+        {
+          type: column.sql!.type,
+          default: column.default ?? null,
+          notNull: column.notNull === true,
+          unique: unique.some(({ keys }) => keys[0]!.column === name),
+          isChecked: sql!.checks!.some(({ text }) => text.startsWith(name)),
+        },
+      ] as const,
+  );
+  return {
+    columns: new Map(described),
+    rows: new Map(rows.map(({ id, ...row }) => keyed({ ...row, _key: id! }))),
+  };
 }
 
 /**
@@ -83,8 +117,18 @@ async function mustEqualScan(transaction: Transaction, info: CollectionInfo): Pr
   }
 }
 
+/** Returns the model that equals the observed one. */
+export function mustBeOneOf(observed: Model, models: readonly Model[]): Model {
+  const found = textOf(observed);
+  const model = models.find((each) => textOf(each) === found);
+  if (model !== undefined) return model;
+  throw new Error(
+    `the database differs from the model\nfound    ${found}\nexpected ${textOf(models[0]!)}`,
+  );
+}
+
 /** Serializes a model canonically, so that equal models give the same text. */
-export function textOf(model: Model): string {
+function textOf(model: Model): string {
   return JSON.stringify(model, (_, value: unknown) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
     const entries =

@@ -406,7 +406,8 @@ function dropNamespace(draw: Draw): Operation {
   return {
     text: 'drop namespace',
     run: (database) => database.dropNamespace(),
-    apply({ tables, graphs }) {
+    apply({ tables, sqlTables, graphs }) {
+      sqlTables.clear();
       tables.clear();
       graphs.clear();
     },

@@ -2,6 +2,7 @@ import { hasCode, isThemisError } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { KeyManager } from '../../encryption/key-rotation.ts';
+import type { OpenDatabase } from '../../session/open-database.ts';
 import { restoreBackup, takeBackup, type Part } from '../backups.ts';
 import {
   openTestDatabase,
@@ -9,8 +10,9 @@ import {
   type TestDatabase,
   type TestDatabaseOptions,
 } from '../test-database.ts';
+import { FeedConsumer } from './feed-consumer.ts';
 import { applied, emptyModel, mustHold, referencesTo, type Model } from './model.ts';
-import { observe, textOf } from './observe.ts';
+import { mustBeOneOf, observe } from './observe.ts';
 import {
   drawDataChange,
   drawSchemaChange,
@@ -19,6 +21,8 @@ import {
   type Operation,
   type Write,
 } from './operations.ts';
+import { checkRecovery, type PastState } from './recovery.ts';
+import { drawSql } from './sql-operations.ts';
 
 /** An operation and the error with which it ended, if any. */
 interface Outcome {
@@ -26,14 +30,22 @@ interface Outcome {
   readonly error: Error | undefined;
 }
 
+/** Runs statements in one transaction of a new SQL session, which a later package provides. @throws A ThemisError */
+export type RunSql = (database: OpenDatabase, text: string) => Promise<void>;
+
 /**
  * Runs random steps against a database and the model, and compares them after each.
  * @throws An error with the seed and all steps so far, at the first difference.
  */
-export async function runModel(seed: number, steps: number): Promise<void> {
+export async function runModel(seed: number, steps: number, runSql: RunSql): Promise<void> {
   const env = makeSimEnv(seed);
   const options = { shards: seed % 2 === 0 ? 3 : 1, rootKeys: () => testRootKeys(1) };
-  const run = new ModelRun(env, options, await env.run(() => openTestDatabase(env, options)));
+  const run = new ModelRun(
+    env,
+    options,
+    await env.run(() => openTestDatabase(env, options)),
+    runSql,
+  );
   try {
     for (let n = 0; n < steps; n++)
       await env.run(() => run.step(), { virtualMsMax: 60_000, eventsMax: 20_000 });
@@ -46,13 +58,16 @@ export async function runModel(seed: number, steps: number): Promise<void> {
 class ModelRun {
   readonly history: string[] = [];
   readonly #env: SimEnv;
+  readonly #runSql: RunSql;
+  #feed = new FeedConsumer();
   #options: TestDatabaseOptions;
   #test: TestDatabase;
   #keys: KeyManager;
   #model = emptyModel();
   #backup: readonly Part[] = [];
 
-  constructor(env: SimEnv, options: TestDatabaseOptions, test: TestDatabase) {
+  constructor(env: SimEnv, options: TestDatabaseOptions, test: TestDatabase, runSql: RunSql) {
+    this.#runSql = runSql;
     this.#env = env;
     this.#options = options;
     this.#test = test;
@@ -63,6 +78,8 @@ class ModelRun {
     const weighted: [number, () => Promise<void>][] = [
       [40, () => this.#alone(drawDataChange(this.#draw))],
       [22, () => this.#alone(drawSchemaChange(this.#draw))],
+      [25, () => this.#alone(this.#drawSql())],
+      [4, () => this.#recover()],
       [6, () => this.#transaction()],
       [10, () => this.#interleaved()],
       [10, () => this.#race()],
@@ -74,6 +91,7 @@ class ModelRun {
     await this.#env.prng.pick(
       weighted.flatMap(([weight, step]) => Array<typeof step>(weight).fill(step)),
     )();
+    await this.#feed.catchUp(this.#test);
   }
 
   close(): Promise<void> {
@@ -188,12 +206,47 @@ class ModelRun {
     const options = { ...this.#options, shards: prng.pick([1, 3]) };
     this.history.push(`restore ${this.#backup.length} parts into ${options.shards} shards`);
     const restored = await restoreBackup(this.#env, this.#backup, options);
-    const model = await mustBeOneOf(restored, [before, this.#model]);
+    const model = mustBeOneOf(await observe(restored), [before, this.#model]);
     if (prng.chance(0.7)) return restored.open.close();
     this.history.push('continue on the restored database');
     await this.close();
     [this.#model, this.#options, this.#backup] = [model, options, []];
+    this.#feed = new FeedConsumer();
     this.#use(restored);
+  }
+
+  #drawSql(): Operation {
+    const statement = drawSql(this.#draw);
+    return {
+      ...statement,
+      run: () => this.#runSql(this.#test.open, `SET timezone = 'Europe/Berlin'; ${statement.text}`),
+    };
+  }
+
+  /** Takes a backup before and after some changes, and recovers to the time after one of them. */
+  async #recover(): Promise<void> {
+    const { prng } = this.#env;
+    const stateNow = async (): Promise<PastState> => ({
+      version: await this.#test.open.store.changesEnd(),
+      model: this.#model,
+    });
+    this.#backup = await takeBackup(this.#test, this.#backup);
+    const states = [await stateNow()];
+    for (let n = 0; n < 3; n++) {
+      this.history.push(`version ${states.at(-1)!.version}`);
+      await this.#alone(
+        prng.pick([drawDataChange, drawSchemaChange, () => this.#drawSql()])(this.#draw),
+      );
+      states.push(await stateNow());
+    }
+    const parts = (this.#backup = await takeBackup(this.#test, this.#backup));
+    await checkRecovery(this.#env, {
+      parts,
+      // A rewrite ends the chain.
+      target: parts.length > 1 ? prng.pick(states) : await stateNow(),
+      options: { ...this.#options, shards: prng.pick([1, 3]) },
+      log: (text) => this.history.push(text),
+    });
   }
 
   async #restart(): Promise<void> {
@@ -236,7 +289,7 @@ class ModelRun {
     const results = orders.map((order) => order.reduce(explained, this.#model));
     const models = results.filter((result) => typeof result !== 'string');
     if (models.length === 0) throw new Error(results.join('; '));
-    this.#model = await mustBeOneOf(this.#test, models);
+    this.#model = mustBeOneOf(await observe(this.#test), models);
   }
 }
 
@@ -250,13 +303,4 @@ function explained(model: Model | string, { operation, error }: Outcome): Model 
   if (typeof next !== 'string')
     return error === undefined ? next : `wrongly refused: ${operation.text}`;
   return error === undefined ? `accepted although ${next}: ${operation.text}` : model;
-}
-
-async function mustBeOneOf(test: TestDatabase, models: readonly Model[]): Promise<Model> {
-  const found = textOf(await observe(test));
-  const model = models.find((each) => textOf(each) === found);
-  if (model !== undefined) return model;
-  throw new Error(
-    `the database differs from the model\nfound    ${found}\nexpected ${textOf(models[0]!)}`,
-  );
 }

@@ -5,6 +5,7 @@
 // finds the unfinished jobs and runs them again, which every job tolerates. One job of each type runs at a time.
 // Scheduled incremental backups are not jobs. They are too frequent to list, and continue during a full backup.
 
+import type { AuthStore } from '@themisdb/auth';
 import {
   Cancellation,
   hasCode,
@@ -15,6 +16,7 @@ import {
   type TimerHandle,
 } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
+import { checkRestore, restoreOnline, type OnlineRestoreDeps } from '@themisdb/database';
 import {
   themisError,
   type BackupFailure,
@@ -31,19 +33,20 @@ import type { BackupRepository } from '../repository/repository.ts';
 import {
   ageMsMaxOf,
   BackupStateStore,
+  withFullBackup,
+  withGaps,
   withJob,
   type BackupState,
   type StoredJob,
 } from './backup-state.ts';
-import { checkRestore, restoreOnline, type OnlineRestoreDeps } from './restore-online.ts';
+import { restoreUsers } from './restore-users.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 
 export interface BackupServiceDeps
-  extends
-    Pick<OnlineRestoreDeps, 'database' | 'users' | 'withScratch'>,
-    Pick<BackupDeps, 'shardMap'> {
+  extends Pick<OnlineRestoreDeps, 'database' | 'withScratch'>, Pick<BackupDeps, 'shardMap'> {
   readonly env: Env;
+  readonly users: AuthStore;
   readonly config: BackupConfig;
   readonly cluster: Cluster;
   /** Called after each backup job, but not after a scheduled incremental backup. */
@@ -113,6 +116,7 @@ export class BackupService {
       last_full_ms: lastFullMs,
       due_ms: ageMsMax && (lastMs ?? scheduledMs!) + ageMsMax,
       now_ms: this.#nowMs(),
+      gaps: state?.gaps ?? [],
       failure: state?.incrementalFailure ?? state?.fullFailure,
     };
   }
@@ -267,13 +271,11 @@ export class BackupService {
 
   #incremental(signal: AbortSignal): Promise<Manifest | undefined> {
     return this.#incrementals.run(async () => {
-      const manifest = await takeIncremental(await this.#backupDeps(signal));
-      if (manifest !== undefined)
-        await this.#store.change((state) => ({
-          ...state,
-          lastMs: manifest.timeMs,
-          incrementalFailure: undefined,
-        }));
+      const { manifest, gaps } = await takeIncremental(await this.#backupDeps(signal));
+      await this.#store.change((state) => ({
+        ...withGaps(state, gaps),
+        ...(manifest && { lastMs: manifest.timeMs, incrementalFailure: undefined }),
+      }));
       return manifest;
     });
   }
@@ -375,17 +377,14 @@ export class BackupService {
       });
     const onProgress = (done: number, total: number): void =>
       void (attempt.progress = { phase: 'writing', done, total });
-    const manifest = await takeFull({ ...deps, onProgress });
+    // The previous chain must reach the start of the new one, or the time between them cannot be restored.
+    const manifest = await takeFull({ ...deps, onProgress }, () => this.flush());
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
     await this.#incrementals.run(() => Promise.resolve());
     this.#needsFull = false;
-    const { schedule } = await this.#store.change((state) => ({
-      ...state,
-      lastMs: Math.max(state.lastMs ?? 0, manifest.timeMs),
-      lastFullMs: manifest.timeMs,
-      fullFailure: undefined,
-      incrementalFailure: undefined,
-    }));
+    const { schedule } = await this.#store.change((state) =>
+      withFullBackup(state, manifest.timeMs),
+    );
     if (schedule === undefined) return manifest;
     const nowMs = retentionNowMs(this.#deps.env.clock);
     await repository
@@ -415,7 +414,13 @@ export class BackupService {
     const onProgress: OnlineRestoreDeps['onProgress'] = (phase, done, total) =>
       (attempt.progress = { phase, done, total });
     const { count, warnings } = await restoreOnline(
-      { ...this.#deps, ledger, signal, onProgress },
+      {
+        ...this.#deps,
+        ledger,
+        signal,
+        onProgress,
+        restoreUsers: (scratch) => restoreUsers(scratch, this.#deps.users),
+      },
       plan,
       request,
     );

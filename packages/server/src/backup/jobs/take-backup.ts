@@ -14,7 +14,9 @@
 import { Cancellation, hasCode, isThemisError, Serial, type Log } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
 import { BackupSnapshot, documentsAsOf, type OpenDatabase } from '@themisdb/database';
+import type { BackupGap } from '@themisdb/protocol';
 import { shardName, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { msOfTimestamp } from '@themisdb/storage';
 import type { BackupWriter } from '../repository/backup-writer.ts';
 import type { WrittenFile } from '../repository/files.ts';
 import type { BackupFile, Manifest } from '../repository/manifest.ts';
@@ -38,21 +40,34 @@ const pointsAlways = 100_000;
 const pointsPerSecond = 10_000;
 const callMsMax = 15_000;
 
-/** Takes an incremental backup. Returns undefined if a full backup is needed instead. */
-export async function takeIncremental(deps: BackupDeps): Promise<Manifest | undefined> {
+export interface Incremental {
+  /** Undefined if a full backup is needed instead. */
+  readonly manifest?: Manifest;
+  /** The periods since the previous backup that cannot be restored. */
+  readonly gaps: readonly BackupGap[];
+}
+
+export async function takeIncremental(deps: BackupDeps): Promise<Incremental> {
   const previous = await deps.repository.lastOf(deps.source);
+  if (previous === undefined) return { gaps: [] };
   // A collection that is dropped during the first attempt is a known gap in the second one.
-  for (let attempt = 0; attempt < 2 && previous !== undefined; attempt++) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await continueChain(deps, previous);
     } catch (error) {
       if (!hasCode(error, 'CHANGES_TRIMMED')) throw error;
+      if (attempt === 1) continue;
+      const { rewritten } = error.details;
+      const reason =
+        typeof rewritten === 'string'
+          ? `${rewritten} was rewritten`
+          : 'the changes were no longer retained';
+      return { gaps: [{ from_ms: previous.timeMs, reason }] };
     }
   }
-  return undefined;
 }
 
-async function continueChain(deps: BackupDeps, previous: Manifest): Promise<Manifest> {
+async function continueChain(deps: BackupDeps, previous: Manifest): Promise<Incremental> {
   const { database, repository, source, signal } = deps;
   const snapshot = await BackupSnapshot.open(database, { after: previous.to, acceptsGaps: true });
   try {
@@ -65,14 +80,27 @@ async function continueChain(deps: BackupDeps, previous: Manifest): Promise<Mani
           Math.max(pointsAlways, (pointsPerSecond * (head.timeMs! - points.timeMs)) / 1000));
     const writer = await repository.begin(head, previous);
     const written = await writer.write('changes', snapshot.whole({ omitsPoints }), { signal });
-    return await writer.commit(head, [written], source);
+    const gaps = snapshot.gaps.map(({ collection, from, to }) => ({
+      from_ms: msOfTimestamp(from),
+      to_ms: msOfTimestamp(to),
+      collection,
+      reason: 'it was dropped or truncated before its writes were backed up',
+    }));
+    return { manifest: await writer.commit(head, [written], source), gaps };
   } finally {
     snapshot.close();
   }
 }
 
-/** Takes a full backup, which begins a new chain. */
-export async function takeFull(deps: BackupDeps): Promise<Manifest> {
+/**
+ * Takes a full backup, which begins a new chain.
+ *
+ * @param beforeCommit Called after the snapshot, while the previous chain can still be continued.
+ */
+export async function takeFull(
+  deps: BackupDeps,
+  beforeCommit: () => Promise<void>,
+): Promise<Manifest> {
   const { database, repository, source } = deps;
   const snapshot = await BackupSnapshot.open(database, {});
   const cancellation = new Cancellation().follow(deps.signal);
@@ -84,6 +112,7 @@ export async function takeFull(deps: BackupDeps): Promise<Manifest> {
         await repository.target.removeFolder(writer.chain).catch(() => undefined);
         throw error;
       });
+    await beforeCommit();
     return await writer.commit(snapshot.head, files, source);
   } finally {
     cancellation.end();

@@ -15,7 +15,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
-import type { BackupHead } from '@themisdb/database';
+import type { BackupHead, RestorePlan } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
@@ -48,21 +48,6 @@ export interface ChainSummary {
   readonly backups: number;
   readonly bytes: number;
   readonly is_encrypted: boolean;
-}
-
-/** The verified backups that lead to one point in time. */
-export interface RestorePlan {
-  /** The contents of a full backup and of the following incremental ones. Each can be read repeatedly. */
-  readonly parts: readonly AsyncIterable<Uint8Array>[];
-  /** The options for `Restore`. */
-  readonly bounds: {
-    readonly upTo: string | undefined;
-    readonly pointsVersion: string | undefined;
-  };
-  /** The time that is reached. It is earlier than requested if the backups do not reach that far. */
-  readonly timeMs: number;
-  /** The number of documents, changes and points in the parts. */
-  readonly count: number;
 }
 
 const chainPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-[\da-f]{6}$/;

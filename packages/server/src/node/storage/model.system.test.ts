@@ -9,7 +9,7 @@ import { hasCode, Prng, type Log } from '@themisdb/base';
 import { backUp, beginImport, embeddedCaller, makeDatabase } from '@themisdb/database';
 import { Session, unrestricted, type Database, type DatabaseTransaction } from '@themisdb/database';
 import { NdjsonReader } from '@themisdb/protocol';
-import { runEmbeddedSql } from '@themisdb/sql-session';
+import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import { byEffort } from '@themisdb/testing/effort';
 import { embedded, openData, type OpenDataOptions } from './open.ts';
 
@@ -340,7 +340,7 @@ async function openWorld(random: Prng, shards: number, log: Log): Promise<World>
     };
     const open = embedded(await openData(folder, { ...sizes, shards, log }));
     const session = new Session(open, embeddedCaller('default', unrestricted));
-    return { db: makeDatabase(open, 'default', runEmbeddedSql), session };
+    return { db: makeDatabase(open, 'default', embeddedSql(new SqlEngine(open))), session };
   };
   const model = { docs: new Map(), edges: new Map(), points: new Map() };
   const world: World = { ...model, ...(await connect()), random, connect, held: [] };

@@ -149,3 +149,20 @@ test('reports has_more even if no change on the page matches', async () => {
   const second = await feed(`after=${first.next}&collection=a`);
   expect([summarize(second), second.has_more]).toEqual([['insert a/late'], false]);
 });
+
+test('a change has its key and on request the previous row, and a removal keeps its key without history', async () => {
+  const sql = async (query: string): Promise<void> =>
+    expect((await server.send('POST', '/query/sql', { json: { query } })).status).toBe(200);
+  const start = await now();
+  await sql('CREATE TABLE stock (id int PRIMARY KEY, name text)');
+  await sql("INSERT INTO stock VALUES (1, 'lamp')");
+  await sql("UPDATE stock SET name = 'bulb'");
+  await sql('DELETE FROM stock');
+  const keys = { key: '1', primary_key: { id: 1 } };
+  const { changes } = await feed(`after=${start}&previous=true`);
+  expect(changes).toMatchObject([keys, keys, keys]);
+  expect(changes.map(({ previous }) => previous?.['name'])).toEqual([undefined, 'lamp', 'bulb']);
+  expect((await feed(`after=${start}`)).changes[2]).not.toHaveProperty('previous');
+  await sql('DROP TABLE stock');
+  expect((await feed(`after=${start}`)).changes[2]).toMatchObject({ operation: 'remove', ...keys });
+});

@@ -10,7 +10,7 @@ import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';
 import { eventStreamType, negotiate } from '../../transport/media-type.ts';
-import { entity } from '../../routing/schemas.ts';
+import { anyJson, entity } from '../../routing/schemas.ts';
 
 const limitDefault = 1000;
 /** The number of changes that a stream reads at a time. It is small because documents may be large. */
@@ -21,6 +21,10 @@ const after = z.string().optional().meta({
     'Resume token of the last change received (`next` in the last response), or `now`. Default: the oldest retained change.',
 });
 
+const previous = z.boolean().optional().meta({
+  description: 'Whether updates and removals include the entity as it was before. Default false.',
+});
+
 const query = z.strictObject({
   after,
   limit: z.int().min(1).max(10_000).optional(),
@@ -29,6 +33,7 @@ const query = z.strictObject({
       'How long to wait if there is no change yet. Default 0; at most the server setting.',
   }),
   collection: z.string().optional(),
+  previous,
 });
 
 const change = z
@@ -39,7 +44,13 @@ const change = z
     namespace: z.string(),
     collection: z.string(),
     urn: z.string().optional(),
+    key: z.string().optional().meta({ description: 'The `_key` of the entity.' }),
+    primary_key: z
+      .record(z.string(), anyJson)
+      .optional()
+      .meta({ description: 'For a table of SQL: the values of its primary key.' }),
     document: entity.optional(),
+    previous: entity.optional(),
     previous_rev: z.string().optional(),
   })
   .meta({ id: 'Change' });
@@ -64,7 +75,7 @@ export const changefeedRoutes: readonly Route[] = [
     errors: ['CHANGES_TRIMMED'],
     async handle(ctx, input) {
       const { after: from, limit = limitDefault, wait_ms = 0, collection } = input.query;
-      const filter = { limit, collection };
+      const filter = { limit, collection, includesPrevious: input.query.previous };
       const { session } = ctx;
       let page = await readChanges(session, filter, from);
       if (wait_ms > 0 && page.changes.length === 0) {
@@ -94,7 +105,7 @@ export const changefeedRoutes: readonly Route[] = [
     summary: 'Follow the changes of the namespace as server-sent events.',
     description:
       'Each change is one event. Its `id` is the resume token, and its data is the change as in GET /changefeed. Browsers resume automatically with `Last-Event-ID`. While there are no changes, a comment with the current id is sent every `limits.changefeedHeartbeatMs`. A failed stream ends with a `problem` event, whose data is a problem document. Otherwise the stream stays open until its credential expires, unless X-Request-Timeout sets a limit.',
-    query: z.strictObject({ after, collection: z.string().optional() }),
+    query: z.strictObject({ after, collection: z.string().optional(), previous }),
     headers: ['Accept', 'Last-Event-ID'],
     responses: {
       200: { description: 'The stream.', schema: change, mediaTypes: [eventStreamType] },
@@ -103,7 +114,11 @@ export const changefeedRoutes: readonly Route[] = [
     async handle(ctx, input) {
       negotiate(ctx.header('accept'), [eventStreamType]);
       const from = startOf(ctx, input.query.after);
-      const filter = { limit: streamPage, collection: input.query.collection };
+      const filter = {
+        limit: streamPage,
+        collection: input.query.collection,
+        includesPrevious: input.query.previous,
+      };
       const page = await readChanges(ctx.session, filter, from);
       if (ctx.method === 'HEAD') return empty(200, { 'content-type': eventStreamType });
       ctx.takeStreamSlot();

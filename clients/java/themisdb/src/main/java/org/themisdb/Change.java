@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 /**
  * One committed change. {@code operation} is {@code insert}, {@code update}, {@code remove}, {@code
  * truncate}, {@code drop} or {@code rewrite}. {@code document} is the entity after the change, or
- * null.
+ * null. For {@code previous}, see {@link ChangeFeed#withPrevious}.
  */
 public record Change(
     String token,
@@ -15,5 +15,8 @@ public record Change(
     String namespace,
     String collection,
     String urn,
+    String key,
+    @JsonProperty("primary_key") ObjectNode primaryKey,
     ObjectNode document,
+    ObjectNode previous,
     @JsonProperty("previous_rev") String previousRev) {}

@@ -16,6 +16,7 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
   private final ThemisClient client;
   private final String collection;
   private Iterator<Change> page = List.<Change>of().iterator();
+  private boolean previous;
   private String pageEnd;
   private String token;
 
@@ -24,6 +25,16 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
     this.collection = collection;
     this.pageEnd = after;
     this.token = after;
+  }
+
+  /**
+   * Makes updates and removals include the entity as it was before.
+   *
+   * @return This feed.
+   */
+  public ChangeFeed withPrevious() {
+    previous = true;
+    return this;
   }
 
   /**
@@ -63,7 +74,7 @@ public final class ChangeFeed implements Iterable<Change>, Iterator<Change> {
     long start = System.nanoTime();
     while (true) {
       try {
-        return client.readChanges(pageEnd, collection, null, wait);
+        return client.readChanges(pageEnd, collection, null, wait, previous);
       } catch (ThemisException error) {
         boolean isOver = System.nanoTime() - start >= retryTimeout.plus(wait).toNanos();
         if (!error.isRetryable() || isOver) throw error;

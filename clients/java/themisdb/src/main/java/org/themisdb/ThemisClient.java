@@ -375,9 +375,15 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    *     retained.
    */
   public Changes readChanges(String after, String collection, Integer limit, Duration wait) {
+    return readChanges(after, collection, limit, wait, false);
+  }
+
+  Changes readChanges(
+      String after, String collection, Integer limit, Duration wait, boolean previous) {
     StringBuilder path = new StringBuilder("/changefeed?wait_ms=").append(wait.toMillis());
     if (after != null) path.append("&after=").append(Paths.encode(after));
     if (collection != null) path.append("&collection=").append(Paths.encode(collection));
+    if (previous) path.append("&previous=true");
     if (limit != null) path.append("&limit=").append(limit);
     Call call = Call.read("GET", path.toString()).timeout(wait.plusSeconds(10));
     return Json.read(session.call(call), Changes.class);

@@ -2,18 +2,8 @@
 // constraint rejects an intermediate state and no client sees one. `copyRestored` then copies the final state into
 // the cluster, and describes what happens after a crash.
 
-import type { AuthRecord, AuthStore } from '@themisdb/auth';
 import { hasCode } from '@themisdb/base';
-import {
-  copyRestored,
-  makeDatabase,
-  mustBeVacant,
-  Restore,
-  systemNamespace,
-  type CopyLedger,
-  type OpenDatabase,
-} from '@themisdb/database';
-import { themisError, type RestoreRequest } from '@themisdb/protocol';
+import { themisError, tryFormatIso, type RestoreRequest } from '@themisdb/protocol';
 import {
   msOfTimestamp,
   tryTimestamp,
@@ -21,11 +11,30 @@ import {
   type CollectionInfo,
   type IndexSpec,
 } from '@themisdb/storage';
-import type { RestorePlan } from '../repository/repository.ts';
+import { systemNamespace } from '../access/roles.ts';
+import type { OpenDatabase } from '../session/open-database.ts';
+import { copyRestored, mustBeVacant, type CopyLedger } from './copy-restored.ts';
+import { Restore } from './restore.ts';
+
+/** The verified backups that lead to one point in time. */
+export interface RestorePlan {
+  /** The contents of a full backup and of the following incremental ones. Each can be read repeatedly. */
+  readonly parts: readonly AsyncIterable<Uint8Array>[];
+  /** The options for `Restore`. */
+  readonly bounds: {
+    readonly upTo: string | undefined;
+    readonly pointsVersion: string | undefined;
+  };
+  /** The time that is reached. It is earlier than requested if the backups do not reach that far. */
+  readonly timeMs: number;
+  /** The number of documents, changes and points in the parts. */
+  readonly count: number;
+}
 
 export interface OnlineRestoreDeps {
   readonly database: OpenDatabase;
-  readonly users: AuthStore;
+  /** Copies the users, roles and API keys. Returns false, and changes nothing, if the cluster has users of its own. */
+  readonly restoreUsers: (scratch: OpenDatabase) => Promise<boolean>;
   /** Runs `work` on an empty database without collection rules, which is deleted afterwards. */
   readonly withScratch: <Result>(
     work: (scratch: OpenDatabase) => Promise<Result>,
@@ -117,7 +126,7 @@ export function restoreOnline(
         warnings.push(`${to}/${name}: left out the index ${index.name}: ${error.message}`);
       }
     }
-    if (namespace === undefined && !(await restoreUsers(scratch, deps.users)))
+    if (namespace === undefined && !(await deps.restoreUsers(scratch)))
       warnings.unshift(
         'the cluster already has users, so the users, roles and API keys of the backup were not restored',
       );
@@ -141,7 +150,8 @@ async function replay(
   { scratch, plan, request }: { scratch: OpenDatabase; plan: RestorePlan; request: RestoreRequest },
 ): Promise<Replayed> {
   const { namespace, collection } = request;
-  const warnings: string[] = [];
+  const warnings =
+    plan.timeMs < (request.to_ms ?? 0) ? [missingPeriodWarning(plan.timeMs, request.to_ms!)] : [];
   const deferred: Replayed['deferred'] = [];
   const unbuilt: Replayed['unbuilt'] = [];
   let droppedMs: number | undefined;
@@ -163,6 +173,7 @@ async function replay(
         droppedMs = msOf(version);
     },
     onGap: (name, version) => warnings.push(gapWarning(name, version)),
+    onOlderPoints: (name, version) => warnings.push(olderPointsWarning(name, version)),
     onExpired: (name, points) => warnings.push(`${name}: left out ${points} expired points`),
     onForeignKeyOmitted: (name, column) =>
       warnings.push(
@@ -175,23 +186,19 @@ async function replay(
 
 /** Explains that the writes to a collection are missing from a version on. */
 export function gapWarning(collection: string, version: string): string {
-  return `${collection}: the writes from ${new Date(msOf(version)).toISOString()} on are missing, because the collection was dropped or truncated before they were backed up`;
+  return `${collection}: the writes from ${iso(msOf(version))} on are missing, because the collection was dropped or truncated before they were backed up`;
 }
 
-/** Returns false, and changes nothing, if the cluster has users of its own. */
-async function restoreUsers(scratch: OpenDatabase, users: AuthStore): Promise<boolean> {
-  if (scratch.store.catalog().find(systemNamespace, 'access') === undefined) return true;
-  const text =
-    'FOR r IN access FILTER HAS(r, "type") RETURN UNSET(r, "_key", "_id", "_rev", "_urn")';
-  const records = (await makeDatabase(scratch, systemNamespace)
-    .query(text)
-    .all()) as unknown as AuthRecord[];
-  if (records.length === 0) return true;
-  return users.change(async (change) => {
-    if (change.users().length > 0) return false;
-    for (const record of records) await change.put(record);
-    return true;
-  });
+export function olderPointsWarning(collection: string, version: string): string {
+  return `${collection}: the points are those of the backup of ${iso(msOf(version))}, because time series cannot be restored to a time between backups`;
+}
+
+export function missingPeriodWarning(fromMs: number, toMs: number): string {
+  return `the backup does not have the changes from ${iso(fromMs)} to ${iso(toMs)}`;
+}
+
+function iso(ms: number): string {
+  return tryFormatIso(ms)!;
 }
 
 function userNamespaces(catalog: Catalog): string[] {
@@ -206,7 +213,6 @@ function notInBackup(
   { namespace, collection }: RestoreRequest,
   { timeMs, droppedMs }: { readonly timeMs: number; readonly droppedMs: number | undefined },
 ): Error {
-  const iso = (ms: number): string => new Date(ms).toISOString();
   const subject =
     collection === undefined ? `namespace ${namespace}` : `collection ${namespace}/${collection}`;
   const way =

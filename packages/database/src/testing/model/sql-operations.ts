@@ -1,0 +1,178 @@
+// The SQL statements of the model-based test. Their session has the time zone Europe/Berlin, which is an hour ahead of
+// UTC on all dates that occur here.
+
+import type { Value } from '@themisdb/base';
+import { applied, mustHold, refuseUnless, type Model, type Row, type SqlTable } from './model.ts';
+import type { Draw, Operation } from './operations.ts';
+
+export type Statement = Omit<Operation, 'run'>;
+
+/** For each type, texts with their stored values. Undefined marks a value that cannot be stored. */
+const samples: Readonly<Record<string, Readonly<Record<string, Value | undefined>>>> = {
+  int4: { '-1': -1, 1: 1, 2: 2 },
+  bool: { true: true, false: false },
+  timestamp: {
+    '2026-01-01 00:30': '2026-01-01T00:30:00.000000Z',
+    '2026-01-02': '2026-01-02T00:00:00.000000Z',
+  },
+  timestamptz: {
+    '2026-01-01 00:30': '2025-12-31T23:30:00.000000Z',
+    '2026-01-02': '2026-01-01T23:00:00.000000Z',
+  },
+  jsonb: { '{"n": 1.5}': { n: 1.5 }, '[7]': [7], '{"n": 0.1234567890123456789}': undefined },
+};
+const names = ['s1', 's2'];
+const columnNames = ['a', 'b', 'c'];
+
+function tableOf({ sqlTables }: Model, name: string): SqlTable {
+  const table = sqlTables.get(name);
+  refuseUnless(table, `${name} does not exist`);
+  return table;
+}
+
+function setValue(row: Row, column: string, value: Value | undefined): void {
+  refuseUnless(value !== undefined, 'the value cannot be stored');
+  if (value === null) delete row[column];
+  else row[column] = value;
+}
+
+function drawValue(
+  { prng }: Draw,
+  type: string,
+): readonly [literal: string, stored: Value | undefined] {
+  const [text, stored] = prng.pick(Object.entries(samples[type]!));
+  return prng.chance(0.1) ? ['NULL', null] : [`'${text}'`, stored];
+}
+
+function create({ prng }: Draw, name: string): Statement {
+  const type = prng.pick(Object.keys(samples));
+  const plain = { default: null, notNull: false, unique: false, isChecked: false };
+  return {
+    text: `CREATE TABLE ${name} (id int PRIMARY KEY, a ${type})${prng.chance(0.3) ? ' WITH (shard_key = id)' : ''}`,
+    apply: ({ sqlTables }) =>
+      void sqlTables.set(name, { columns: new Map([['a', { ...plain, type }]]), rows: new Map() }),
+  };
+}
+
+function write(draw: Draw, name: string, { columns, rows: existing }: SqlTable): Statement {
+  const id = String(draw.prng.between(1, 4));
+  const given = [...columns]
+    .filter(() => draw.prng.chance(0.7))
+    .map(([column, { type }]) => [column, ...drawValue(draw, type)] as const);
+  if (existing.has(id) && (given.length === 0 || draw.prng.chance(0.4)))
+    return {
+      text: `DELETE FROM ${name} WHERE id = ${id}`,
+      apply: (model) => void tableOf(model, name).rows.delete(id),
+    };
+  return {
+    text: existing.has(id)
+      ? `UPDATE ${name} SET ${given.map(([column, literal]) => `${column} = ${literal}`).join()} WHERE id = ${id}`
+      : `INSERT INTO ${name} (${['id', ...given.map(([column]) => column)].join()}) VALUES (${[id, ...given.map(([, literal]) => literal)].join()})`,
+    apply(model) {
+      const { rows } = tableOf(model, name);
+      const row = rows.get(id) ?? {};
+      if (!rows.has(id))
+        for (const [column, declared] of columns) setValue(row, column, declared.default);
+      for (const [column, , stored] of given) setValue(row, column, stored);
+      rows.set(id, row);
+    },
+  };
+}
+
+function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
+  const { prng } = draw;
+  const column = prng.pick(columnNames);
+  const old = columns.get(column);
+  const type = old?.type ?? prng.pick(Object.keys(samples));
+  const [literal, stored] = drawValue(draw, type);
+  const change = (
+    text: string,
+    patch: Partial<typeof old> | 'drop',
+    convert?: (value: Value) => Value,
+  ): Statement => ({
+    text: `ALTER TABLE ${name} ${text}`,
+    apply(model) {
+      const table = tableOf(model, name);
+      refuseUnless(stored !== undefined || !text.includes(literal), 'the default cannot be stored');
+      if (patch === 'drop') table.columns.delete(column);
+      else
+        table.columns.set(column, {
+          type,
+          default: null,
+          notNull: false,
+          unique: false,
+          isChecked: false,
+          ...old,
+          ...patch,
+        });
+      if (convert !== undefined)
+        for (const row of table.rows.values()) setValue(row, column, convert(row[column] ?? null));
+    },
+  });
+  if (old === undefined)
+    return prng.chance(0.8)
+      ? change(`ADD ${column} ${type}`, {})
+      : change(`ADD ${column} ${type} DEFAULT ${literal}`, { default: stored! }, () => stored!);
+  const constraint = (label: string, exists: boolean, definition: string): string =>
+    exists ? `DROP CONSTRAINT ${name}_${column}_${label}` : `ADD ${definition}`;
+  const setDefault = change(`ALTER ${column} SET DEFAULT ${literal}`, { default: stored! });
+  const choices = [
+    setDefault,
+    setDefault,
+    change(`ALTER ${column} ${old.notNull ? 'DROP' : 'SET'} NOT NULL`, { notNull: !old.notNull }),
+    change(constraint('key', old.unique, `UNIQUE (${column})`), { unique: !old.unique }),
+  ];
+  if (prng.chance(0.3)) choices.push(change(`DROP ${column}`, 'drop', () => null));
+  if (type === 'int4')
+    choices.push(
+      change(constraint('check', old.isChecked, `CHECK (${column} >= 0)`), {
+        isChecked: !old.isChecked,
+      }),
+    );
+  if (type.startsWith('timestamp') && old.default === null) {
+    const to = type === 'timestamp' ? 'timestamptz' : 'timestamp';
+    const [before, after] = [type, to].map((each) => Object.values(samples[each]!));
+    choices.push(
+      change(
+        `ALTER ${column} TYPE ${to}`,
+        { type: to },
+        (value) => after![before!.indexOf(value)] ?? null,
+      ),
+    );
+  }
+  return prng.pick(choices);
+}
+
+function clear({ prng }: Draw, name: string): Statement {
+  return prng.chance(0.5)
+    ? { text: `TRUNCATE ${name}`, apply: (model) => tableOf(model, name).rows.clear() }
+    : { text: `DROP TABLE ${name}`, apply: ({ sqlTables }) => void sqlTables.delete(name) };
+}
+
+function drawStatement(draw: Draw): Statement {
+  const { prng, model } = draw;
+  const name = prng.pick(names);
+  const table = model.sqlTables.get(name);
+  if (table === undefined) return create(draw, name);
+  return (prng.chance(0.05) ? clear : prng.chance(0.5) ? alter : write)(draw, name, table);
+}
+
+/** Draws a transaction of up to three statements, which may mix writes and DDL, and may be invalid. */
+export function drawSql(draw: Draw): Statement {
+  const statements: Statement[] = [];
+  let model: Model | string = draw.model;
+  for (let left = draw.prng.between(1, 3); left > 0 && typeof model !== 'string'; left--) {
+    const statement = drawStatement({ ...draw, model });
+    statements.push(statement);
+    model = applied(model, (copy) => statement.apply(copy));
+  }
+  return {
+    text: statements.map(({ text }) => text).join('; '),
+    apply(copy) {
+      for (const statement of statements) {
+        statement.apply(copy);
+        mustHold(copy);
+      }
+    },
+  };
+}

@@ -17,6 +17,7 @@ use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
 
 const MAP_TIMEOUT: Duration = Duration::from_secs(2);
+const TIMED_KEY: Duration = Duration::from_secs(15 * 60);
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 86_400);
 /// The maximum number of times that one call is signed. Each signature is accepted only once. If a leader
 /// accepts a request and then steps down, it forwards the request to the new leader, which rejects it as a
@@ -126,6 +127,17 @@ impl Caller {
             options,
             seen: Mutex::default(),
         })
+    }
+
+    /// Returns the start of a generated idempotency key. A key that names a recent commit token is cheaper
+    /// for the server, but is valid for only an hour from that token's time.
+    pub fn key_prefix(&self, timeout: Option<Duration>) -> String {
+        let token = lock(&self.seen);
+        let ms = u128::from_str_radix(&token, 16).unwrap_or_default() >> 16;
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+        let is_recent = now.abs_diff(ms) < TIMED_KEY.as_millis();
+        let is_short = timeout.unwrap_or(self.options.timeout) < TIMED_KEY;
+        if is_recent && is_short { format!("timed-{token}-") } else { String::new() }
     }
 
     /// The default timeout of a call.

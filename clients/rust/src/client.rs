@@ -464,7 +464,8 @@ impl Transaction {
             .unwrap_or_default();
         let id = self.transaction.as_deref().unwrap_or_default();
         let mut call = Call::write(Method::POST, "/transaction/commit");
-        call.headers.push(("idempotency-key", format!("commit-{id}{suffix}")));
+        let prefix = self.caller.key_prefix(None);
+        call.headers.push(("idempotency-key", format!("{prefix}commit-{id}{suffix}")));
         let start = Instant::now();
         let doubt = match self.end(&call).await {
             Err(error) if is_in_doubt(&error) => error,

@@ -350,7 +350,8 @@ impl Session {
             // The `@…` suffix of the idempotency key tells the server to store the key's record on the same
             // shard as the entity. The write then involves only one shard.
             let suffix = call.placement.map(|placement| format!("@{placement}")).unwrap_or_default();
-            let key = idempotency_key.unwrap_or_else(|| format!("{}{suffix}", Uuid::new_v4()));
+            let prefix = self.caller.key_prefix(call.timeout);
+            let key = idempotency_key.unwrap_or_else(|| format!("{prefix}{}{suffix}", Uuid::new_v4()));
             call.headers.push(("idempotency-key", key));
         }
         call.is_repeatable = self.transaction.is_none();

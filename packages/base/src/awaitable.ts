@@ -71,3 +71,51 @@ async function repeatAfter(
     if (waiting instanceof Promise) await waiting;
   }
 }
+
+/** Calls `work`, and turns an exception into a rejected promise, as an async function would. */
+export function rejecting<T>(work: () => Awaitable<T>): Awaitable<T> {
+  try {
+    return work();
+  } catch (error) {
+    return Promise.reject(error as Error);
+  }
+}
+
+/** Like `Promise.then` with two handlers, which needs one promise less than `andThen` around `orElse`. */
+export function settle<T, R>(
+  work: () => Awaitable<T>,
+  next: (value: T) => Awaitable<R>,
+  recover: (error: unknown) => Awaitable<R>,
+): Awaitable<R> {
+  let result: Awaitable<T>;
+  try {
+    result = work();
+  } catch (error) {
+    return recover(error);
+  }
+  return result instanceof Promise ? result.then(next, recover) : next(result);
+}
+
+/**
+ * Sequential code that seldom has to wait. It reads like an async function, with `yield* awaited(x)` for `await x`, but
+ * creates no promise until it waits. `perform` runs it, and `yield*` runs it within another task.
+ */
+export type Task<T> = Generator<Promise<unknown>, T, unknown>;
+
+/** The `await` of a `Task`. */
+export function* awaited<T>(value: Awaitable<T>): Task<T> {
+  return value instanceof Promise ? ((yield value) as T) : value;
+}
+
+/** Runs a task, synchronously up to its first wait. It can therefore throw as well as reject. */
+export function perform<T>(task: Task<T>): Awaitable<T> {
+  return resume(task, task.next());
+}
+
+function resume<T>(task: Task<T>, step: IteratorResult<Promise<unknown>, T>): Awaitable<T> {
+  if (step.done === true) return step.value;
+  return step.value.then(
+    (value) => resume(task, task.next(value)),
+    (error: unknown) => resume(task, task.throw(error)),
+  );
+}

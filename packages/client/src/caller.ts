@@ -60,6 +60,8 @@ export interface Call extends CallOptions {
   readonly opens?: 'cursor' | 'transaction' | undefined;
   /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
   readonly hasMovableKey?: boolean | undefined;
+  /** Whether the call creates an entity that any shard can hold. */
+  readonly isAnywhere?: boolean | undefined;
 }
 
 export interface CallResponse {
@@ -170,6 +172,15 @@ export class Caller {
       deadline.end();
       if (!isDone) response.discard();
     }
+  }
+
+  /**
+   * Returns the start of a generated idempotency key. A key that names a recent commit token is cheaper for the server,
+   * but is valid for only an hour from that token's time.
+   */
+  keyPrefix(timeoutMs: number = this.timeoutMs): string {
+    const ageMs = Date.now() - Number.parseInt(this.#token.slice(0, 12), 16);
+    return Math.abs(ageMs) < timedKeyMs && timeoutMs < timedKeyMs ? `timed-${this.#token}-` : '';
   }
 
   /** The default timeout of a call. */
@@ -339,6 +350,8 @@ export class Caller {
 
 const mapTimeoutMs = 2000;
 const abandonTimeoutMs = 10_000;
+/** The highest age of the commit token, and the longest timeout, for a timed idempotency key. */
+const timedKeyMs = 15 * 60_000;
 /** How long `close` waits for the server to learn of abandoned calls. */
 const closeWaitMs = 1000;
 

@@ -91,7 +91,9 @@ export class EntityCalls {
   ): Promise<BatchWriteResponse> {
     const { caller, namespace } = this.#session;
     const first = caller.routes.referenceOf(namespace, items?.[0]);
-    return this.#batchWrite('/batch/put', { items, first }, options);
+    const isAnywhere =
+      first === undefined && caller.routes.isSpreadByUuid(namespace, items?.[0]?.collection);
+    return this.#batchWrite('/batch/put', { items, first, isAnywhere }, options);
   }
 
   async batchDelete(
@@ -115,7 +117,15 @@ export class EntityCalls {
 
   async #batchWrite(
     path: string,
-    { items, first }: { readonly items: readonly unknown[]; readonly first: unknown },
+    {
+      items,
+      first,
+      isAnywhere,
+    }: {
+      readonly items: readonly unknown[];
+      readonly first: unknown;
+      readonly isAnywhere?: boolean;
+    },
     options: WriteOptions | undefined,
   ): Promise<BatchWriteResponse> {
     const response = await this.#session.write(
@@ -123,6 +133,7 @@ export class EntityCalls {
         method: 'POST',
         path,
         json: { items },
+        isAnywhere,
         placement: typeof first === 'string' ? this.#session.placementOf(first) : undefined,
         timeoutMs: options?.timeoutMs,
         signal: options?.signal,

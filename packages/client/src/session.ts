@@ -105,12 +105,17 @@ export class Session {
       return this.call(merge(call, { isWrite, isRepeatable: false }));
     // The `@…` suffix of the idempotency key tells the server to store the key's record on the same shard as
     // the entity. The write then involves only one shard.
+    const id = this.#options.newId();
+    // A new entity without a key can live anywhere, so pick a shard, and send the call to its leader.
+    const placement =
+      call.placement ?? (call.isAnywhere === true && idempotencyKey === undefined ? id : undefined);
     const key =
       idempotencyKey ??
-      this.#options.newId() + (call.placement === undefined ? '' : `@${call.placement}`);
+      this.caller.keyPrefix(call.timeoutMs) + id + (placement === undefined ? '' : `@${placement}`);
     return this.call(
       merge(call, {
         isWrite,
+        placement,
         headers: merge(call.headers, { 'idempotency-key': key }),
         isRepeatable: true,
         hasMovableKey:

@@ -45,6 +45,7 @@ export class ShardRoutes {
   readonly #uuidNamespaces = new Map<string, Uint8Array>();
   /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
   readonly #withShardKey = new Map<string, string>();
+  readonly #byUuid = new Set<string>();
   /**
    * For each namespace that is known to keep all its data on one shard, the ring token (hash) that selects
    * this shard.
@@ -170,6 +171,9 @@ export class ShardRoutes {
     const [name = '', rule] = header.split('=');
     if (rule === 'colocated') return this.#colocated.has(name) ? undefined : this.#colocate(name);
     this.#colocated.delete(name.split('/')[0]!);
+    if (this.#byUuid.size >= collectionsMax) this.#byUuid.clear();
+    if (rule === 'uuid') this.#byUuid.add(name);
+    else this.#byUuid.delete(name);
     if (rule !== 'shard-key') return void this.#withShardKey.delete(name);
     if (this.#withShardKey.has(name)) return undefined;
     if (this.#withShardKey.size >= collectionsMax) this.#withShardKey.clear();
@@ -181,6 +185,11 @@ export class ShardRoutes {
     const token =
       placement.length === tokenLength ? BigInt(`0x${placement}`) : this.#map.hash(placement);
     return this.#map.routes.findLast(({ first }) => first <= token);
+  }
+
+  /** Whether the server has reported that a collection is spread over the shards by uuid. */
+  isSpreadByUuid(namespace: string, collection: string | undefined): boolean {
+    return this.#byUuid.has(`${namespace}/${collection}`);
   }
 
   async #colocate(namespace: string): Promise<void> {

@@ -245,6 +245,14 @@ export class Coordinator implements Store, ChangeFeed {
   /** Registers a replica that this node has opened. */
   addReplica(replica: ShardStore): void {
     replica.participant.serveFragments(this.fragments);
+    // `latest` waits for the commits that are held back, and its leadership check brings this replica the commit index.
+    replica.participant.serveWaits(
+      () =>
+        void this.#shards
+          .get(replica.participant.id)
+          ?.latest()
+          .catch(() => undefined),
+    );
     replica.participant.serveBackfills((request) => this.#indexBuilder.runBatch(request));
     this.#replicas.set(replica.participant.id, replica);
   }
@@ -469,7 +477,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
-    const find = (transaction: Transaction): Promise<IdempotencyRecord | undefined> =>
+    const find = async (transaction: Transaction): Promise<IdempotencyRecord | undefined> =>
       transaction.findIdempotencyRecord(key);
     return (await runTransaction(this, { readOnly: true }, find)).result;
   }

@@ -1,7 +1,20 @@
-import { assert, hasCode, throwIfAborted, type Awaitable, type ThemisError } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  awaited,
+  hasCode,
+  merge,
+  perform,
+  settle,
+  throwIfAborted,
+  type Awaitable,
+  type Task,
+  type ThemisError,
+} from '@themisdb/base';
 import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
 import {
   emptyWriteSet,
+  revealsState,
   validatedError,
   type CollectionInfo,
   type LockMode,
@@ -11,12 +24,16 @@ import {
   type TransactionLocks,
   type TransactionOptions,
   type WaitPolicy,
+  type WriteIntent,
 } from '@themisdb/storage';
 import {
+  CommittedRecord,
+  keyBytes,
   KeySpace,
   keyText,
   lockModes,
-  keyBytes,
+  modeOfWrite,
+  onShard,
   rangeOf,
   schemaChanged,
   space,
@@ -24,6 +41,7 @@ import {
   StoreTransaction,
   tableKey,
   textOnShard,
+  tokenOfKey,
   virtualShard,
   type KeyText,
   type TextRange,
@@ -43,6 +61,8 @@ export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
   map(): ShardMap;
 }
+
+type Outcome<Result> = { readonly result: Result } | { readonly error: unknown };
 
 /** A statement is repeated this often after conflicts that locks do not resolve, such as leader changes. */
 const conflictsMax = 20;
@@ -64,6 +84,9 @@ const migrationPollMs = 20;
  * 5. The commit presents a grant to every shard with locks. The leader checks it in the same step as it validates
  *    the write set. If the locks were lost to a change of leader, a range move or an expired lease, the commit
  *    fails with WRITE_CONFLICT.
+ *
+ * A write by key at READ COMMITTED locks its row first, and gets the newest version in the same call (`lockForWrite`).
+ * That version may be only proposed; see `LockTable.releaseWith`.
  *
  * Invariants:
  * P1. When a statement has ended, every buffered write is locked and was computed from the row's newest version.
@@ -98,6 +121,11 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   /** The ranges that have passed step 3 since the last new lock. */
   readonly #settled = new Set<string>();
 
+  /** The shards whose rows a blind write has read without a leadership check. */
+  #unconfirmed: number[] = [];
+  /** The highest version among those rows that was only proposed, or 0. */
+  #proposedVersion: Timestamp = 0n;
+
   /** @param context Supplies the first view. Later ones come from `deps.context`. */
   constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
     super(context, options);
@@ -117,27 +145,104 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#wait);
         return this.#holder.grants.get(1)!;
       },
-      settle: () => this.#settle(),
+      settle: async () => this.#settle(),
       refresh: () => this.#refresh(),
       checkAborted: () => this.#checkAborted(),
     });
     this.#view.overlay = this.schema.overlay;
   }
 
-  async runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Promise<Result> {
+  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result> {
     const state = this.transactionState;
     assert(this.#unlocked === undefined, 'statements do not nest');
     state.mustBeOpen();
     this.#wait = wait;
-    this.#skipped.clear();
-    this.#settled.clear();
+    state.resetSlice();
+    if (this.#skipped.size > 0) this.#skipped.clear();
+    if (this.#settled.size > 0) this.#settled.clear();
+    return andThen(this.#attempt(work, false), (first) =>
+      'result' in first ? first.result : this.#repeat(work, first),
+    );
+  }
+
+  override mustSeeCommitted(): void {
+    if (this.#proposedVersion === 0n) return;
+    const view = this.#view;
+    if (view.sole === undefined || view.timestamp < this.#proposedVersion)
+      throw restart('proposed');
+    this.#proposedVersion = 0n;
+  }
+
+  override lockForWrite(
+    collection: CollectionInfo,
+    uuid: Uuid,
+    { isRemoval, isBlind }: WriteIntent,
+  ): Awaitable<void> {
+    const state = this.transactionState;
+    const { id } = collection;
+    if (!this.#isReadCommitted || this.#unlocked === undefined || this.schema.hasChanges) return;
+    const key = state.recordKey(collection, uuid);
+    const text = keyText(key);
+    if (state.writeBuffer.records.get(text) !== undefined) return;
+    const view = this.#view;
+    const shard = view.sole === undefined ? view.shardOf(tokenOfKey(key)!) : virtualShard;
+    view.use(id);
+    const locks = this.#intentOn(id, shard);
+    locks.push({ key: textOnShard(text, shard), modes: modeOfWrite(isRemoval) });
+    this.#essential.add(shard);
+    const { signal, timeoutMs, onWait } = this.#wait;
+    const how = {
+      signal,
+      timeoutMs,
+      onWait,
+      schema: view.schema,
+      read: onShard(key, shard),
+      isRevealed: !isBlind,
+    };
+    const fail = (error: unknown): Promise<never> =>
+      view.recover(error).then(() => Promise.reject(error as Error));
+    return settle(
+      () => this.#holder.acquire(shard, locks, how),
+      ({ status, value, isProposed }) => {
+        if (status === 'stale') return fail(schemaChanged());
+        // The absence of a row is read from the snapshot, whose leadership check covers it.
+        if (value === undefined) return this.mustSeeCommitted();
+        const { version } = (state.lockedRow = new CommittedRecord(collection, key, value));
+        if (version > state.after) state.after = version;
+        if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
+        if (isBlind && !this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
+      },
+      fail,
+    );
+  }
+
+  /** Waits until everything that blind writes have read is known to be committed (rule E1). */
+  async #confirmReads(): Promise<void> {
+    for (const shard of this.#unconfirmed)
+      await this.#holder.acquire(shard, [], merge(this.#wait, { isRevealed: true }));
+    this.#unconfirmed = [];
+    this.#proposedVersion = 0n;
+  }
+
+  /** Repeats a statement whose attempt has failed, for as long as that may help. */
+  async #repeat<Result>(work: () => Awaitable<Result>, first: Outcome<Result>): Promise<Result> {
+    const wait = this.#wait;
     let migrationLimit: WaitLimit | undefined;
     try {
-      for (let conflicts = 0; ;) {
-        if (this.#isReadCommitted) this.#advance();
-        const outcome = await this.#attempt(work, conflicts >= 2);
+      for (
+        let conflicts = 0, outcome = first;
+        ;
+        outcome = await this.#attempt(work, conflicts >= 2)
+      ) {
         if ('result' in outcome) return outcome.result;
         const { error } = outcome;
+        if (restartOf(error) === 'proposed' || revealsState(error)) {
+          const wasAhead = this.#proposedVersion > 0n;
+          await this.#confirmReads();
+          // The snapshot has lacked the other writes of the proposed transaction, which may have caused the error.
+          // A wait for a lock that has failed is not repeated.
+          if (wasAhead && !hasCode(error, 'SQL_INVALID_STATE')) continue;
+        }
         if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error)) throw error;
         const reason = restartOf(error);
         const migrating = this.#migratingIn(error);
@@ -236,7 +341,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   get #grants(): ReadonlyMap<number, number> {
-    return new Map([...this.#holder.grants].filter(([shard]) => this.#essential.has(shard)));
+    const { grants } = this.#holder;
+    for (const shard of grants.keys()) if (!this.#essential.has(shard)) grants.delete(shard);
+    return grants;
   }
 
   protected override async send(): Promise<Timestamp> {
@@ -246,13 +353,16 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       if (this.#isReadCommitted) this.#advance();
       for (const [id, version] of this.#expectedVersions()) this.#view.schema.set(id, version);
       try {
+        let released: number | undefined;
         const extras = {
+          onOnePhase: (shard: number) => void (released = shard),
           grants,
           advisoryGrant,
           isPessimistic: true,
           publication: this.schema.publication(),
         };
         const timestamp = await this.#deps.committer.commit(this.transactionState, extras);
+        if (released !== undefined && grants.has(released)) this.#holder.forget(released);
         // The session's next statement must see its own schema change.
         if (extras.publication !== undefined)
           await this.#deps.syncCatalog()?.catch(() => undefined);
@@ -271,27 +381,30 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   /** @param isPinned Whether to read a snapshot of all shards, whose reads cannot conflict. */
-  async #attempt<Result>(
-    work: () => Awaitable<Result>,
-    isPinned: boolean,
-  ): Promise<{ readonly result: Result } | { readonly error: unknown }> {
+  #attempt<Result>(work: () => Awaitable<Result>, isPinned: boolean): Awaitable<Outcome<Result>> {
     const state = this.transactionState;
+    if (this.#isReadCommitted) this.#advance();
     const undo = this.#markWrites();
     this.#unlocked = state.writeBuffer.position;
-    try {
-      if (isPinned) await this.pin();
-      const result = await work();
-      await this.#settle();
-      return { result };
-    } catch (thrown) {
-      const error = await validatedError(this, thrown);
-      if (state.status === 'open') undo.rollback();
-      return { error };
-    } finally {
+    const end = (outcome: Outcome<Result>): Outcome<Result> => {
+      if ('error' in outcome && state.status === 'open') undo.rollback();
       undo.release();
-      this.#unlocked = undefined;
+      this.#unlocked = state.lockedRow = undefined;
       this.#forgetRequests();
-    }
+      return outcome;
+    };
+    const fail = (thrown: unknown): Promise<Outcome<Result>> =>
+      validatedError(this, thrown).then((error) => end({ error }));
+    return settle(
+      () => andThen(isPinned ? this.pin() : undefined, work),
+      (result) =>
+        settle(
+          () => this.#settle(),
+          () => end({ result }),
+          fail,
+        ),
+      fail,
+    );
   }
 
   #markWrites(): Savepoint {
@@ -310,22 +423,41 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   #forgetRequests(): void {
     const state = this.transactionState;
-    this.#requested.clear();
+    if (this.#requested.size > 0) this.#requested.clear();
     this.#requestedCount = 0;
     this.#requestedTables = undefined;
-    state.guards.clear();
+    if (state.guards.size > 0) state.guards.clear();
     state.constraintReads = undefined;
   }
 
   /** Performs steps 2 and 3 for the statement's work so far, and validates its reads. */
-  async #settle(): Promise<void> {
+  #settle(): Awaitable<void> {
+    const unlocked = this.#unlocked;
+    if (unlocked === undefined || !this.#needsLocks(unlocked)) return this.validate();
+    return andThen(perform(this.#lockAll(unlocked)), () => this.validate());
+  }
+
+  /** False if the statement has at most updated the row that it has already locked. */
+  #needsLocks(unlocked: WriteBufferMark): boolean {
+    const { writeBuffer, guards, constraintReads, lockedRow } = this.transactionState;
+    let isNeeded = this.#requested.size + guards.size > 0 || constraintReads !== undefined;
+    writeBuffer.forEachSince(
+      unlocked,
+      ({ committed, parts }) =>
+        (isNeeded ||=
+          lockedRow === undefined || committed !== lockedRow || parts.body === undefined),
+      ({ isClaim }) => (isNeeded ||= isClaim),
+    );
+    return isNeeded;
+  }
+
+  *#lockAll(unlocked: WriteBufferMark): Task<void> {
     const state = this.transactionState;
-    if (this.#unlocked === undefined) return await this.validate();
     const { writeBuffer, guards, constraintReads } = state;
     const wanted = this.#requested.get('wait') ?? new WantedLocks();
     this.#requested.set('wait', wanted);
     writeBuffer.forEachSince(
-      this.#unlocked,
+      unlocked,
       (record) => {
         if (!this.schema.isLoading(record.parts.collection.id)) wanted.addRecord(record);
       },
@@ -345,23 +477,23 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const [skippedBefore, view] = [this.#skipped.size, this.#view];
     let isChanged = false;
     try {
-      if (hasRemoved && this.schema.hasChanges) await this.#lockReferrers(wanted);
+      if (hasRemoved && this.schema.hasChanges) yield this.#lockReferrers(wanted);
       // A statement must not wait to write a row that it is going to skip.
-      isChanged = await this.#lockRows('skip locked');
+      isChanged = yield* this.#lockRows('skip locked');
       if (this.#skipped.size > skippedBefore && !isChanged) throw restart('skipped');
-      isChanged ||= await this.#lockRows('nowait');
-      isChanged ||= await this.#lockRows('wait');
+      isChanged ||= yield* this.#lockRows('nowait');
+      isChanged ||= yield* this.#lockRows('wait');
       if (this.#holder.mark > mark) this.#settled.clear();
-      isChanged = (await this.#checkRanges(dependents)) || isChanged;
+      if (dependents.length > 0)
+        isChanged = (yield* awaited(this.#checkRanges(dependents))) || isChanged;
     } catch (error) {
       if (this.#holder.mark > mark) this.#settled.clear();
-      if (restartOf(error) === undefined) await view.recover(error);
+      if (restartOf(error) === undefined) yield view.recover(error);
       throw error;
     }
     if (isChanged) throw restart('changed');
     this.#unlocked = writeBuffer.position;
     this.#forgetRequests();
-    await this.validate();
   }
 
   /** Establishes invariant P4. */
@@ -380,7 +512,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   /** Returns whether one of the rows has changed since the snapshot. */
-  async #lockRows(policy: WaitPolicy): Promise<boolean> {
+  *#lockRows(policy: WaitPolicy): Task<boolean> {
     const wanted = this.#requested.get(policy);
     if (wanted === undefined) return false;
     const view = this.#view;
@@ -396,7 +528,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     }
     let isChanged = false;
     for (const [shard, locks] of wanted.byShard((token) => view.shardOf(token))) {
-      const how = { ...this.#wait, policy, since: view.since(shard), schema: view.schema };
+      const how = merge(this.#wait, { policy, since: view.since(shard), schema: view.schema });
       const tables = new Set(locks.map(({ key }) => tableOf.get(textOnShard(key, virtualShard))));
       const intents = [...tables].flatMap((id) =>
         id === undefined ? [] : this.#intentOn(id, shard),
@@ -405,10 +537,13 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       // A table lock is always waited for.
       const parts = policy === 'wait' ? [[...intents, ...locks]] : [intents, locks];
       for (const part of parts) {
-        const { status, skipped } = await this.#holder.acquire(shard, part, {
-          ...how,
-          ...(part === intents && { policy: 'wait' }),
-        });
+        const { status, skipped } = yield* awaited(
+          this.#holder.acquire(
+            shard,
+            part,
+            part === intents ? merge(how, { policy: 'wait' }) : how,
+          ),
+        );
         if (status === 'stale') throw schemaChanged();
         isChanged ||= status === 'changed';
         for (const key of skipped) this.#skipped.add(textOnShard(key, virtualShard));
@@ -445,6 +580,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   /** The versions that the committed definitions must still have. */
   #expectedVersions(): ReadonlyMap<number, number> {
+    if (!this.schema.hasChanges) return this.#written;
     return new Map([...this.#written, ...this.schema.expectedVersions()]);
   }
 

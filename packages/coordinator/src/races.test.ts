@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { equalArcs, loadTokenHash } from '@themisdb/sharding';
 import {
+  idempotencyToken,
   runTransaction,
   type CollectionInfo,
   type Shard,
   type Transaction,
 } from '@themisdb/storage';
-import { idempotencySuffix, getU64 } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, ShardGroup } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import type { Coordinator } from './coordinator.ts';
@@ -53,7 +53,7 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
     participant.decide = (...given) => carry('decide', () => decide(...given));
 
     const begin = participant.expect.bind(participant);
-    participant.expect = () => carry('expect', begin);
+    participant.expect = () => carry('expect', async () => begin());
     const books = await store.createCollection('default', { name: 'books' });
     await body({ env, store, books, hold: (name) => new Promise((held) => holds.set(name, held)) });
     await env.timers.sleep(5000);
@@ -149,7 +149,7 @@ test('a shard that receives a range while the catalog changes applies both', () 
 
 test('the answer to an idempotency key is not left behind in a range that is leaving', () =>
   race(async ({ store, hold }) => {
-    const token = getU64(idempotencySuffix('order-1'), 0);
+    const token = idempotencyToken('order-1');
     const t = store.begin();
     expect(await t.findIdempotencyRecord('order-1')).toBeUndefined();
     t.putIdempotencyRecord('order-1', { fingerprint: 'f', body: 1 });

@@ -1,11 +1,14 @@
 import {
+  andThen,
   Cancellation,
   hasCode,
   isThemisError,
+  settle,
+  type Awaitable,
   type Env,
-  type Value,
   type Holder,
   type Quota,
+  type Value,
 } from '@themisdb/base';
 import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
@@ -28,7 +31,7 @@ import type {
   QueryWarning,
   RunningQuery,
 } from './contract/query-engine.ts';
-import { openResults } from './exec/chain.ts';
+import { isSingleRow, openResults, singleResult } from './exec/chain.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
@@ -45,6 +48,7 @@ import type { Prepared, StepRequest } from './planner.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import { valueBytes } from './runtime/value-bytes.ts';
 import { readsOneValue, routingParameterOf, type RoutingParameter } from './plan/strategy.ts';
+import type { Row } from './exec/operator.ts';
 
 /** A request's options, validated and capped by the engine's limits. */
 export interface QuerySettings {
@@ -96,6 +100,9 @@ export class ActiveQuery implements QueryRun {
   #execution: Execution | undefined;
   #transaction: Transaction | undefined;
   #stream: AsyncIterableIterator<Value[]> | undefined;
+  /** The whole result, if it is not streamed. */
+  #result: readonly Value[] | undefined;
+  #hasBatches = true;
   #profiler: Profiler | undefined;
   #state: 'running' | 'finished' | 'failed' = 'running';
   #killed = false;
@@ -119,34 +126,72 @@ export class ActiveQuery implements QueryRun {
     deps.request.signal?.addEventListener('abort', this.#onAbort);
   }
 
-  /** Starts a read-only query, or runs a modifying query to completion. Only the latter returns a promise. */
-  start(): Promise<void> | undefined {
-    const fail = (error: unknown): never => {
-      this.#end('failed', error);
-      throw error;
-    };
-    try {
-      if (this.#prepared.ast.mode === 'explain') this.#stream = this.#deliverExplanation();
-      else if (!this.modifies) this.#stream = this.#deliver(this.#newExecution());
-      else
-        return this.#runModification().then((values) => {
-          this.#stream = this.#deliverValues(values);
-        }, fail);
-    } catch (error) {
-      fail(error);
-    }
+  /** Starts a read-only query, or runs a modifying query to completion. Only the latter can return a promise. */
+  start(): Awaitable<void> {
+    return settle(
+      () => this.#begin(),
+      (result) => void (this.#result = result),
+      (error) => this.#fail(error),
+    );
+  }
+
+  #begin(): Awaitable<readonly Value[] | undefined> {
+    if (this.#prepared.ast.mode === 'explain')
+      return [explanationValue(this.#deps.explain(this.#prepared))];
+    if (this.modifies) return this.#runModification();
+    const execution = this.#newExecution();
+    if (this.#deps.cached !== undefined || !isSingleRow(this.#prepared.program.chain, execution))
+      this.#stream = this.#deliver(execution);
     return undefined;
   }
 
+  #fail(error: unknown): never {
+    this.#end('failed', error);
+    throw asQueryError(error);
+  }
+
+  next(): Awaitable<Value[] | undefined> {
+    if (this.#stream !== undefined)
+      return this.#stream.next().then(({ value }) => value as Value[] | undefined);
+    if (this.#idleSinceMs !== undefined) this.#resume();
+    if (this.#result === undefined) return this.#readSingleRow();
+    const from = this.#rows;
+    if (from < this.#result.length)
+      return this.#handOver(this.#result.slice(from, from + this.#deps.settings.batchSize));
+    this.#end('finished');
+    return undefined;
+  }
+
+  #readSingleRow(): Awaitable<Value[] | undefined> {
+    if (this.#killed) throw killed();
+    const isOwn = this.#deps.request.transaction === undefined;
+    this.#busy = true;
+    return settle(
+      () =>
+        andThen(
+          this.#allValues(this.#execution!),
+          (values) =>
+            (isOwn ? this.#transaction!.validate()?.then(() => values) : undefined) ?? values,
+        ),
+      (values) => {
+        this.#result = values;
+        return this.next();
+      },
+      (thrown) =>
+        this.#restartAfter(thrown).then(
+          () => this.#readSingleRow(),
+          (error: unknown) => this.#fail(error),
+        ),
+    );
+  }
+
   batches(): AsyncIterableIterator<Value[]> {
-    const stream = this.#stream;
-    if (stream === undefined) {
+    if (!this.#hasBatches)
       throw themisError('BAD_REQUEST', {
         message: 'The batches of a query can only be read once.',
       });
-    }
-    this.#stream = undefined;
-    return stream;
+    this.#hasBatches = false;
+    return this.#stream ?? this.#deliverResult();
   }
 
   async all(): Promise<Value[]> {
@@ -230,8 +275,9 @@ export class ActiveQuery implements QueryRun {
   }
 
   async close(): Promise<void> {
-    const stream = this.#stream;
-    this.#stream = undefined;
+    // The consumer of `batches` ends the stream.
+    const stream = this.#hasBatches ? this.#stream : undefined;
+    this.#hasBatches = false;
     if (stream !== undefined) await stream.return?.();
     this.#end('finished');
   }
@@ -265,6 +311,7 @@ export class ActiveQuery implements QueryRun {
     const transaction = this.#deps.begin(prepared, begin);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
+    if (!prepared.program.isBlind) transaction.mustSeeCommitted();
     this.#execution?.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;
@@ -298,42 +345,75 @@ export class ActiveQuery implements QueryRun {
 
   /** Streams the result values in the batches that the operators produce. */
   #values(execution: Execution): AsyncIterableIterator<Value[]> {
+    return openResults(this.#prepared.program.chain, this.#firstRow(), execution);
+  }
+
+  #firstRow(): Row {
     const { program, params } = this.#prepared;
     const row = program.layout.emptyRow();
     for (const { name, register } of program.parameters) row[register] = params[name]!;
-    return openResults(program.chain, row, execution);
+    return row;
   }
 
-  async #runModification(): Promise<readonly Value[]> {
-    const { request, settings } = this.#deps;
+  /** Computes the whole result, and charges its memory. */
+  #allValues(execution: Execution): Awaitable<Value[]> {
+    const { chain } = this.#prepared.program;
+    if (!isSingleRow(chain, execution)) return this.#collect(execution);
+    return andThen(singleResult(chain, this.#firstRow(), execution), (values) => {
+      if (values.length > 0) execution.memory.charge(bytesOf(values));
+      return values;
+    });
+  }
+
+  async #collect(execution: Execution): Promise<Value[]> {
+    const values: Value[] = [];
+    for await (const batch of this.#values(execution)) {
+      for (const value of batch) values.push(value);
+      execution.memory.charge(bytesOf(batch));
+      this.#checkRows(values.length);
+    }
+    return values;
+  }
+
+  #runModification(): Awaitable<readonly Value[]> {
+    const { request } = this.#deps;
     // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
     const mayReplan = this.#prepared.program.joinableSubqueries.length > 0;
     const savepoint = mayReplan ? request.transaction?.savepoint() : undefined;
     this.#busy = true;
-    try {
-      // Retrying a caller's transaction is the caller's responsibility.
-      if (request.transaction !== undefined) return await this.#modifyOnce();
-      const options = {
-        attemptsMax: settings.conflictRetriesMax + 1,
-        signal: () => this.#timeout(),
-      };
-      return await retryOnConflict(this.#deps.store, options, (begin, attempt) => {
-        if (attempt > 1) {
-          this.#conflictRetries = attempt - 1;
-          this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
-        }
-        return this.#modifyOnce(begin);
-      });
-    } catch (error) {
-      if (!(error instanceof SubqueryTooLarge)) throw error;
-      savepoint?.rollback();
-      this.#joinSubqueries();
-      return await this.#runModification();
-    } finally {
+    const end = (): void => {
       savepoint?.release();
       this.#busy = false;
       this.#waiting?.end();
-    }
+    };
+    return settle(
+      // Retrying a caller's transaction is the caller's responsibility.
+      (): Awaitable<readonly Value[]> =>
+        request.transaction === undefined
+          ? this.#autocommit()
+          : this.#allValues(this.#newExecution()),
+      (values) => (end(), values),
+      (error) => {
+        if (error instanceof SubqueryTooLarge) savepoint?.rollback();
+        end();
+        if (!(error instanceof SubqueryTooLarge)) throw error;
+        this.#waiting = undefined;
+        this.#joinSubqueries();
+        return this.#runModification();
+      },
+    );
+  }
+
+  #autocommit(): Promise<readonly Value[]> {
+    const { settings, store } = this.#deps;
+    const options = { attemptsMax: settings.conflictRetriesMax + 1, signal: () => this.#timeout() };
+    return retryOnConflict(store, options, (begin, attempt) => {
+      if (attempt > 1) {
+        this.#conflictRetries = attempt - 1;
+        this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
+      }
+      return this.#modifyOnce(begin);
+    });
   }
 
   #joinSubqueries(): void {
@@ -368,19 +448,9 @@ export class ActiveQuery implements QueryRun {
     scheduler.begin(name);
   }
 
-  async #modifyOnce(begin?: Store['begin']): Promise<readonly Value[]> {
+  async #modifyOnce(begin: Store['begin']): Promise<readonly Value[]> {
     const execution = this.#newExecution(begin);
-    const values: Value[] = [];
-    for await (const batch of this.#values(execution)) {
-      let bytes = 0;
-      for (const value of batch) {
-        values.push(value);
-        bytes += 8 + valueBytes(value);
-      }
-      execution.memory.charge(bytes);
-      this.#checkRows(values.length);
-    }
-    if (this.#deps.request.transaction !== undefined) return values;
+    const values = await this.#allValues(execution);
     execution.checkpoint();
     const transaction = this.#transaction!;
     const { provisionalVersion } = transaction;
@@ -413,7 +483,7 @@ export class ActiveQuery implements QueryRun {
           );
           for await (const batch of this.#withheld(cached ?? computed, execution, isStrict)) {
             this.#checkRows(this.#rows + pending.length + batch.length);
-            held.charge(batch.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0));
+            held.charge(bytesOf(batch));
             pending = pending.length === 0 ? batch : pending.concat(batch);
             while (pending.length >= batchSize) {
               if (isOwn && !isStrict) await this.#stabilize(transaction);
@@ -429,16 +499,7 @@ export class ActiveQuery implements QueryRun {
           const validating = isValidated ? undefined : transaction.validate();
           if (validating !== undefined) await validating;
         } catch (thrown) {
-          if (thrown instanceof SubqueryTooLarge) {
-            this.#joinSubqueries();
-            execution = this.#newExecution();
-            continue;
-          }
-          const error = isOwn ? await validatedError(transaction, thrown) : thrown;
-          const mayRestart =
-            isOwn && this.#rows === 0 && this.#conflictRetries < settings.conflictRetriesMax;
-          if (!mayRestart || !hasCode(error, 'WRITE_CONFLICT')) throw error;
-          execution = this.#restartRead();
+          execution = await this.#restartAfter(thrown);
           continue;
         }
         if (pending.length > 0) {
@@ -448,8 +509,7 @@ export class ActiveQuery implements QueryRun {
         return this.#end('finished');
       }
     } catch (error) {
-      this.#end('failed', error);
-      throw asQueryError(error);
+      this.#fail(error);
     } finally {
       this.#busy = false;
       this.#end('finished');
@@ -496,29 +556,30 @@ export class ActiveQuery implements QueryRun {
     return readsOneValue(this.#prepared.plan.root) ? this.#execution!.ringRanges : undefined;
   }
 
-  #restartRead(): Execution {
+  /** Returns a new execution of a read-only query, or throws if the query must not start again. */
+  async #restartAfter(thrown: unknown): Promise<Execution> {
+    if (thrown instanceof SubqueryTooLarge) {
+      this.#joinSubqueries();
+      return this.#newExecution();
+    }
+    const { request, settings } = this.#deps;
+    if (request.transaction !== undefined) throw thrown;
+    const error = await validatedError(this.#transaction!, thrown);
+    const mayRestart = this.#rows === 0 && this.#conflictRetries < settings.conflictRetriesMax;
+    if (!mayRestart || !hasCode(error, 'WRITE_CONFLICT')) throw error;
     this.#transaction!.rollback();
     const attempt = ++this.#conflictRetries + 1;
     this.#prepared = this.#deps.prepareAgain(this.#joinsSubqueries);
     return this.#newExecution((options) => this.#deps.store.begin({ ...options, attempt }));
   }
 
-  async *#deliverValues(values: readonly Value[]): AsyncIterableIterator<Value[]> {
-    const { batchSize } = this.#deps.settings;
+  async *#deliverResult(): AsyncIterableIterator<Value[]> {
     try {
-      for (let i = 0; i < values.length; i += batchSize) {
-        yield this.#handOver(values.slice(i, i + batchSize));
-        this.#resume();
-      }
+      for (let batch = await this.next(); batch !== undefined; batch = await this.next())
+        yield batch;
     } finally {
       this.#end('finished');
     }
-  }
-
-  async *#deliverExplanation(): AsyncIterableIterator<Value[]> {
-    yield this.#handOver([explanationValue(this.#deps.explain(this.#prepared))]);
-    this.#resume();
-    this.#end('finished');
   }
 
   /** Marks the query as idle while the consumer holds a batch, so that `kill` ends it directly. */
@@ -579,4 +640,8 @@ export class ActiveQuery implements QueryRun {
 
 function killed(): Error {
   return themisError('QUERY_KILLED', { message: 'The query was killed.' });
+}
+
+function bytesOf(values: readonly Value[]): number {
+  return values.reduce((sum: number, value) => sum + 8 + valueBytes(value), 0);
 }

@@ -94,6 +94,7 @@ export async function writeInBatches(
     profile: selection.profile,
     commitTimestamp,
     async *batches(): AsyncIterableIterator<Value[]> {},
+    next: () => undefined,
     all: () => Promise.resolve([]),
     kill() {},
     close: () => Promise.resolve(),

@@ -1,10 +1,14 @@
 import {
+  andThen,
   InFlightList,
   isThemisError,
   merge,
   Quota,
+  rejecting,
+  settle,
   ThemisError,
   throwIfAborted,
+  type Awaitable,
   type Value,
 } from '@themisdb/base';
 import { positionAt, type Span } from '@themisdb/aql';
@@ -128,24 +132,40 @@ class Engine implements QueryEngine {
     });
   }
 
-  async execute(request: StepRequest): Promise<QueryRun> {
+  execute(request: StepRequest): Promise<QueryRun> {
+    return Promise.resolve(rejecting(() => this.start(request)));
+  }
+
+  start(request: StepRequest): Awaitable<QueryRun> {
     throwIfAborted(request.signal);
     const { clock } = this.#options.env;
     const startMs = clock.monotonicMs();
     const settings = this.#settings(request, startMs);
-    const { store } = this.#options;
-
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    let prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
-    // Planning can yield to a schema change. Nothing may yield between this check and the start of the transaction.
-    for (let attempt = 1; !this.#planner.isCurrent(prepared, request); attempt++)
-      prepared =
-        attempt < slicedPlansMax
-          ? await this.#prepare(request, settings)
-          : this.#prepareAtOnce(request);
-    // The signal may have aborted during the waits above, and ActiveQuery only observes later aborts.
+    // Planning can yield to a schema change. Nothing may yield between the check and the start of the transaction.
+    const launch = (prepared: Prepared | undefined, attempt: number): Awaitable<QueryRun> => {
+      if (prepared !== undefined && this.#planner.isCurrent(prepared, request))
+        return this.#launch(request, prepared, { settings, startMs, cachedRunOf });
+      return andThen(
+        attempt < slicedPlansMax ? this.#prepare(request, settings) : this.#prepareAtOnce(request),
+        (again) => launch(again, attempt + 1),
+      );
+    };
+    return launch(this.#planner.findCached(request), 0);
+  }
+
+  #launch(
+    request: StepRequest,
+    prepared: Prepared,
+    { settings, startMs, cachedRunOf }: Launch,
+  ): Awaitable<QueryRun> {
+    // The signal may have aborted during planning, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
+    const {
+      store,
+      env: { clock },
+    } = this.#options;
     const { commitEvery } = prepared.plan;
     if (commitEvery !== undefined && prepared.ast.mode !== 'explain') {
       const write = { commitEvery, collectionId: prepared.plan.writes[0]!.id };
@@ -172,13 +192,13 @@ class Engine implements QueryEngine {
     });
     // The selection of a write with `commitEvery` stands for its batches.
     const link = request.step?.type === 'write' ? undefined : this.#running.add(query);
-    try {
-      const modifying = query.start();
-      if (modifying !== undefined) await modifying;
-    } catch (error) {
-      throw withPosition(asQueryError(error), request.text);
-    }
-    return query;
+    return settle(
+      () => query.start(),
+      () => query,
+      (error) => {
+        throw withPosition(asQueryError(error), request.text);
+      },
+    );
   }
 
   preparse({
@@ -387,4 +407,11 @@ function withPosition(error: unknown, text: string): unknown {
     position: positionAt(text, span.start),
     cause: error.cause,
   });
+}
+
+interface Launch {
+  readonly settings: QuerySettings;
+  /** The time of the request's arrival, on the monotonic clock. */
+  readonly startMs: number;
+  readonly cachedRunOf: ((prepared: Prepared) => CachedRun | undefined) | undefined;
 }

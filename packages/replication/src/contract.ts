@@ -118,6 +118,8 @@ export interface Replica {
   readonly store: ShardStore;
   /** Whether this replica is the only member of its group, in which case every read is strong. */
   readonly isAlone: boolean;
+  /** The current term, if this replica has the role `leader`. It is much cheaper than `status`. */
+  readonly leadingTerm: number | undefined;
   status(): ReplicaStatus;
   /**
    * The progress of the snapshot that this replica is receiving, if any. It is the average of the bytes downloaded and

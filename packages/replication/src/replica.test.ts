@@ -197,7 +197,7 @@ test('a leader keeps its role until the transactions that hold locks have ended'
     const leader = await group.leader();
     const to = leader.nodeId === 1 ? 2 : 1;
     const shard = leader.store.participant;
-    const lock = (holder: string): Promise<unknown> =>
+    const lock = async (holder: string): Promise<unknown> =>
       shard.lock({
         holder,
         session: holder,
@@ -210,6 +210,8 @@ test('a leader keeps its role until the transactions that hold locks have ended'
         since: sinceWithoutReads,
         schema: new Map(),
         isConfirmed: false,
+        read: undefined,
+        acceptsProposed: false,
       });
     await lock('long');
     expect(await leader.offerLeadership(to)).toBe(false);

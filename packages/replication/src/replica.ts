@@ -203,6 +203,11 @@ export class RaftReplica implements Replica {
     return this.#context.group.isAlone;
   }
 
+  get leadingTerm(): number | undefined {
+    const { state } = this.#context;
+    return state.isLeading ? state.term : undefined;
+  }
+
   get receivedBytes(): number | undefined {
     return this.#fetching.receivedBytes;
   }

@@ -19,7 +19,7 @@ export {
   entriesOfStep,
 } from './catalog/schema-step.ts';
 export { type FoundChange, findChange, changesPage } from './changes/describe-changes.ts';
-export { idempotencySuffix, decodeIdempotencyRecord } from './changes/idempotency-records.ts';
+export { expiryEntryOf } from './changes/idempotency-records.ts';
 
 export { decodeChanges } from './format/change-codec.ts';
 export { decodeValue } from './format/codec/decode.ts';

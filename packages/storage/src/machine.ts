@@ -132,6 +132,7 @@ export class ShardMachine implements StateMachine {
     counters.replace(recovered.counters);
     statistics.replace(recovered.statistics);
     keyFilters.clear();
+    keyFilters.restartPeriods(applied.timestamp);
     pages.clear();
     this.#context.collectionVersions.clear();
     recent.restart(applied.index);

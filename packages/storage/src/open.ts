@@ -221,10 +221,11 @@ function makeContext(
   return whole;
 }
 
-function keyFiltersOf({ catalog, counters }: Recovered): KeyFilters {
+function keyFiltersOf({ applied, catalog, counters }: Recovered): KeyFilters {
   // Unique indexes get no Bloom filter. A filter must start out empty, but even a shard without rows may hold
   // unique index entries for rows on other shards.
   const keyFilters = new KeyFilters();
+  keyFilters.restartPeriods(applied.timestamp);
   for (const { id } of catalog.all()) {
     if (counters.get(id) > 0) continue;
     keyFilters.start(space.record, id);

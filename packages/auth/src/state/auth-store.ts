@@ -120,7 +120,7 @@ export class AuthStore {
       const records = recordsOf(rows);
       const after = new Map(records.map((record) => [keyOf(record), record]));
       const collection = transaction.catalog.find(systemNamespace, collectionName)!;
-      const put = (record: AuthRecord): Promise<unknown> =>
+      const put = async (record: AuthRecord): Promise<unknown> =>
         transaction.put(
           collection,
           parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,

@@ -90,10 +90,11 @@ export class ConnectingPeer implements Peer {
     return this.#channel;
   }
 
-  async call(operation: string, body: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+  call(operation: string, body: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     if (this.#channel !== undefined) return this.#channel.call(operation, body, options);
-    const { channel, rest } = await this.#whenTried(options);
-    return channel.call(operation, body, rest);
+    return this.#whenTried(options).then(({ channel, rest }) =>
+      channel.call(operation, body, rest),
+    );
   }
 
   async *stream(

@@ -23,6 +23,9 @@ beforeEach(() => {
     nodeId: 1,
     isAlone: false,
     status: () => status,
+    get leadingTerm() {
+      return status.role === 'leader' ? status.term : undefined;
+    },
     awaitReadable({ type }: ReadMode) {
       if (type === 'committed') return Promise.resolve(void committedReads++);
       return new Promise<void>((resolve) => waiting.push(resolve));
@@ -36,7 +39,7 @@ beforeEach(() => {
 
 test('the first requests of a term wait for a majority, others for commits the leader knows of', async () => {
   let begun = 0;
-  const first = leadership.begin({ timeoutMs: 1000 }).then(() => begun++);
+  const first = Promise.resolve(leadership.begin({ timeoutMs: 1000 })).then(() => begun++);
   await Promise.resolve();
   expect([begun, waiting.length]).toEqual([0, 1]);
   waiting.pop()!();
@@ -55,7 +58,7 @@ test('the leadership check fails on a node that was deposed or leads in another 
   change({ role: 'follower', leader: 2, term: 2 });
   waiting.pop()!();
   await expect(begin).rejects.toMatchObject({ code: 'NOT_LEADER', details: { leader: 2 } });
-  await expect(leadership.confirm(1, { timeoutMs: 1000 })).rejects.toMatchObject({
+  await expect(async () => leadership.confirm(1, { timeoutMs: 1000 })).rejects.toMatchObject({
     code: 'NOT_LEADER',
   });
   change({ role: 'leader', leader: 1, term: 3 });
@@ -66,7 +69,9 @@ test('the leadership check fails on a node that was deposed or leads in another 
 
 test('a leadership check waits for a majority, even on a node that believes it leads', async () => {
   let isConfirmed = false;
-  const confirm = leadership.confirm(1, { timeoutMs: 1000 }).then(() => (isConfirmed = true));
+  const confirm = Promise.resolve(leadership.confirm(1, { timeoutMs: 1000 })).then(
+    () => (isConfirmed = true),
+  );
   await Promise.resolve();
   expect([isConfirmed, waiting.length]).toEqual([false, 1]);
   waiting.pop()!();

@@ -1,4 +1,4 @@
-import { assert, Cancellation, hasCode, type Env } from '@themisdb/base';
+import { andThen, assert, Cancellation, hasCode, type Awaitable, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadOptions, Replica, ReplicaStatus } from '@themisdb/replication';
 
@@ -118,6 +118,11 @@ export class Leadership {
     this.#listeners.push(listener);
   }
 
+  /** The result of `awaitLeader`, if it would not have to wait. */
+  get knownLeader(): number | undefined {
+    return this.#isFailed ? undefined : this.leader;
+  }
+
   /** Waits for a leader and resolves with its id, or with undefined after `timeoutMs`. */
   async awaitLeader(timeoutMs: number, signal?: () => AbortSignal): Promise<number | undefined> {
     const endMs = this.#now() + timeoutMs;
@@ -153,15 +158,11 @@ export class Leadership {
    * @returns The current term, to be passed to `confirm`.
    * @throws NO_LEADER, NOT_LEADER
    */
-  async begin(options: ReadOptions): Promise<number> {
+  begin(options: ReadOptions): Awaitable<number> {
     const term = this.#term;
-    if (term === this.#readyTerm) {
-      await this.replica.awaitReadable({ type: 'committed' }, options);
-      return term;
-    }
-    await this.confirm(term, options);
-    this.#readyTerm = term;
-    return term;
+    if (term === this.#readyTerm)
+      return andThen(this.replica.awaitReadable({ type: 'committed' }, options), () => term);
+    return andThen(this.confirm(term, options), () => (this.#readyTerm = term));
   }
 
   /**
@@ -170,14 +171,13 @@ export class Leadership {
    * stale data.
    * @throws NO_LEADER, NOT_LEADER
    */
-  async confirm(term: number, options: ReadOptions): Promise<void> {
+  confirm(term: number, options: ReadOptions): Awaitable<void> {
     const { replica } = this;
     if (replica.isAlone) return;
     if (!this.isLeading) throw this.notLeader();
-    await replica.awaitReadable({ type: 'strong' }, options);
-    const status = replica.status();
-    if (status.role === 'leader' && status.term === term) return;
-    throw this.notLeader();
+    return andThen(replica.awaitReadable({ type: 'strong' }, options), () => {
+      if (replica.leadingTerm !== term) throw this.notLeader();
+    });
   }
 
   notLeader(): Error {

@@ -334,7 +334,7 @@ export class ClusterNodes {
     body: Uint8Array,
     options?: CallOptions,
   ): Promise<Uint8Array> {
-    return this.#mustPeer(node).call(shardCall, toShard(shard, body), options);
+    return await this.#mustPeer(node).call(shardCall, toShard(shard, body), options);
   }
 
   /** Like `callShard`, with a streamed response. Leaving the loop early cancels the remote work. */

@@ -1,3 +1,4 @@
+import { ByteWriter, pooledBytes } from '@themisdb/base';
 import type { CallContext, ChannelHandlers } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 
@@ -34,10 +35,10 @@ const shardBytes = 4;
 
 /** Prefixes a request body with its shard number: `[shard u32][body]`. */
 export function toShard(shard: number, body: Uint8Array): Uint8Array {
-  const out = new Uint8Array(shardBytes + body.length);
-  new DataView(out.buffer).setUint32(0, shard);
-  out.set(body, shardBytes);
-  return out;
+  const out = new ByteWriter(pooledBytes(shardBytes + body.length));
+  out.u32(shard);
+  out.raw(body);
+  return out.subarray();
 }
 
 /**

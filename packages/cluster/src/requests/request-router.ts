@@ -1,4 +1,4 @@
-import { assert, hasCode, isThemisError, type Env } from '@themisdb/base';
+import { assert, hasCode, isThemisError, type Awaitable, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, revealsState } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -103,16 +103,14 @@ export class RequestRouter {
     return this.#routed(request, { leadership, run: () => request.run() });
   }
 
-  async #routed<Response extends ClusterResponse>(
+  #routed<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
     target: Target<Response>,
   ): Promise<Response> {
     const before: Attempts = { unknown: undefined };
-    try {
-      return await this.#untilKnown(request, target, before);
-    } catch (error) {
+    return this.#untilKnown(request, target, before).catch((error: unknown) => {
       throw hasCode(error, ...inconclusiveCodes) ? (before.unknown ?? error) : error;
-    }
+    });
   }
 
   /**
@@ -157,7 +155,8 @@ export class RequestRouter {
       const leader =
         leadership === undefined
           ? nodeId
-          : await leadership.awaitLeader(endMs - clock.monotonicMs(), () => request.signal);
+          : (leadership.knownLeader ??
+            (await leadership.awaitLeader(endMs - clock.monotonicMs(), () => request.signal)));
       if (leader === undefined) throw this.#noLeader(leadership!);
       const outcome = await (leader === nodeId
         ? this.#tryLocally(run)
@@ -170,6 +169,8 @@ export class RequestRouter {
       }
       if (outcome.type === 'unknown') {
         if (!request.isKeyed) throw outcome.error;
+        if (hasCode(outcome.error, 'UNKNOWN_OUTCOME') && outcome.error.details['expired'] === true)
+          throw outcome.error;
         // With an idempotency key it is safe to retry.
         before.unknown = outcome.error;
       }
@@ -203,7 +204,7 @@ export class RequestRouter {
     const leadership = shards.get(1)!;
     if (leadership.replica.isAlone) return await request.run();
     const term = await leadership.begin(readOptionsOf(request, leaderWaitMs));
-    const confirm = (): Promise<void> =>
+    const confirm = (): Awaitable<void> =>
       leadership.confirm(term, readOptionsOf(request, leaderWaitMs));
     let response: Response;
     try {

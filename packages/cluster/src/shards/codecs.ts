@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, utf8Decode, utf8Encode, type Value } from '@themisdb/base';
+import {
+  ByteReader,
+  ByteWriter,
+  pooledBytes,
+  utf8Decode,
+  utf8Encode,
+  type Value,
+} from '@themisdb/base';
 import { openValue, sealValue } from '@themisdb/storage';
 
 /** Converts one kind of value to bytes and back. */
@@ -8,7 +15,7 @@ export interface Codec<T> {
 }
 
 export function encode<T>(codec: Codec<T>, value: T): Uint8Array {
-  const out = new ByteWriter(256);
+  const out = new ByteWriter(pooledBytes(256));
   codec.write(out, value);
   return out.subarray();
 }

@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { andThen, hasCode, orElse, rejecting, type Awaitable } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
 import {
   advisoryGraceMs,
@@ -67,21 +67,25 @@ export class LeaderShard implements Shard {
     return this.#leadership.isLeading;
   }
 
-  async read(request: ReadRequest): Promise<ReadResult> {
+  read(request: ReadRequest): Awaitable<ReadResult> {
     this.requests++;
     this.calls++;
-    if (request.freshness !== undefined) {
-      await this.#awaitFresh(request.freshness);
-      return await this.#participant.read(request);
-    }
-    const term = await this.#begin();
-    const confirm = (): Promise<void> =>
-      this.#confirm(term).catch((error: unknown) => {
+    if (request.freshness !== undefined)
+      return andThen(this.#awaitFresh(request.freshness), () => this.#participant.read(request));
+    return andThen(this.#begin(), (term) =>
+      this.#participant.read(request, () => this.#confirmPin(term)),
+    );
+  }
+
+  #confirmPin(term: number): Awaitable<void> {
+    return orElse(
+      () => this.#confirm(term),
+      (error) => {
         throw hasCode(error, 'NOT_LEADER')
           ? pinLost(`the leader of shard ${this.id} changed`)
           : error;
-      });
-    return await this.#participant.read(request, confirm);
+      },
+    );
   }
 
   tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
@@ -125,7 +129,7 @@ export class LeaderShard implements Shard {
     return this.#participant.commit(writeSet);
   }
 
-  expect(): Promise<string> {
+  expect(): Awaitable<string> {
     this.calls++;
     return this.#participant.expect();
   }
@@ -163,15 +167,19 @@ export class LeaderShard implements Shard {
   }
 
   /** A row lock needs no leadership check, because only the leader that granted it accepts the commit. */
-  lock(request: LockRequest): Promise<LockResult> {
+  lock(request: LockRequest): Awaitable<LockResult> {
     this.calls++;
     // The advisory locks of the previous leader may still be in use.
     const isFirstLease =
-      request.isConfirmed && request.grant === undefined && request.locks.length > 0;
+      request.isConfirmed &&
+      (request.grant ?? request.read) === undefined &&
+      request.locks.length > 0;
     if (isFirstLease && this.isLocal && this.#leadership.sinceTakeoverMs < advisoryGraceMs)
       return this.#leadership.awaitChange(notYet.waitedMs).then(() => notYet);
-    const lock = (): Promise<LockResult> => this.#participant.lock(request);
-    return request.isConfirmed ? this.#confirmed(lock) : lock();
+    const lock = (): Awaitable<LockResult> => this.#participant.lock(request);
+    return request.isConfirmed && !this.#leadership.replica.isAlone
+      ? this.#confirmed(lock)
+      : lock();
   }
 
   unlock(holder: string): Promise<void> {
@@ -191,7 +199,7 @@ export class LeaderShard implements Shard {
   }
 
   /** Any member may serve a read, once it has applied the log far enough. */
-  async #awaitFresh({ maxLagMs, after }: Freshness): Promise<void> {
+  #awaitFresh({ maxLagMs, after }: Freshness): Awaitable<void> {
     const { replica, isMember } = this.#leadership;
     if (!isMember) throw this.#leadership.notLeader();
     if (replica.isAlone) return;
@@ -199,25 +207,24 @@ export class LeaderShard implements Shard {
     // may never reach that timestamp, so do a strong read instead of waiting.
     if (maxLagMs === 0 || replica.store.lastCommit < after) {
       this.leadershipChecks++;
-      return await replica.awaitReadable({ type: 'strong' }, this.#options);
+      return replica.awaitReadable({ type: 'strong' }, this.#options);
     }
     if (maxLagMs !== Infinity)
-      await replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
+      return replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
   }
 
-  async #confirmed<Result>(compute: () => Promise<Result>): Promise<Result> {
-    const term = await this.#begin();
-    const result = await compute();
-    await this.#confirm(term);
-    return result;
+  #confirmed<Result>(compute: () => Awaitable<Result>): Promise<Result> {
+    const run = (term: number): Awaitable<Result> =>
+      andThen(compute(), (result) => andThen(this.#confirm(term), () => result));
+    return Promise.resolve(rejecting(() => andThen(this.#begin(), run)));
   }
 
-  #begin(): Promise<number> {
+  #begin(): Awaitable<number> {
     if (!this.#leadership.isLeading) throw this.#leadership.notLeader();
     return this.#leadership.begin(this.#options);
   }
 
-  #confirm(term: number): Promise<void> {
+  #confirm(term: number): Awaitable<void> {
     this.leadershipChecks++;
     return this.#leadership.confirm(term, this.#options);
   }

@@ -1,4 +1,4 @@
-import { equalBytes, hasCode, type Value } from '@themisdb/base';
+import { equalBytes, hasCode, type Awaitable, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import {
@@ -89,7 +89,7 @@ export class RemoteState implements ShardSnapshot {
     return new RemoteState(this.#pin, schema);
   }
 
-  get(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+  get(keys: readonly Uint8Array[]): Awaitable<(Uint8Array | undefined)[]> {
     // Only the leader tracks the versions of collections.
     if (this.#copy !== undefined && !asksCollectionVersion(keys)) return this.#copy.get(keys);
     return this.#call('get', { ...this.#on, keys }) as Promise<(Uint8Array | undefined)[]>;

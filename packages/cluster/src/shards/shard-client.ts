@@ -1,4 +1,4 @@
-import { hasCode, type Env, type Tracer } from '@themisdb/base';
+import { hasCode, orElse, type Awaitable, type Env, type Tracer } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type {
   BackfillRequest,
@@ -67,10 +67,10 @@ export class ShardClient implements Shard {
     return this.#options.leadership.leader === undefined ? this.#outage : undefined;
   }
 
-  read(request: ReadRequest): Promise<ReadResult> {
+  read(request: ReadRequest): Awaitable<ReadResult> {
     const { leadership } = this.#options;
-    const atLeader = (): Promise<ReadResult> =>
-      this.#call(
+    const atLeader = (): Awaitable<ReadResult> =>
+      this.#attempt(
         'read',
         request,
         (shard) => shard.read(request),
@@ -86,12 +86,15 @@ export class ShardClient implements Shard {
     // A strong read needs a leader in any case, and a replica that is catching up would delay it.
     const isBehind = leadership.leader === undefined || !leadership.hasCaughtUp;
     if (freshness.maxLagMs === 0 && isBehind) return atLeader();
-    return this.#local.read(request).catch((error: unknown) => {
-      if (hasCode(error, 'NOT_LEADER')) return atLeader();
-      throw hasCode(error, 'NO_LEADER') && error.details['shard'] === undefined
-        ? this.#noLeader(error)
-        : error;
-    });
+    return orElse(
+      () => this.#local.read(request),
+      (error) => {
+        if (hasCode(error, 'NOT_LEADER')) return atLeader();
+        throw hasCode(error, 'NO_LEADER') && error.details['shard'] === undefined
+          ? this.#noLeader(error)
+          : error;
+      },
+    );
   }
 
   tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
@@ -124,8 +127,8 @@ export class ShardClient implements Shard {
     return this.#call('commit', writeSet, (shard) => shard.commit(writeSet), same);
   }
 
-  expect(): Promise<string> {
-    return this.#call('expect', undefined, (shard) => shard.expect(), same);
+  expect(): Awaitable<string> {
+    return this.#attempt('expect', undefined, (shard) => shard.expect(), same);
   }
 
   prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
@@ -159,8 +162,8 @@ export class ShardClient implements Shard {
     return this.#call('outcome', id, (shard) => shard.outcome(id), same);
   }
 
-  lock(request: LockRequest): Promise<LockResult> {
-    return this.#call('lock', request, (shard) => shard.lock(request), same);
+  lock(request: LockRequest): Awaitable<LockResult> {
+    return this.#attempt('lock', request, (shard) => shard.lock(request), same);
   }
 
   unlock(holder: string): Promise<void> {
@@ -183,53 +186,71 @@ export class ShardClient implements Shard {
     return this.#call('backfill', request, (shard) => shard.backfill(request), same);
   }
 
-  async #call<Name extends Method, Result>(
+  #call<Name extends Method, Result>(
     method: Name,
     argument: ArgumentOf<Name>,
-    locally: (shard: Shard) => Promise<Result>,
+    locally: (shard: Shard) => Awaitable<Result>,
     fromRemote: (result: ResultOf<Name>, node: number) => Result,
   ): Promise<Result> {
-    const { clock, tracer, calls, leadership, leaderWaitMs } = this.#options;
-    const isOnce = notIdempotent.has(method);
-    const endMs = clock.monotonicMs() + leaderWaitMs;
-    for (;;) {
-      const node = await leadership.awaitLeader(endMs - clock.monotonicMs());
-      if (node === undefined) throw (this.#outage = this.#noLeader());
-      this.#outage = undefined;
-      try {
-        if (node === leadership.nodeId)
-          return await (tracer === undefined
-            ? locally(this.#local)
-            : this.#traced(tracer, method, locally));
-        // A leader that is removed during the call may never respond, so reserve half of the time for a
-        // retry.
-        const leftMs = endMs - clock.monotonicMs();
-        const callMs = Math.max(isOnce ? leftMs : leftMs / 2, callMsMin);
-        return fromRemote(
-          await calls.call({ node, shard: this.id }, method, argument, callMs),
-          node,
-        );
-      } catch (error) {
-        // This NO_LEADER error is about a different shard: the primary shard of an in-doubt transaction that
-        // blocks the call. Retrying here would not help.
-        if (hasCode(error, 'NO_LEADER') && error.details['shard'] !== undefined) throw error;
-        const hadNoEffect = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
-        if (!hadNoEffect && isOnce && mayHaveTakenEffect(error)) throw unknownOutcome(error);
-        if (!hadNoEffect && !hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT')) throw error;
-        if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
-        const named = hasCode(error, 'NOT_LEADER') ? error.details['leader'] : undefined;
-        leadership.setLeaderHint(typeof named === 'number' ? named : undefined);
-        await leadership.awaitChange(retryMs);
-      }
+    return Promise.resolve(this.#attempt(method, argument, locally, fromRemote));
+  }
+
+  /** A call to a leader on this node is a plain function call. Errors are always rejections. */
+  #attempt<Name extends Method, Result>(
+    method: Name,
+    argument: ArgumentOf<Name>,
+    locally: (shard: Shard) => Awaitable<Result>,
+    fromRemote: (result: ResultOf<Name>, node: number) => Result,
+    endMs: number = this.#options.clock.monotonicMs() + this.#options.leaderWaitMs,
+  ): Awaitable<Result> {
+    const { clock, tracer, calls, leadership } = this.#options;
+    const retry = (error: unknown): Promise<Result> =>
+      this.#awaitRetry(method, error, endMs).then(() =>
+        this.#attempt(method, argument, locally, fromRemote, endMs),
+      );
+    const node = leadership.knownLeader;
+    if (node === undefined) return retry(undefined);
+    this.#outage = undefined;
+    if (node === leadership.nodeId)
+      return orElse(
+        () => (tracer === undefined ? locally(this.#local) : this.#traced(tracer, method, locally)),
+        retry,
+      );
+    // A leader that is removed during the call may never respond, so reserve half of the time for a retry.
+    const leftMs = endMs - clock.monotonicMs();
+    const callMs = Math.max(notIdempotent.has(method) ? leftMs : leftMs / 2, callMsMin);
+    return calls
+      .call({ node, shard: this.id }, method, argument, callMs)
+      .then((result) => fromRemote(result, node), retry);
+  }
+
+  /** Waits until a leader is known. After an error, throws unless another attempt is safe and may help. */
+  async #awaitRetry(method: Method, error: unknown, endMs: number): Promise<void> {
+    const { clock, leadership } = this.#options;
+    if (error !== undefined) {
+      // This NO_LEADER error is about a different shard: the primary shard of an in-doubt transaction that
+      // blocks the call. Retrying here would not help.
+      if (hasCode(error, 'NO_LEADER') && error.details['shard'] !== undefined) throw error;
+      if (hasCode(error, 'UNKNOWN_OUTCOME') && error.details['expired'] === true) throw error;
+      const hadNoEffect = hasCode(error, 'NOT_LEADER', 'NO_LEADER');
+      if (!hadNoEffect && notIdempotent.has(method) && mayHaveTakenEffect(error))
+        throw unknownOutcome(error);
+      if (!hadNoEffect && !hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT')) throw error;
+      if (clock.monotonicMs() >= endMs) throw this.#noLeader(error as Error);
+      const named = hasCode(error, 'NOT_LEADER') ? error.details['leader'] : undefined;
+      leadership.setLeaderHint(typeof named === 'number' ? named : undefined);
+      await leadership.awaitChange(retryMs);
     }
+    if ((await leadership.awaitLeader(endMs - clock.monotonicMs())) === undefined)
+      throw (this.#outage = this.#noLeader());
   }
 
   #traced<Result>(
     tracer: Tracer,
     method: Method,
-    locally: (shard: Shard) => Promise<Result>,
+    locally: (shard: Shard) => Awaitable<Result>,
   ): Promise<Result> {
-    return tracer.span(`shard.${method}`, { 'themisdb.shard': this.id }, () =>
+    return tracer.span(`shard.${method}`, { 'themisdb.shard': this.id }, async () =>
       locally(this.#local),
     );
   }

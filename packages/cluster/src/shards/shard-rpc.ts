@@ -1,4 +1,11 @@
-import { ByteWriter, objectFrom, utf8Encode, type Value, type ValueObject } from '@themisdb/base';
+import {
+  ByteWriter,
+  objectFrom,
+  pooledBytes,
+  utf8Encode,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
@@ -259,6 +266,8 @@ export const methods: {
       since: c.count,
       schema,
       isConfirmed: c.flag,
+      read: c.optional(c.bytes),
+      acceptsProposed: c.flag,
     }),
     c.struct<LockResult>({
       status: c.text as c.Codec<LockResult['status']>,
@@ -266,6 +275,8 @@ export const methods: {
       blockers: texts,
       waitedMs: c.count,
       skipped: c.list(key),
+      value: c.optional(c.bytes),
+      isProposed: c.optional(c.flag),
     }),
   ],
   unlock: [c.text, c.nothing],
@@ -303,7 +314,7 @@ export function encodeRequest<Name extends Method>(
   method: Name,
   argument: ArgumentOf<Name>,
 ): Uint8Array {
-  const out = new ByteWriter(256);
+  const out = new ByteWriter(pooledBytes(512));
   out.u8(methodNames.indexOf(method));
   methods[method][0].write(out, argument);
   return out.subarray();

@@ -1,4 +1,12 @@
-import { emptyBytes, isThemisError, merge, utf8Encode, type Env, type Value } from '@themisdb/base';
+import {
+  emptyBytes,
+  isThemisError,
+  merge,
+  utf8Encode,
+  type Awaitable,
+  type Env,
+  type Value,
+} from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
@@ -55,7 +63,7 @@ type Handlers = {
   readonly [Name in Method]: (
     argument: ArgumentOf<Name>,
     from: { readonly node: number; readonly shard: number },
-  ) => Promise<ResultOf<Name>>;
+  ) => Awaitable<ResultOf<Name>>;
 };
 
 /** Serves the calls of other nodes to the shards of this node. See `NodeCalls` for the other side. */
@@ -135,7 +143,7 @@ export class ShardServer implements ShardService, SnapshotLender {
     });
     for (let left = calls.length; left > 0;) {
       if (ready.length === 0) await new Promise<void>((resolve) => (wake = resolve));
-      if (ready.length < left) await this.#env.timers.sleep(0);
+      if (ready.length < left) await this.#env.timers.yield();
       if (bug !== undefined) throw bug;
       let bytes = 0;
       const end = ready.findIndex((result) => (bytes += result.body.length) > pageBytesMax);

@@ -25,12 +25,10 @@ import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-
 /** The maximum number of changes that one read examines, including those that its filter skips. */
 const changesExaminedMax = 10_000;
 
-type ChangePosition = ReturnType<typeof changeOfKey>;
-
 /**
  * Reads the changes after a resume token in version order, up to the read timestamp of the view. No
- * later commit can have a version at or below that timestamp. Each shard indexes its change log by
- * version, and a merged scan of those indexes locates the change records.
+ * later commit can have a version at or below that timestamp. Each shard orders its change log by
+ * version, so the feed is a merged scan.
  * @throws CHANGES_TRIMMED, INVALID_FIELD
  */
 export async function readDistributedChanges(
@@ -60,11 +58,10 @@ export async function readDistributedChanges(
   const options = { snapshot, batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1 };
   for await (const batch of engine.scan(range, options)) {
-    const positions = batch.map(({ key }) => changeOfKey(key));
-    const records = await readRecords(states, positions);
-    for (const [i, { shard, version }] of positions.entries()) {
+    for (const { key, value } of batch) {
+      const { shard, version } = changeOfKey(key);
       if (version !== current.version) current = { version, n: -1 };
-      for (const record of decodeChanges(records[i]!).changes) {
+      for (const record of decodeChanges(value).changes) {
         // When a collection is dropped or truncated, every shard logs the change. Report only the entry of
         // shard 1, to avoid duplicates.
         if (record.uuid === undefined && shard !== 1) continue;
@@ -111,21 +108,4 @@ async function trimmedVersion(states: ReadonlyMap<number, ShardSnapshot>): Promi
     }),
   );
   return all.reduce((a, b) => (a > b ? a : b));
-}
-
-/** Reads the change records at the given positions, in the same order. */
-async function readRecords(
-  states: ReadonlyMap<number, ShardSnapshot>,
-  positions: readonly ChangePosition[],
-): Promise<readonly Uint8Array[]> {
-  const out = new Array<Uint8Array>(positions.length);
-  const read = async ([shard, state]: readonly [number, ShardSnapshot]): Promise<void> => {
-    const keys = new KeySpace(shard);
-    const own = [...positions.entries()].filter(([, position]) => position.shard === shard);
-    if (own.length === 0) return;
-    const values = await state.get(own.map(([, { index }]) => keys.change(index)));
-    own.forEach(([i], at) => (out[i] = values[at]!));
-  };
-  await Promise.all([...states].map(read));
-  return out;
 }

@@ -30,6 +30,7 @@ interface Draft extends ShardWriteSet {
   readonly idempotencyRecords: ShardWriteSet['idempotencyRecords'][number][];
   readonly points: PointWrites[];
   readonly definitions: Uint8Array[];
+  absent?: Uint8Array[];
   rows?: PackedRows;
   locking?: ShardWriteSet['locking'];
   schemaStep?: Uint8Array;
@@ -50,6 +51,8 @@ export interface CommitExtras {
   /** The grant of the session's advisory locks, which are on shard 1. */
   readonly advisoryGrant?: number | undefined;
   readonly isPessimistic: boolean;
+  /** Called if the commit takes one phase, in which case the shard releases the locks of a pessimistic transaction. */
+  readonly onOnePhase?: ((shard: number) => void) | undefined;
   readonly publication?: Publication | undefined;
 }
 
@@ -105,6 +108,13 @@ export function splitByShard(
   for (const record of state.idempotencyRecords)
     at(view.shardOf(idempotencyToken(record[0]))).idempotencyRecords.push(record);
   if (drafts.size === 0 && publication === undefined) return drafts;
+  for (const key of view.absent ?? []) {
+    // The write that wanted the value may have failed for another reason.
+    if (spaceOf(key) === space.placed && state.writeBuffer.entries.get(keyText(key)) === undefined)
+      continue;
+    const shard = ownerOfKey(key);
+    (at(shard).absent ??= []).push(onShard(key, shard));
+  }
   for (const [shard, draft] of drafts)
     addDefinitions(view, draft, (id) => hasDefinition(shard, id));
 

@@ -1,6 +1,7 @@
 import type { Env } from '@themisdb/base';
 import type { Shard, Timestamp } from '@themisdb/storage';
 import {
+  sinceWithoutReads,
   virtualShard,
   type KeyText,
   type ShardStore,
@@ -75,7 +76,8 @@ export class TransactionCommitter {
    * Whether the transaction can commit directly to the local replica of shard 1, without being split by
    * shard. This requires that shard 1 owns all data and that this node is its leader.
    */
-  #isInPlace({ fixed, reads }: DistributedView): boolean {
+  #isInPlace({ fixed, reads, absent }: DistributedView): boolean {
+    if (absent !== undefined) return false;
     const { shards } = (fixed ?? this.#deps.snapshots).map;
     const isOnFirst = shards.length === 1 && shards[0] === virtualShard;
     return (
@@ -94,7 +96,10 @@ export class TransactionCommitter {
       writeBuffer.records.forEach(({ parts }) => view.use(parts.collection.id));
       writeBuffer.entries.forEach(({ index }) => view.use(index.collectionId));
     }
-    const seen = { index: view.since(virtualShard) };
+    // At READ COMMITTED, each write was computed from the newest version under a lock.
+    const isLocked = extras?.isPessimistic === true && state.options.isolation === 'read committed';
+    const seen = { index: isLocked ? sinceWithoutReads : view.since(virtualShard) };
+    extras?.onOnePhase?.(virtualShard);
     const locking = extras && {
       isPessimistic: extras.isPessimistic,
       grant: extras.grants.get(virtualShard),
@@ -113,7 +118,7 @@ export class TransactionCommitter {
     return this.#deps.first.participant.commitInPlace(effects, { schema: view.schema, after });
   }
 
-  async #byShard(
+  #byShard(
     view: DistributedView,
     state: TransactionState,
     extras: CommitExtras | undefined,
@@ -132,16 +137,20 @@ export class TransactionCommitter {
     });
     if (writeSets.size === 0) {
       // The transaction removed everything that it had inserted.
-      await view.validate();
-      return view.timestamp;
+      return Promise.resolve(view.validate()).then(() => view.timestamp);
     }
-    const version = await twoPhaseCommit.commit(writeSets, extras?.publication && 1);
-    for (const [shard, { definitions }] of writeSets) {
-      if (definitions.length === 0) continue;
-      const known = this.#defined.get(shard) ?? new Set<number>();
-      for (const id of view.schema.keys()) known.add(id);
-      this.#defined.set(shard, known);
-    }
-    return version;
+    if (writeSets.size === 1) for (const shard of writeSets.keys()) extras?.onOnePhase?.(shard);
+    const committing = twoPhaseCommit.commit(writeSets, extras?.publication && 1);
+    if ([...writeSets.values()].every(({ definitions }) => definitions.length === 0))
+      return committing;
+    return committing.then((version) => {
+      for (const [shard, { definitions }] of writeSets) {
+        if (definitions.length === 0) continue;
+        const known = this.#defined.get(shard) ?? new Set<number>();
+        for (const id of view.schema.keys()) known.add(id);
+        this.#defined.set(shard, known);
+      }
+      return version;
+    });
   }
 }

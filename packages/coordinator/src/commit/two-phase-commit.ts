@@ -29,6 +29,8 @@ const forgetDelayMs = 100;
  * 4. `commitPrepared`: the other shards apply their write sets at the decided version, and unlock them.
  * 5. `forget`: the primary deletes the decision.
  *
+ * Steps 4 and 5 start no round of replication. They join the next proposal of their node, unless a request waits.
+ *
  * Shards that were only read log nothing. If there are any, the primary prepares in step 2 as well, and the
  * version is the highest prepare timestamp. After all prepares have succeeded, each read-only participant
  * validates its reads at that version. Validating earlier would allow write skew, and validating at a lower
@@ -70,12 +72,16 @@ export class TwoPhaseCommit {
    * @throws WRITE_CONFLICT, NOT_LEADER or NO_LEADER if the transaction has not committed and never will.
    * @throws UNKNOWN_OUTCOME if the decision was sent and its response was lost.
    */
-  async commit(
-    writeSets: ReadonlyMap<number, ShardWriteSet>,
-    primaryShard?: number,
-  ): Promise<Timestamp> {
+  commit(writeSets: ReadonlyMap<number, ShardWriteSet>, primaryShard?: number): Promise<Timestamp> {
     if (writeSets.size === 1)
-      for (const [shard, writeSet] of writeSets) return await this.#shard(shard).commit(writeSet);
+      for (const [shard, writeSet] of writeSets) return this.#shard(shard).commit(writeSet);
+    return this.#inTwoPhases(writeSets, primaryShard);
+  }
+
+  async #inTwoPhases(
+    writeSets: ReadonlyMap<number, ShardWriteSet>,
+    primaryShard: number | undefined,
+  ): Promise<Timestamp> {
     const writers = [...writeSets.keys()].filter((shard) => writesAnything(writeSets.get(shard)!));
     const primary =
       primaryShard ?? writers.find((shard) => this.#shard(shard).isLocal) ?? writers[0];
@@ -118,7 +124,7 @@ export class TwoPhaseCommit {
     const after = highest([own.after, ...prepared]);
     if (readers.length === 0) return { ...own, after };
     await allResults(
-      readers.map(([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),
+      readers.map(async ([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),
     );
     return after;
   }
@@ -167,6 +173,7 @@ export class TwoPhaseCommit {
 
 /** Waits for all calls. If several fail, throws the error for which a retry is least likely to help. */
 async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Result[]> {
+  if (calls.length === 1) return [await calls[0]!];
   const settled = await Promise.allSettled(calls);
   const errors = settled.flatMap((each) =>
     each.status === 'rejected' ? [each.reason as unknown] : [],
@@ -187,7 +194,7 @@ async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Re
  * unknown, the transaction cannot commit without a decision.
  */
 function notCommitted(error: unknown): unknown {
-  if (!hasCode(error, 'UNKNOWN_OUTCOME')) return error;
+  if (!hasCode(error, 'UNKNOWN_OUTCOME') || error.details['expired'] === true) return error;
   return themisError('WRITE_CONFLICT', {
     message:
       'the transaction was not committed because the leader of a shard changed; run it again',

@@ -1,9 +1,11 @@
 import {
+  andThen,
   hasCode,
+  rejecting,
   throwIfAborted,
-  toHex,
   utf8Encode,
   type Abortable,
+  type Awaitable,
   type Env,
   type TimerHandle,
 } from '@themisdb/base';
@@ -54,9 +56,13 @@ export interface Acquisition extends LockWait {
   /** Key ranges that are checked for changes, but not locked. */
   readonly ranges?: readonly TextRange[] | undefined;
   readonly schema?: SchemaVersions | undefined;
+  /** See `LockRequest`. */
+  readonly read?: Uint8Array | undefined;
+  /** Set if the client will learn the result, so that it must be committed, and come from the current leader. */
+  readonly isRevealed?: boolean | undefined;
 }
 
-export type Acquired = Pick<LockResult, 'skipped'> & {
+export type Acquired = Pick<LockResult, 'skipped' | 'value' | 'isProposed'> & {
   readonly status: Exclude<LockResult['status'], 'waiting'>;
 };
 
@@ -74,6 +80,8 @@ interface OnShard {
 
 const locksPerRequestMax = 5000;
 const noSchema: SchemaVersions = new Map();
+const none: readonly never[] = [];
+const unchanged: Acquired = { status: 'unchanged', skipped: none };
 
 /** The client of the shards' lock tables, for one transaction or session. See `LockTable`. */
 export class LockHolder {
@@ -96,14 +104,15 @@ export class LockHolder {
     const age = Math.floor(clock.nowMs()).toString(16).padStart(12, '0');
     this.#deps = deps;
     this.#options = options;
-    this.#id = `${options.isRestartable === true ? '~' : ''}${age}${toHex(random.bytes(8))}`;
+    this.#id = `${options.isRestartable === true ? '~' : ''}${age}${random.u32().toString(32)}.${random.u32().toString(32)}`;
     this.#session = options.session ?? this.#id;
   }
 
   /** The grant of each shard on which locks are held, which a commit must present. */
-  get grants(): ReadonlyMap<number, number> {
-    const holding = [...this.#shards].filter(([, { held }]) => held.size > 0);
-    return new Map(holding.map(([shard, { grant }]) => [shard, grant!]));
+  get grants(): Map<number, number> {
+    const grants = new Map<number, number>();
+    this.#shards.forEach(({ held, grant }, shard) => held.size > 0 && grants.set(shard, grant!));
+    return grants;
   }
 
   /** The position for `releaseTo`, which is also the number of locks that were requested. */
@@ -120,16 +129,16 @@ export class LockHolder {
 
   /** Implements `TransactionLocks.onTable`. */
   onTable(id: number): { readonly mode: LockMode; readonly isGranted: boolean }[] {
-    let [held, awaited] = [0, 0];
+    let [held, wanted] = [0, 0];
     for (const [shard, here] of this.#shards) {
       const key = tableKey(new KeySpace(shard), id);
       held |= here.held.get(key) ?? 0;
       if (here.blockers.length > 0)
-        awaited |= here.requested?.find((lock) => lock.key === key)?.modes ?? 0;
+        wanted |= here.requested?.find((lock) => lock.key === key)?.modes ?? 0;
     }
     return (Object.keys(lockModes) as LockMode[])
-      .filter((mode) => ((held | awaited) & lockModes[mode]) !== 0)
-      .map((mode) => ({ mode, isGranted: (awaited & lockModes[mode]) === 0 }));
+      .filter((mode) => ((held | wanted) & lockModes[mode]) !== 0)
+      .map((mode) => ({ mode, isGranted: (wanted & lockModes[mode]) === 0 }));
   }
 
   holds(shard: number, key: KeyText, modes: LockModes): boolean {
@@ -142,31 +151,66 @@ export class LockHolder {
    *
    * @throws The errors of `TransactionLocks`; WRITE_CONFLICT if earlier locks are lost or a key has moved.
    */
-  async acquire(shard: number, given: readonly KeyLock[], how: Acquisition): Promise<Acquired> {
-    const wanted = given.filter(({ key, modes }) => !this.holds(shard, key, modes));
-    const { policy = 'wait', since = sinceWithoutReads, ranges = [], schema = noSchema } = how;
-    let [status, skipped]: [Acquired['status'], readonly KeyText[]] = ['unchanged', []];
-    for (let at = 0; at < (wanted.length || Math.sign(ranges.length)); at += locksPerRequestMax) {
+  acquire(shard: number, given: readonly KeyLock[], how: Acquisition): Awaitable<Acquired> {
+    const locks = given.filter(({ key, modes }) => !this.holds(shard, key, modes));
+    const {
+      policy = 'wait',
+      since = sinceWithoutReads,
+      ranges = none,
+      schema = noSchema,
+      read,
+      isRevealed = false,
+    } = how;
+    if (locks.length + ranges.length === 0 && read === undefined && !isRevealed) return unchanged;
+    if (locks.length > locksPerRequestMax) return this.#acquireInParts(shard, locks, how);
+    const here = this.#on(shard);
+    const { releasing } = here;
+    if (releasing !== undefined)
+      return releasing.then(() => {
+        if (here.releasing === releasing) here.releasing = undefined;
+        return this.acquire(shard, locks, how);
+      });
+    for (const { key, modes } of locks)
+      this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
+    const request = {
+      sequence: ++this.#sequence,
+      locks,
+      ranges,
+      since,
+      schema,
+      policy,
+      read,
+      isConfirmed: isRevealed,
+    };
+    const first = this.#send(shard, request);
+    const isAnswered = !(first instanceof Promise) && first.status !== 'waiting';
+    return andThen(isAnswered ? first : this.#poll(shard, request, how, first), (result) => {
+      const refused = result.skipped.length === 0 ? undefined : new Set(result.skipped);
+      here.grant = result.grant;
+      for (const { key, modes } of locks)
+        if (refused?.has(key) !== true) here.held.set(key, (here.held.get(key) ?? 0) | modes);
+      return result as Acquired;
+    });
+  }
+
+  async #acquireInParts(
+    shard: number,
+    locks: readonly KeyLock[],
+    how: Acquisition,
+  ): Promise<Acquired> {
+    let { status, skipped } = unchanged;
+    for (let at = 0; at < locks.length; at += locksPerRequestMax) {
       if (at > 0) await this.#deps.env.timers.yield();
-      const here = this.#on(shard);
-      if (here.releasing !== undefined) await here.releasing;
-      const locks = wanted.slice(at, at + locksPerRequestMax);
-      for (const { key, modes } of locks)
-        this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
-      const request = { sequence: ++this.#sequence, locks, ranges, since, schema, policy };
-      const result = await this.#poll(shard, request, how);
-      const refused = new Set(result.skipped);
-      for (const { key, modes } of locks)
-        if (!refused.has(key)) here.held.set(key, (here.held.get(key) ?? 0) | modes);
+      const result = await this.acquire(shard, locks.slice(at, at + locksPerRequestMax), how);
       if (status !== 'stale' && result.status !== 'unchanged') status = result.status;
-      if (refused.size > 0) skipped = [...skipped, ...refused];
+      skipped = skipped.concat(result.skipped);
     }
     return { status, skipped };
   }
 
   /** Locks a table on all shards. Shard 1 comes first, so that two such calls cannot deadlock. */
   async lockTable(id: number, mode: LockMode, how: Acquisition): Promise<void> {
-    const lock = (shard: number): Promise<unknown> =>
+    const lock = async (shard: number): Promise<unknown> =>
       this.acquire(
         shard,
         [{ key: tableKey(new KeySpace(shard), id), modes: lockModes[mode] }],
@@ -177,7 +221,7 @@ export class LockHolder {
   }
 
   /** @throws WRITE_CONFLICT if the locks on one of the shards are lost. */
-  confirm(shards: Iterable<number>): Promise<void> {
+  confirm(shards: Iterable<number>): Awaitable<void> {
     return allOrFirstError([...shards].map((shard) => this.#send(shard, { isConfirmed: true })));
   }
 
@@ -204,6 +248,11 @@ export class LockHolder {
     this.#shards.clear();
   }
 
+  /** Forgets the locks on a shard that has released them on its own. */
+  forget(shard: number): void {
+    this.#shards.delete(shard);
+  }
+
   #release(locks: readonly (KeyLock & { readonly shard: number })[]): void {
     for (const [shard, here] of this.#shards) {
       const releases = locks.filter((lock) => lock.shard === shard);
@@ -216,7 +265,7 @@ export class LockHolder {
       // Without locks, it does not matter any more whether the grant is still valid.
       if (here.held.size === 0) here.grant = undefined;
       const sequence = ++this.#sequence;
-      const send = (): Promise<unknown> => this.#send(shard, { sequence, releases });
+      const send = async (): Promise<unknown> => this.#send(shard, { sequence, releases });
       here.releasing = (here.releasing?.then(send) ?? send()).catch(() => undefined);
     }
   }
@@ -237,20 +286,18 @@ export class LockHolder {
     shard: number,
     request: Partial<LockRequest>,
     { signal, timeoutMs, onWait }: LockWait,
-  ): Promise<LockResult & Acquired> {
+    first: Awaitable<LockResult>,
+  ): Promise<LockResult> {
     const here = this.#on(shard);
     const limit = new WaitLimit(this.#deps.env, signal, timeoutMs);
     here.requested = request.locks;
     try {
-      for (;;) {
-        const result = await limit.race(this.#send(shard, request));
+      for (let sent = first; ; sent = this.#send(shard, request)) {
+        const result = await limit.race(Promise.resolve(sent));
         if (this.#isClosed) throw ended();
-        const { status, grant, blockers, waitedMs } = result;
+        const { status, blockers, waitedMs } = result;
         if (waitedMs > 0) onWait?.(blockers, waitedMs);
-        if (status !== 'waiting') {
-          here.grant = grant;
-          return { ...result, status };
-        }
+        if (status !== 'waiting') return result;
         if (request.policy === 'nowait' && blockers.length > 0)
           throw lockError('55P03', 'could not obtain a lock without waiting');
         if (this.#isVictim) throw lockError('40P01', 'deadlock detected');
@@ -258,7 +305,7 @@ export class LockHolder {
       }
     } catch (error) {
       // A request with a higher number takes this holder out of the queue.
-      this.#send(shard, { sequence: ++this.#sequence }).catch(() => undefined);
+      Promise.resolve(this.#send(shard, { sequence: ++this.#sequence })).catch(() => undefined);
       throw error;
     } finally {
       limit.end();
@@ -286,25 +333,28 @@ export class LockHolder {
       );
   }
 
-  async #send(shard: number, request: Partial<LockRequest>): Promise<LockResult> {
-    if (this.#isClosed) throw ended();
+  #send(shard: number, request: Partial<LockRequest>): Awaitable<LockResult> {
+    if (this.#isClosed) return Promise.reject(ended());
     const isLeased = this.#options.onLost !== undefined;
     const sentMs = isLeased ? this.#deps.env.clock.monotonicMs() : 0;
-    const sending = this.#deps.shards.get(shard)!.lock({
-      holder: this.#id,
-      session: this.#session,
-      grant: this.#shards.get(shard)?.grant,
-      sequence: 0,
-      locks: [],
-      releases: [],
-      ranges: [],
-      since: sinceWithoutReads,
-      schema: noSchema,
-      policy: 'wait',
-      isConfirmed: isLeased,
-      ...request,
-    });
-    return await (isLeased ? this.#extendLease(sending, sentMs) : sending);
+    const sending = rejecting(() =>
+      this.#deps.shards.get(shard)!.lock({
+        holder: this.#id,
+        session: this.#session,
+        grant: this.#shards.get(shard)?.grant,
+        sequence: request.sequence ?? 0,
+        locks: request.locks ?? none,
+        releases: request.releases ?? none,
+        ranges: request.ranges ?? none,
+        since: request.since ?? sinceWithoutReads,
+        schema: request.schema ?? noSchema,
+        policy: request.policy ?? 'wait',
+        isConfirmed: isLeased || request.isConfirmed === true,
+        read: request.read,
+        acceptsProposed: request.isConfirmed !== true,
+      }),
+    );
+    return isLeased ? this.#extendLease(Promise.resolve(sending), sentMs) : sending;
   }
 
   /** The lease counts from before the request, so it ends earlier here than at the leader. */
@@ -333,7 +383,8 @@ export class LockHolder {
   #scheduleHeartbeat(): TimerHandle {
     const leaseMs = this.#options.onLost === undefined ? lockLeaseMs : advisoryLeaseMs;
     return this.#deps.env.timers.after(leaseMs / 4, () => {
-      for (const shard of this.grants.keys()) this.#send(shard, {}).catch(() => undefined);
+      for (const shard of this.grants.keys())
+        Promise.resolve(this.#send(shard, {})).catch(() => undefined);
       this.#heartbeat = this.#scheduleHeartbeat();
     });
   }

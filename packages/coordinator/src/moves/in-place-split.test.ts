@@ -1,3 +1,4 @@
+import type { Awaitable } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import {
@@ -30,7 +31,7 @@ async function finish(steps: AsyncIterable<MoveStep>): Promise<void> {
   for await (const _ of steps);
 }
 
-function write(store: Store, work: (t: Transaction) => Promise<unknown>): Promise<unknown> {
+function write(store: Store, work: (t: Transaction) => Awaitable<unknown>): Promise<unknown> {
   return runTransaction(store, {}, work);
 }
 

@@ -17,7 +17,9 @@ test('moved history is garbage collected, so a removed entity does not reappear 
         runTransaction(store, {}, (t) => t.put(books, doc({ _key: 'a', n })));
       const readAt = async (asOf: bigint): Promise<unknown> => {
         const t = store.begin({ asOf });
-        return plain(await t.get(books, idOf(books, 'a')).finally(() => t.rollback()));
+        return plain(
+          await Promise.resolve(t.get(books, idOf(books, 'a'))).finally(() => t.rollback()),
+        );
       };
       const first = await put(1);
       await put(2);

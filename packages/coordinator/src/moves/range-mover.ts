@@ -16,11 +16,11 @@ import {
   decodeCount,
   decodeEntry,
   decodeGraphs,
-  decodeIdempotencyRecord,
   decodeValue,
   encodeStep,
   encodeTransfer,
   envelopeBytes,
+  expiryEntryOf,
   idAtEnd,
   keyRangesOf,
   KeySpace,
@@ -287,12 +287,10 @@ async function emptyCollections(
  * target shard would never delete the record.
  */
 function addExpiry(content: Content, { key, value }: Entry, { from, to }: StepScope): void {
-  const suffix = key.subarray(new KeySpace(from).idempotencyRecord(noBytes).length);
-  const { expires } = decodeIdempotencyRecord(value);
-  const expiryOn = (shard: number): Uint8Array =>
-    new KeySpace(shard).idempotencyExpiry(expires, suffix);
-  content.deletes.push({ type: 'delete', key: expiryOn(from) });
-  content.puts.push({ type: 'put', key: expiryOn(to), value: noBytes });
+  const expiry = expiryEntryOf(new KeySpace(from), key, value);
+  if (expiry === undefined) return;
+  content.deletes.push({ type: 'delete', key: expiry });
+  content.puts.push({ type: 'put', key: onShard(expiry, to), value: noBytes });
 }
 
 const noBytes: Uint8Array = concatBytes();

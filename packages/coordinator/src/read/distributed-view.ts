@@ -1,4 +1,13 @@
-import { assert, hasCode, type Env } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  hasCode,
+  orElse,
+  rejecting,
+  settle,
+  type Awaitable,
+  type Env,
+} from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
@@ -71,7 +80,8 @@ const none = new Map<number, never>();
 
 /** A shard on which the transaction has opened a snapshot, or is opening one. */
 interface JoinedShard {
-  readonly result: Promise<ReadResult>;
+  /** Undefined only while the call is being made. */
+  result?: Awaitable<ReadResult>;
   state: ShardSnapshot | undefined;
   /** Whether the shard's snapshot is known to be as fresh as the caller requires. */
   isConfirmed: boolean;
@@ -115,6 +125,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   overlay: ((committed: CatalogView) => CatalogView) | undefined;
   /** The version of each definition that the transaction has used. */
   readonly schema: Map<number, number> = new Map<number, number>();
+  /** The keys that were passed to `requireAbsent`. */
+  absent: Uint8Array[] | undefined;
   readonly #deps: DistributedViewDeps;
   readonly #options: TransactionOptions;
   #joined: Map<number, JoinedShard> = none;
@@ -265,20 +277,26 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
-  get(keys: readonly Uint8Array[]): Promise<Values> {
+  get(keys: readonly Uint8Array[]): Awaitable<Values> {
     for (const key of keys) this.useKey(key);
     return this.#sole?.get(keys, this.#options.readOnly) ?? this.#route(keys);
   }
 
-  async #route(keys: readonly Uint8Array[]): Promise<Values> {
-    for (let reroutes = 0; ; reroutes++) {
-      try {
-        if (this.#fixed === undefined && this.#needsSnapshot(keys.length)) await this.#upgrade();
-        return await this.#getByShard(keys);
-      } catch (error) {
-        await this.#recoverRead(error, reroutes);
-      }
-    }
+  requireAbsent(key: Uint8Array): boolean {
+    if (this.#sole !== undefined || this.#deps.shards.get(this.shardOf(tokenOfKey(key)!))!.isLocal)
+      return false;
+    (this.absent ??= []).push(key);
+    return true;
+  }
+
+  #route(keys: readonly Uint8Array[], reroutes = 0): Awaitable<Values> {
+    return orElse(
+      () =>
+        this.#fixed === undefined && this.#needsSnapshot(keys.length)
+          ? this.#upgrade().then(() => this.#getByShard(keys))
+          : this.#getByShard(keys),
+      (error) => this.#recoverRead(error, reroutes).then(() => this.#route(keys, reroutes + 1)),
+    );
   }
 
   /**
@@ -402,7 +420,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       : moved();
   }
 
-  #getByShard(keys: readonly Uint8Array[]): Promise<Values> {
+  #getByShard(keys: readonly Uint8Array[]): Awaitable<Values> {
     if (keys.length === 1) {
       const shard = this.shardOf(tokenOfKey(keys[0]!)!);
       return this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
@@ -416,42 +434,48 @@ export class DistributedView implements TransactionView, KvSnapshot {
       group.positions.push(position);
     });
     const out: Values = keys.map(() => undefined);
-    const reads = [...groups].map(async ([shard, { keys, positions }]) => {
-      const values = await this.#getFrom(shard, keys, groups.size === 1);
-      values.forEach((value, i) => (out[positions[i]!] = value));
-    });
-    return allOrFirstError(reads).then(() => out);
+    const reads = [...groups].map(([shard, { keys, positions }]) =>
+      rejecting(() =>
+        andThen(this.#getFrom(shard, keys, groups.size === 1), (values) =>
+          values.forEach((value, i) => (out[positions[i]!] = value)),
+        ),
+      ),
+    );
+    return andThen(allOrFirstError(reads), () => out);
   }
 
-  async #getFrom(shard: number, keys: readonly Uint8Array[], isAlone: boolean): Promise<Values> {
+  #getFrom(shard: number, keys: readonly Uint8Array[], isAlone: boolean): Awaitable<Values> {
     if (this.#fixed !== undefined) {
       if (this.#recordsFixedReads) this.#recordKeys(shard, keys.map(keyText));
-      return await this.#fixed.at(shard).get(keys);
+      return this.#fixed.at(shard).get(keys);
     }
     const texts = keys.map(keyText);
     const cache = this.#cache;
     if (cache !== undefined && texts.every((text) => cache.has(text)))
       return texts.map((text) => cache.get(text));
     const joined = this.#joined.get(shard);
-    let values: Values;
     if (joined === undefined) {
       // A lookup in a unique index is followed by a read of the entity that it finds, which is probably on
       // another shard.
       const isLast = isAlone && spaceOf(keys[0]!) !== space.placed;
       this.#recordKeys(shard, texts);
-      ({ values } = await this.#join(shard, { keys, ringRanges: [] }, isLast));
-    } else {
-      const state = joined.state ?? (await joined.result).state;
-      if (this.#upgrading !== undefined) return (await this.#upgrading) && this.#getByShard(keys);
+      return andThen(this.#join(shard, { keys, ringRanges: [] }, isLast), ({ values }) =>
+        this.#remember(texts, values),
+      );
+    }
+    return andThen(joined.result!, ({ state }) => {
+      if (this.#upgrading !== undefined) return this.#upgrading.then(() => this.#getByShard(keys));
       if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
-        throw await this.#pinIsOutdated();
+        return this.#pinIsOutdated().then((error) => Promise.reject(error));
       this.#recordKeys(shard, texts);
-      values = await state.get(keys);
-    }
-    if (this.#options.readOnly !== true && this.#keyCount <= cachedValuesMax) {
-      const known = (this.#cache ??= new Map());
-      texts.forEach((text, i) => known.set(text, values[i]));
-    }
+      return andThen(state.get(keys), (values) => this.#remember(texts, values));
+    });
+  }
+
+  #remember(texts: readonly KeyText[], values: Values): Values {
+    if (this.#options.readOnly === true || this.#keyCount > cachedValuesMax) return values;
+    const known = (this.#cache ??= new Map());
+    texts.forEach((text, i) => known.set(text, values[i]));
     return values;
   }
 
@@ -488,7 +512,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     shard: number,
     { keys, ringRanges, prefetch }: Pick<ReadRequest, 'keys' | 'ringRanges' | 'prefetch'>,
     isLast: boolean,
-  ): Promise<ReadResult> {
+  ): Awaitable<ReadResult> {
     const { shards, snapshots } = this.#deps;
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
     if (isOnly && shards.get(shard)!.isRemote === true && this.#leadsToSameShard(keys))
@@ -496,30 +520,27 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const freshness = isOnly ? this.#freshness() : undefined;
     const isInteractive = this.#options.attempt === undefined;
     const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive, prefetch };
-    const result = shards
-      .get(shard)!
-      .read(request)
-      .then(
-        ({ state: pinned, values }) => {
-          if (this.#isReleased) pinned.release();
-          const state = (joined.state = pinned.withSchema(this.schema));
-          this.#raise(state.timestamp);
-          const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
-          if (isWhole && this.#upgrading === undefined) this.#fixed = ShardStates.of(shard, state);
-          return { state, values };
-        },
-        (error: unknown) => {
-          this.#joined.delete(shard);
-          this.#reads.delete(shard);
-
-          throw error;
-        },
-      );
-    const joined: JoinedShard = { result, state: undefined, isConfirmed: freshness !== undefined };
+    const joined: JoinedShard = { state: undefined, isConfirmed: freshness !== undefined };
     if (this.#joined === none) this.#joined = new Map();
     this.#joined.set(shard, joined);
     this.#hasUnvalidatedReads = true;
-    return result;
+    return (joined.result = settle(
+      () => shards.get(shard)!.read(request),
+      ({ state: pinned, values }) => {
+        if (this.#isReleased) pinned.release();
+        const state = (joined.state = pinned.withSchema(this.schema));
+        this.#raise(state.timestamp);
+        const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
+        if (isWhole && this.#upgrading === undefined) this.#fixed = ShardStates.of(shard, state);
+        return (joined.result = { state, values });
+      },
+      (error: unknown) => {
+        this.#joined.delete(shard);
+        this.#reads.delete(shard);
+
+        throw error;
+      },
+    ));
   }
 
   /**
@@ -593,19 +614,24 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   async #validateAt(timestamp: Timestamp): Promise<void> {
     const validations = [...this.#reads].map(([shard, reads]) =>
-      this.#deps.shards.get(shard)!.validate({
-        ...emptyWriteSet,
-        since: this.since(shard),
-        reads: listsOf(reads),
-        schema: this.schema,
-        after: timestamp,
-      }),
+      rejecting(() =>
+        this.#deps.shards.get(shard)!.validate({
+          ...emptyWriteSet,
+          since: this.since(shard),
+          reads: listsOf(reads),
+          schema: this.schema,
+          after: timestamp,
+        }),
+      ),
     );
     await allOrFirstError(validations);
   }
 
-  async #pinsSettled(): Promise<void> {
-    await Promise.allSettled([...this.#joined.values()].map(({ result }) => result));
+  #pinsSettled(): Promise<unknown> | undefined {
+    const pinning = [...this.#joined.values()]
+      .map(({ result }) => result)
+      .filter((result) => result instanceof Promise);
+    return pinning.length === 0 ? undefined : Promise.allSettled(pinning);
   }
 
   #readsOf(shard: number): ReadSet {
@@ -695,7 +721,10 @@ export function listsOf(reads: ReadSet): { keys: KeyText[]; ranges: TextRange[] 
 }
 
 /** Like `Promise.all`, but waits for all calls, so that none is still in flight after an error. */
-export async function allOrFirstError(calls: readonly Promise<unknown>[]): Promise<void> {
-  for (const each of await Promise.allSettled(calls))
-    if (each.status === 'rejected') throw each.reason;
+export function allOrFirstError(calls: readonly unknown[]): Awaitable<void> {
+  const pending = calls.filter((call) => call instanceof Promise);
+  if (pending.length <= 1) return pending[0];
+  return Promise.allSettled(pending).then((settled) => {
+    for (const each of settled) if (each.status === 'rejected') throw each.reason;
+  });
 }

@@ -1,4 +1,4 @@
-import { assert, compareBytes } from '@themisdb/base';
+import { andThen, assert, compareBytes, type Awaitable } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ReadOptions, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { mergeSorted, type CollectionInfo, type ScanRequest } from '@themisdb/storage';
@@ -30,16 +30,16 @@ type ShardScanOptions = Omit<ScanOptions, 'snapshot'>;
  * and a range is read from its shards in key order. Keys carry the prefix `virtualShard`.
  */
 export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
-  get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
+  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
     const view = viewOf(options?.snapshot);
-    return isMeta(key, metaName.count) ? count(view, key) : view.get([key]).then(first);
+    return isMeta(key, metaName.count) ? count(view, key) : andThen(view.get([key]), first);
   }
 
   multiGet(
     keys: readonly Uint8Array[],
     options?: ReadOptions,
-  ): Promise<(Uint8Array | undefined)[]> {
-    return keys.length === 0 ? Promise.resolve([]) : viewOf(options?.snapshot).get(keys);
+  ): Awaitable<(Uint8Array | undefined)[]> {
+    return keys.length === 0 ? [] : viewOf(options?.snapshot).get(keys);
   }
 
   scan(
@@ -75,7 +75,7 @@ async function* scanShards(
   const states = view.sole ?? (await view.cover(wanted, range));
   const { shards } = states.map;
   const batches =
-    shards.length === 1 && spaceOf(gte) !== space.version
+    shards.length === 1 && spaceOf(gte) !== space.change
       ? scanShard(states, shards[0]!, range, options)
       : byToken === undefined
         ? merged(states, shardsToMerge(states, gte, wanted), range, options)
@@ -189,7 +189,7 @@ function shardsToMerge(
   gte: Uint8Array,
   ringRanges: readonly TokenRange[],
 ): readonly number[] {
-  if (spaceOf(gte) === space.version) return [...states.keys(), ...outages.keys()];
+  if (spaceOf(gte) === space.change) return [...states.keys(), ...outages.keys()];
   return ownersOf(map, ringRanges);
 }
 

@@ -9,7 +9,7 @@ import { withShards } from '../testing/with-shards.ts';
 
 async function change(t: Transaction, c: CollectionInfo, prng: Prng): Promise<void> {
   const key = String(prng.below(60));
-  if (prng.below(4) === 0) await t.remove(c, idOf(c, key)).catch(() => undefined);
+  if (prng.below(4) === 0) await Promise.resolve(t.remove(c, idOf(c, key))).catch(() => undefined);
   else await t.put(c, doc({ _key: key, n: prng.below(1000) }));
 }
 

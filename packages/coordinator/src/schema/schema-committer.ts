@@ -91,7 +91,7 @@ export class SchemaCommitter {
     for (let attempt = 1; ; attempt++) {
       const writeSets = this.#writeSets(step, first.context.views.current.catalog);
       if (grant !== undefined)
-        writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: true, grant } });
+        writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: false, grant } });
       await this.#mustBeAvailable([...writeSets.keys()].filter((shard) => shard !== 1));
       mustBeCurrent();
       try {

@@ -29,7 +29,7 @@ export function carried(shard: Shard, carry: Carry): Shard {
       const member = target[name];
       if (typeof member !== 'function') return member;
       const call = member.bind(target) as (...given: unknown[]) => Promise<unknown>;
-      return (...given: unknown[]) => carry({ shard: target.id, name }, () => call(...given));
+      return (...given: unknown[]) => carry({ shard: target.id, name }, async () => call(...given));
     },
   });
 }

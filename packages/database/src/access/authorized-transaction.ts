@@ -1,4 +1,4 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import type { Awaitable, Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type {
   Catalog,
@@ -31,6 +31,7 @@ import type {
   Timestamp,
   Transaction,
   WaitPolicy,
+  WriteIntent,
   WriteOptions,
   WriteResult,
   WriteStatement,
@@ -71,12 +72,13 @@ export class AuthorizedTransaction implements Transaction {
     mustBeAllowed({ principal, namespace }, 'entity:write', this.#authorizer, name);
   }
 
-  #redacted<Result>(collection: CollectionInfo, write: Promise<Result>): Promise<Result> {
+  #redacted<Write>(collection: CollectionInfo, write: Write): Write {
+    if (!(write instanceof Promise)) return write;
     const { catalog } = this;
     if (catalog.isPartial !== true) return write;
     return write.catch((error: unknown) => {
       throw withoutHiddenNames(error, collection, catalog);
-    });
+    }) as Write;
   }
 
   #eachRedacted<Row extends object | undefined>(
@@ -122,7 +124,7 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.writes;
   }
 
-  get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
+  get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined> {
     this.#checkRead(collection);
     return this.inner.get(collection, uuid);
   }
@@ -130,7 +132,7 @@ export class AuthorizedTransaction implements Transaction {
   getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
-  ): Promise<(StoredRecord | undefined)[]> {
+  ): Awaitable<(StoredRecord | undefined)[]> {
     this.#checkRead(collection);
     return this.inner.getMany(collection, uuids);
   }
@@ -201,7 +203,7 @@ export class AuthorizedTransaction implements Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: InsertOptions,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     this.#checkWrite(collection);
     return this.#redacted(collection, this.inner.insert(collection, document, options));
   }
@@ -229,7 +231,7 @@ export class AuthorizedTransaction implements Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: PutOptions,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     this.#checkWrite(collection);
     return this.#redacted(collection, this.inner.put(collection, document, options));
   }
@@ -239,7 +241,7 @@ export class AuthorizedTransaction implements Transaction {
     uuid: Uuid,
     document: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     this.#checkWrite(collection);
     return this.#redacted(collection, this.inner.replace(collection, uuid, document, options));
   }
@@ -249,12 +251,12 @@ export class AuthorizedTransaction implements Transaction {
     uuid: Uuid,
     patch: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     this.#checkWrite(collection);
     return this.#redacted(collection, this.inner.update(collection, uuid, patch, options));
   }
 
-  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult> {
+  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
     this.#checkWrite(collection);
     return this.#redacted(collection, this.inner.remove(collection, uuid, options));
   }
@@ -291,7 +293,7 @@ export class AuthorizedTransaction implements Transaction {
     return this.inner.removePoints(collection, points);
   }
 
-  findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
+  findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
     return this.inner.findIdempotencyRecord(key);
   }
 
@@ -315,6 +317,15 @@ export class AuthorizedTransaction implements Transaction {
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
     this.#checkWrite(collection);
     this.inner.lockRow(collection, uuid, mode, policy);
+  }
+
+  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void> {
+    this.#checkWrite(collection);
+    return this.inner.lockForWrite(collection, uuid, intent);
+  }
+
+  mustSeeCommitted(): void {
+    this.inner.mustSeeCommitted();
   }
 
   isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {

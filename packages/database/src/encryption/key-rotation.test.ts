@@ -121,7 +121,7 @@ test.each([1, 2])(
         const early = open.store.begin();
         await change();
         const writing = early.insert(changes.collections()[0]!, { mail: 'early' });
-        await expect(writing.then(() => early.commit())).rejects.toMatchObject({
+        await expect(Promise.resolve(writing).then(() => early.commit())).rejects.toMatchObject({
           code: 'WRITE_CONFLICT',
         });
         early.rollback();

@@ -96,10 +96,11 @@ export function writeEntities(
       [readStart, readEnd] = [i, i + targets.length];
       // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.
       // No permission is checked: the caller may have write access only, and these records are not returned.
-      await readTargets(
-        withoutAuthorization(transaction),
-        targets.filter((target) => 'uuid' in target),
-      );
+      if (targets.length > 1)
+        await readTargets(
+          withoutAuthorization(transaction),
+          targets.filter((target) => 'uuid' in target),
+        );
     }
     const resolved = targets[i - readStart]!;
     const target =
@@ -227,33 +228,36 @@ function writeBatch<Item>(
     index: number,
   ) => Promise<ResultForRev<BatchWriteResult>>,
 ): Promise<Written<BatchWriteResponse>> {
-  return session.write(async (transaction) => {
-    const results: ResultForRev<BatchWriteResult>[] = [];
-    let failed = 0;
-    let isCatalogChecked = false;
-    const slice = new TimeSlice(session);
-    for (const [i, item] of items.entries()) {
-      if (slice.isOver) await slice.next();
-      try {
-        results.push(await writeItem(transaction, item, i));
-      } catch (error) {
-        if (hasCode(error, 'WRITE_CONFLICT')) throw error;
-        if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
-          await session.mustHaveCurrentCatalog(transaction);
-          isCatalogChecked = true;
+  return session.write(
+    async (transaction) => {
+      const results: ResultForRev<BatchWriteResult>[] = [];
+      let failed = 0;
+      let isCatalogChecked = false;
+      const slice = new TimeSlice(session);
+      for (const [i, item] of items.entries()) {
+        if (slice.isOver) await slice.next();
+        try {
+          results.push(await writeItem(transaction, item, i));
+        } catch (error) {
+          if (hasCode(error, 'WRITE_CONFLICT')) throw error;
+          if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
+            await session.mustHaveCurrentCatalog(transaction);
+            isCatalogChecked = true;
+          }
+          if (isAtomic === true) throw atItem(error, i);
+          const failure = { ...refOf(item), error: itemErrorToBody(error) };
+          results.push(() => failure);
+          failed++;
         }
-        if (isAtomic === true) throw atItem(error, i);
-        const failure = { ...refOf(item), error: itemErrorToBody(error) };
-        results.push(() => failure);
-        failed++;
       }
-    }
-    return (rev) => ({
-      results: results.map((result) => result(rev)),
-      written: items.length - failed,
-      failed,
-    });
-  });
+      return (rev) => ({
+        results: results.map((result) => result(rev)),
+        written: items.length - failed,
+        failed,
+      });
+    },
+    { isSingle: items.length === 1 },
+  );
 }
 
 function refOf(item: unknown): { ref?: string } {

@@ -1,4 +1,4 @@
-import type { ValueObject } from '@themisdb/base';
+import { andThen, type Awaitable, type ValueObject } from '@themisdb/base';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import type { StoredRecord, Transaction, WriteOptions } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
@@ -23,10 +23,7 @@ export function findEntity(
 }
 
 /** Reads one entity. @throws ENTITY_NOT_FOUND, or the errors of `resolveReference`. */
-export async function getEntity(
-  session: Session,
-  reference: EntityReference,
-): Promise<StoredRecord> {
+export function getEntity(session: Session, reference: EntityReference): Promise<StoredRecord> {
   return session.read(async (transaction) => {
     const target = resolveReference(transaction.catalog, session.namespace, reference);
     const found = await transaction.get(target.collection, target.uuid);
@@ -42,8 +39,10 @@ export function writeEntity(
   document: ValueObject,
   how: WriteEntityOptions & { readonly returns?: Returns },
 ): Promise<Written<WriteResponse>> {
-  return writeOne(session, reference, async (transaction, target) =>
-    writtenEntity(await writeIn(transaction, target, document, how), how.returns),
+  return writeOne(session, reference, (transaction, target) =>
+    andThen(writeIn(transaction, target, document, how), (result) =>
+      writtenEntity(result, how.returns),
+    ),
   );
 }
 
@@ -67,16 +66,21 @@ export function insertEntity(
   document: ValueObject,
   returns: Returns = {},
 ): Promise<Written<WriteResponse>> {
-  return session.write(async (transaction) => {
-    const info = mustCollection(transaction.catalog, session.namespace, collection);
-    return writtenEntity(await transaction.insert(info, document), returns);
-  });
+  return session.write(
+    (transaction) => {
+      const info = mustCollection(transaction.catalog, session.namespace, collection);
+      return andThen(transaction.insert(info, document), (result) =>
+        writtenEntity(result, returns),
+      );
+    },
+    { isSingle: true },
+  );
 }
 
 function writeOne(
   session: Session,
   reference: EntityReference,
-  work: (transaction: Transaction, target: Target) => Promise<ResultForRev<WriteResponse>>,
+  work: (transaction: Transaction, target: Target) => Awaitable<ResultForRev<WriteResponse>>,
 ): Promise<Written<WriteResponse>> {
   return session.write(
     (transaction) =>

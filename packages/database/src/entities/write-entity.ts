@@ -1,4 +1,4 @@
-import type { ValueObject } from '@themisdb/base';
+import type { Awaitable, ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import {
   tryTimestamp,
@@ -25,12 +25,12 @@ export interface WriteEntityOptions extends Pick<
 /**
  * Writes one entity in `transaction`. `before` of the result is undefined if the entity was created.
  */
-export async function writeIn(
+export function writeIn(
   transaction: Transaction,
   target: Target,
   document: ValueObject,
   { mode, ifVersion, check, removeNulls, mergeObjects }: WriteEntityOptions,
-): Promise<WriteResult> {
+): Awaitable<WriteResult> {
   const { collection, uuid, key } = target;
   const options = { key, ifVersion, check, removeNulls, mergeObjects };
   const isUnnamed = key === undefined && document['_key'] === undefined;
@@ -48,8 +48,7 @@ export async function writeIn(
   }
   if (mode === 'insert')
     return transaction.insert(collection, withKeyOf(target, document), { check });
-  if (mode === 'put')
-    return await transaction.put(collection, withKeyOf(target, document), options);
+  if (mode === 'put') return transaction.put(collection, withKeyOf(target, document), options);
   checkKeyOf(target, document);
   return transaction[mode](collection, uuid, document, options);
 }

@@ -22,7 +22,14 @@
 // always read from the catalog of the writing transaction, so the commit fails if the setting has
 // changed.
 
-import { assert, objectFrom, ShortLivedMap, type ValueObject } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  objectFrom,
+  ShortLivedMap,
+  type Awaitable,
+  type ValueObject,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import {
@@ -192,9 +199,11 @@ export class IdempotentWrite {
   /**
    * Like `find`, but reads in the transaction that will write; it may run concurrently with the work.
    */
-  async check(transaction: Transaction): Promise<void> {
+  check(transaction: Transaction): Awaitable<void> {
     this.#checked = this.#keyIn(transaction.catalog);
-    this.#replayIfRecorded(await transaction.findIdempotencyRecord(this.#checked));
+    return andThen(transaction.findIdempotencyRecord(this.#checked), (known) =>
+      this.#replayIfRecorded(known),
+    );
   }
 
   /**

@@ -161,7 +161,7 @@ export class ImportLedger {
 
   /** Returns the outcome of a part, if any request has committed it. */
   async findPart(
-    source: Pick<Store, 'findIdempotencyRecord'>,
+    source: Pick<Transaction, 'findIdempotencyRecord'>,
     id: Extract<RecordId, { part: number }>,
   ): Promise<CommittedBatch | undefined> {
     return this.#decode(await source.findIdempotencyRecord(this.#nameOf(id)));

@@ -1,4 +1,4 @@
-import { hasCode, merge, type Value, type Awaitable } from '@themisdb/base';
+import { hasCode, merge, rejecting, type Awaitable, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
   attemptsMaxDefault,
@@ -50,6 +50,8 @@ export interface Written<Result> {
 export interface WriteOptions {
   /** The only entity that the work writes. Writes to the same entity queue up instead of conflicting. */
   readonly entity?: EntityReference | undefined;
+  /** Whether the work is a single write, which fails as a whole. Default: whether `entity` is given. */
+  readonly isSingle?: boolean | undefined;
 }
 
 /**
@@ -142,11 +144,11 @@ export class Session implements TransactionSource {
    * Runs `work` in the caller's open transaction, or else in a new read-only transaction. A new
    * transaction is validated before its result or error is returned, and is retried after a conflict.
    */
-  async read<Result>(work: (transaction: Transaction) => Promise<Result>): Promise<Result> {
+  async read<Result>(work: (transaction: Transaction) => Awaitable<Result>): Promise<Result> {
     if (this.#joined !== undefined) return work(this.#joined);
     const { transactionId } = this.caller;
     if (transactionId !== undefined) {
-      return this.database.transactions.use(this.caller, transactionId, (transaction) =>
+      return this.database.transactions.use(this.caller, transactionId, async (transaction) =>
         work(this.authorize(transaction)),
       );
     }
@@ -191,19 +193,19 @@ export class Session implements TransactionSource {
    * have no effects outside the transaction. If there is an idempotency key, its result must be JSON.
    */
   write<Result>(
-    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
-    { entity }: WriteOptions = {},
+    work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
+    options: WriteOptions = {},
   ): Promise<Written<Result>> {
     if ((this.#joined ?? this.caller.transactionId) !== undefined) return this.#writeInOpen(work);
     return this.database.idempotency.once(
       this.caller,
-      (key) => this.#commit(work, key, entity),
+      (key) => this.#commit(work, key, options),
       ({ text, commit }) => replayed(parseJson(text) as Result, commit),
     );
   }
 
   async #writeInOpen<Result>(
-    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
+    work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
   ): Promise<Written<Result>> {
     if (this.#joined !== undefined) return uncommitted(this.#joined, await work(this.#joined));
     refuseIdempotencyKey(this.caller);
@@ -221,18 +223,17 @@ export class Session implements TransactionSource {
   }
 
   async #commit<Result>(
-    work: (transaction: Transaction) => Promise<ResultForRev<Result>>,
+    work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
-    entity: EntityReference | undefined,
+    { entity, isSingle = entity !== undefined }: WriteOptions,
   ): Promise<Written<Result>> {
     const locking = entity === undefined ? undefined : this.#lock(entity);
     const release = locking instanceof Promise ? await locking : locking;
     try {
-      return await retryOnConflict(this, this.retryOptions, async (begin) => {
-        const transaction = begin();
-        const working = work(transaction);
-        if (key !== undefined) await mustBeFirst(key, transaction, working);
-        const makeResult = await working;
+      return await retryOnConflict(this, this.retryOptions, async (begin, attempt) => {
+        const transaction = begin({ assumesUnique: isSingle && attempt === 1 });
+        const working = key === undefined ? work(transaction) : ifFirst(key, transaction, work);
+        const makeResult = working instanceof Promise ? await working : working;
         const rev = formatTimestamp(transaction.provisionalVersion);
         key?.putRecord(transaction, stringifyJson(makeResult(rev) as Value));
         const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
@@ -269,16 +270,21 @@ function uncommitted<Result>(
  * Looks up the idempotency record concurrently with the work, to save a round trip. Both read the same
  * snapshot. An existing record takes precedence over the work's result or error.
  */
-function mustBeFirst(
+function ifFirst<Result>(
   key: IdempotentWrite,
   transaction: Transaction,
-  work: Promise<unknown>,
-): Promise<void> {
-  const settled = work.catch(() => undefined);
-  return key.check(transaction).catch(async (error: unknown) => {
-    await settled;
-    throw error;
-  });
+  work: (transaction: Transaction) => Awaitable<Result>,
+): Awaitable<Result> {
+  // The lookup comes first, so that a generated `_key` can fall on the shard of the record.
+  const checking = key.check(transaction);
+  if (!(checking instanceof Promise)) return work(transaction);
+  return Promise.allSettled([checking, Promise.resolve(rejecting(() => work(transaction)))]).then(
+    ([checked, done]) => {
+      if (checked.status === 'rejected') throw checked.reason;
+      if (done.status === 'rejected') throw done.reason;
+      return done.value;
+    },
+  );
 }
 
 /** Inside a transaction, only the commit may have an idempotency key. @throws BAD_REQUEST */

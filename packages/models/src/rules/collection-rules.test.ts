@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { objectFrom, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
 import {
@@ -36,7 +36,7 @@ async function make(store: Store, spec: CollectionSpec): Promise<CollectionInfo>
   return store.createCollection('default', spec);
 }
 
-async function write<R>(store: Store, body: (t: Transaction) => Promise<R>): Promise<R> {
+async function write<R>(store: Store, body: (t: Transaction) => Awaitable<R>): Promise<R> {
   const transaction = store.begin();
   try {
     const result = await body(transaction);

@@ -1,13 +1,14 @@
 import type {
   Abortable,
+  Awaitable,
   Disk,
   Env,
+  Holder,
   Log,
+  Quota,
   TextPosition,
   Value,
   ValueObject,
-  Holder,
-  Quota,
 } from '@themisdb/base';
 import type { Query } from '@themisdb/aql';
 import type { PlannedIndexKind } from '@themisdb/models';
@@ -51,6 +52,8 @@ export interface QueryEngine {
    * @throws ThemisError for an invalid query, parameter or option, and for any runtime error of a modifying query.
    */
   execute(request: QueryRequest): Promise<QueryRun>;
+  /** Like `execute`, but returns a promise only if it has to wait, and so can throw as well as reject. */
+  start(request: QueryRequest): Awaitable<QueryRun>;
   /**
    * Parses a long query in time slices and caches its syntax tree, so that the synchronous methods below do not block
    * the event loop. Returns `undefined` if the text is short or already cached. Rejects with the errors of `parse`.
@@ -285,6 +288,8 @@ export interface QueryRun {
    * returns a single value, the explanation.
    */
   batches(): AsyncIterableIterator<Value[]>;
+  /** Returns the next batch, or undefined at the end. Use it instead of `batches`. A lookup by key rarely waits. */
+  next(): Awaitable<Value[] | undefined>;
   /** Reads all remaining results into an array. */
   all(): Promise<Value[]>;
   readonly state: 'running' | 'finished' | 'failed';

@@ -30,11 +30,18 @@ export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Or
   return stream;
 }
 
-/** The values that a chain returns for one row. */
+/** Whether a chain turns one row into at most one, so that `singleResult` can run it. */
+export function isSingleRow(chain: Chain, run: Run): boolean {
+  return run.profiler === undefined && chain.operators.every(({ mapRow }) => mapRow !== undefined);
+}
+
+/** Streams the result values of a chain. */
 export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIterator<Value[]> {
-  return run.profiler === undefined && chain.operators.every(({ mapRow }) => mapRow !== undefined)
-    ? new SingleBatch(() => singleResult(chain, row, run))
-    : streamResults(chain, row, run);
+  if (!isSingleRow(chain, run)) return streamResults(chain, row, run);
+  return new SingleBatch(async () => {
+    const value = await singleResult(chain, row, run);
+    return value.length === 0 ? end : { done: false, value };
+  });
 }
 
 async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<Value[], void> {
@@ -43,19 +50,24 @@ async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<
     if (result !== undefined) yield batch.map((inner) => inner[result]!);
 }
 
-async function singleResult(
-  { operators, result }: Chain,
-  first: Row,
+/** Runs a chain of `mapRow` operators as plain calls, from the operator `from` on. Returns no value or one. */
+export function singleResult(
+  chain: Chain,
+  first: Row | undefined,
   run: Run,
-): Promise<IteratorResult<Value[]>> {
-  let row: Row | undefined = first;
-  for (let i = 0; i < operators.length && row !== undefined; i++) {
+  from = 0,
+): Awaitable<Value[]> {
+  const { operators, result } = chain;
+  let row = first;
+  for (let i = from; i < operators.length && row !== undefined; i++) {
+    if (run.pausable.mustPause) return run.pause().then(() => singleResult(chain, row, run, i));
     const mapped: Awaitable<Row | undefined> = operators[i]!.mapRow!(row, run);
-    row = mapped instanceof Promise ? await mapped : mapped;
-    if (run.pausable.mustPause) await run.pause();
+    if (mapped instanceof Promise)
+      return mapped.then((next) => singleResult(chain, next, run, i + 1));
+    row = mapped;
   }
-  if (run.checkpoint()) await run.pause();
-  return row === undefined || result === undefined ? end : { done: false, value: [row[result]!] };
+  const values = row === undefined || result === undefined ? [] : [row[result]!];
+  return run.checkpoint() ? run.pause().then(() => values) : values;
 }
 
 const end = { done: true, value: undefined } as const;

@@ -8,11 +8,17 @@ export interface LimitDeps {
   readonly count: Evaluate;
   /** Whether to count all input rows, including those beyond the limit. */
   readonly fullCount: boolean;
+  /** Whether the limit is known to have no effect on a single row. */
+  readonly keepsFirst?: boolean | undefined;
 }
 
 /** LIMIT: skips `offset` rows, emits the next `count` rows, and then closes its input. */
 export function makeLimit(nodeId: number, deps: LimitDeps): Operator {
-  return { nodeId, open: (input, run, origin) => limitRows(input, deps, run, origin) };
+  return {
+    nodeId,
+    open: (input, run, origin) => limitRows(input, deps, run, origin),
+    mapRow: deps.keepsFirst === true ? (row) => row : undefined,
+  };
 }
 
 async function* limitRows(input: Batches, deps: LimitDeps, run: Run, origin: Origin): Batches {

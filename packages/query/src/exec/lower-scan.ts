@@ -1,5 +1,5 @@
 import type { PlannedIndexKind } from '@themisdb/models';
-import type { Catalog, IndexEntry, SearchHit, StoredRecord } from '@themisdb/storage';
+import type { Catalog, IndexEntry, SearchHit, StoredRecord, WriteIntent } from '@themisdb/storage';
 import type { Expression } from '../plan/expression.ts';
 import type { Evaluate } from '../runtime/contract.ts';
 import type { Access, IndexAccess, PointsAccess, ScanNode } from '../plan/node.ts';
@@ -35,7 +35,7 @@ type Reading =
   | { readonly source: Source<StoredRecord>; readonly reader: Reader<StoredRecord> }
   | { readonly source: Source<IndexEntry>; readonly reader: Reader<IndexEntry> };
 
-export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
+export function lowerScan(node: ScanNode, lowering: LoweringTools, lock?: WriteIntent): Operator {
   const { access, collection } = node;
   if (access.type === 'hash') return lowerHashJoin(node, lowering);
   if (access.type === 'primary') {
@@ -44,7 +44,7 @@ export function lowerScan(node: ScanNode, lowering: LoweringTools): Operator {
     const reader = recordReader(declareFields(node, lowering));
     const { attribute, many } = access;
     const test = lowering.test(node.filters);
-    return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test });
+    return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test, lock });
   }
   const open = routedSourceOf(node, access, lowering);
   const reading = open(declareFields(node, lowering));

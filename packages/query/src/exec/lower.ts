@@ -53,6 +53,7 @@ import { makeSubquery } from './subquery.ts';
 import { makeUpsert } from './upsert.ts';
 import { makeWindow } from './window.ts';
 import { makeWordCount } from './word-count.ts';
+import { writeByKey, type WriteByKey } from '../plan/by-key.ts';
 
 type Schema = Pick<LoweringTools, 'catalog' | 'indexKinds'>;
 
@@ -64,6 +65,8 @@ export interface Program {
   readonly parameters: readonly { readonly name: string; readonly register: number }[];
   /** The ids of the subqueries that can throw `SubqueryTooLarge`. Each runs at most once. */
   readonly joinableSubqueries: readonly number[];
+  /** See `WriteIntent.isBlind`. */
+  readonly isBlind: boolean;
 }
 
 /**
@@ -72,14 +75,15 @@ export interface Program {
  * @throws The errors of the expression compiler, with the `span` in their details.
  */
 export function lowerPlan(plan: Plan, schema: Schema): Program {
-  const lowering = new Lowering(schema);
+  const write = writeByKey(plan.root);
+  const lowering = new Lowering(schema, write);
   const parameters = plan.parameters.map((name) => ({
     name,
     register: lowering.layout.declare(`@${name}`),
   }));
   const chain = lowering.chain(plan.root);
   const { layout, joinableSubqueries } = lowering;
-  return { chain, layout, parameters, joinableSubqueries };
+  return { chain, layout, parameters, joinableSubqueries, isBlind: write?.isBlind === true };
 }
 
 /** Lowers a fragment to operators, and returns its input and output registers. */
@@ -113,8 +117,10 @@ class Lowering implements LoweringTools {
   readonly joinableSubqueries: number[] = [];
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
+  readonly #write: WriteByKey | undefined;
 
-  constructor({ catalog, indexKinds }: Schema) {
+  constructor({ catalog, indexKinds }: Schema, write?: WriteByKey) {
+    this.#write = write;
     this.indexKinds = indexKinds;
     this.catalog = catalog;
   }
@@ -169,7 +175,7 @@ class Lowering implements LoweringTools {
     const { layout } = this;
     switch (node.type) {
       case 'scan':
-        return lowerScan(node, this);
+        return lowerScan(node, this, node === this.#write?.scan ? this.#write : undefined);
       case 'gather':
         return this.#lowerGather(node);
       case 'enumerate': {
@@ -280,7 +286,14 @@ class Lowering implements LoweringTools {
       case 'limit': {
         const { fullCount } = node;
         const count = this.compile(node.count);
-        return makeLimit(node.id, { offset: this.maybe(node.offset), count, fullCount });
+        const offset = this.maybe(node.offset);
+        const keepsFirst =
+          offset === undefined &&
+          !fullCount &&
+          node.count.type === 'Number' &&
+          Number.isInteger(node.count.value) &&
+          (node.count.value as number) >= 1;
+        return makeLimit(node.id, { offset, count, fullCount, keepsFirst });
       }
       case 'collect':
         return this.#lowerCollect(node);

@@ -1,8 +1,12 @@
 import {
+  andFinally,
+  andThen,
   hasCode,
   isNumber,
   isThemisError,
   merge,
+  orElse,
+  type Awaitable,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
@@ -44,12 +48,30 @@ export interface ModifyDeps {
  */
 export function makeModify(deps: ModifyDeps): Operator {
   const { nodeId, collection, options } = deps;
+  const mapRow =
+    collection.model === 'timeseries'
+      ? undefined
+      : (row: Row, run: Run) => modifyRow(row, deps, run);
   if (options.isStatement !== true)
-    return { nodeId, open: (input, run) => modifyRows(input, deps, run) };
+    return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
   return {
     nodeId,
+    mapRow:
+      mapRow &&
+      ((row, run) => {
+        const { finish, close } = run.transaction.beginStatement(collection, run.context.session);
+        return andFinally(
+          () => andThen(mapRow(row, run), (out) => andThen(finish(), () => out)),
+          close,
+        );
+      }),
     open: (input, run) => asStatement(modifyRows(input, deps, run), collection, run),
   };
+}
+
+function modifyRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
+  const writing = ignoring(deps.options, run, () => writeRow(row, deps, run));
+  return andThen(writing, (outcome) => outcome && finishRow(row, outcome, deps, run));
 }
 
 async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
@@ -91,8 +113,8 @@ async function writeBatch(
       written.size === written.add(deps.key!(row, run.context) as string).size
     )
       continue;
-    const outcome = await ignoring(options, run, () => writeRow(row, deps, run));
-    if (outcome !== undefined) out.push(finishRow(row, outcome, deps, run));
+    const writing = modifyRow(row, deps, run);
+    if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
     if (run.checkpoint()) await run.pause();
   }
   return out;
@@ -125,10 +147,7 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<num
 async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
   const { collection, options } = deps;
   const { rows, documents } = await documentsOf(batch, deps, run);
-  const results =
-    documents.length === 1
-      ? [await run.transaction.insert(collection, documents[0]!).catch(asError)]
-      : await run.transaction.insertMany(collection, documents);
+  const results = await run.transaction.insertMany(collection, documents);
   const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
   if (failed < 0) return finishRows(rows, results, deps, run);
   const { error } = results[failed] as { readonly error: unknown };
@@ -178,26 +197,19 @@ async function finishRows(
   return out;
 }
 
-function asError(error: unknown): { readonly error: unknown } {
-  return { error };
-}
-
 /** Returns the result of `write`, or undefined if it was rejected and errors are ignored. */
-export async function ignoring<T>(
+export function ignoring<T>(
   options: ModifyOptions,
   run: Run,
-  write: () => T | Promise<T>,
-): Promise<T | undefined> {
-  try {
-    return await write();
-  } catch (error) {
-    ignore(error, options, run);
-    return undefined;
-  }
+  write: () => Awaitable<T>,
+): Awaitable<T | undefined> {
+  return options.ignoreErrors
+    ? orElse<T | undefined>(write, (error) => ignore(error, options, run))
+    : write();
 }
 
 /** Counts a rejected write if errors are ignored, and otherwise throws its error. */
-function ignore(error: unknown, options: ModifyOptions, run: Run): void {
+function ignore(error: unknown, options: ModifyOptions, run: Run): undefined {
   if (!options.ignoreErrors || !isRefusal(error)) throw error;
   run.counters.writesIgnored++;
 }
@@ -211,19 +223,22 @@ function isRefusal(error: unknown): boolean {
   );
 }
 
-async function writeRow(row: Row, deps: ModifyDeps, run: Run): Promise<Outcome> {
+function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   const { operation, collection, options } = deps;
   const { transaction } = run;
-  const document = deps.document && (await valueOf(deps.document, row, run));
-  if (operation === 'insert') return insertOrOverwrite(documentOf(document!, 'INSERT'), deps, run);
-  const clause = operation.toUpperCase();
-  const key = deps.key === undefined ? document! : await valueOf(deps.key, row, run);
-  const target = mustTarget(key, collection, clause);
-  const condition = options.ignoreRevs ? undefined : ifVersionOf(key);
-  const writeOptions: WriteOptions = { ifVersion: condition, key: target.key };
-  if (operation === 'remove') return transaction.remove(collection, target.uuid, writeOptions);
-  const change = changesOf(document!, clause);
-  return writeChange(operation, target, change, writeOptions, deps, run);
+  return andThen(deps.document && valueOf(deps.document, row, run), (document) => {
+    if (operation === 'insert')
+      return insertOrOverwrite(documentOf(document!, 'INSERT'), deps, run);
+    const clause = operation.toUpperCase();
+    return andThen(deps.key === undefined ? document! : valueOf(deps.key, row, run), (key) => {
+      const target = mustTarget(key, collection, clause);
+      const condition = options.ignoreRevs ? undefined : ifVersionOf(key);
+      const writeOptions: WriteOptions = { ifVersion: condition, key: target.key };
+      if (operation === 'remove') return transaction.remove(collection, target.uuid, writeOptions);
+      const change = changesOf(document!, clause);
+      return writeChange(operation, target, change, writeOptions, deps, run);
+    });
+  });
 }
 
 export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Value> {
@@ -231,37 +246,39 @@ export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Val
 }
 
 /** Updates or replaces a document, unless `versionAttribute` shows that the change is older than the stored one. */
-export async function writeChange(
+export function writeChange(
   operation: 'update' | 'replace',
   target: Target,
   change: ValueObject,
   writeOptions: WriteOptions,
   deps: Pick<ModifyDeps, 'collection' | 'options'>,
   run: Run,
-): Promise<Outcome> {
+): Awaitable<Outcome> {
   const { collection, options } = deps;
-  if (options.versionAttribute !== undefined) {
-    const current = await run.transaction.get(collection, target.uuid);
-    if (current !== undefined && isOutdated(change, current, options.versionAttribute)) {
-      return { skipped: true, before: current };
-    }
-  }
-  const writing =
-    operation === 'replace'
-      ? run.transaction.replace(collection, target.uuid, change, writeOptions)
-      : run.transaction.update(
-          collection,
-          target.uuid,
-          change,
-          merge(writeOptions, {
-            removeNulls: !options.keepNull,
-            mergeObjects: options.mergeObjects,
-          }),
-        );
-  if (options.isStatement !== true) return writing;
-  return writing.catch(async (error: unknown) => {
-    throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
-  });
+  const { versionAttribute } = options;
+  return andThen(
+    versionAttribute === undefined ? undefined : run.transaction.get(collection, target.uuid),
+    (current): Awaitable<Outcome> => {
+      if (current !== undefined && isOutdated(change, current, versionAttribute!))
+        return { skipped: true, before: current };
+      const writing =
+        operation === 'replace'
+          ? run.transaction.replace(collection, target.uuid, change, writeOptions)
+          : run.transaction.update(
+              collection,
+              target.uuid,
+              change,
+              merge(writeOptions, {
+                removeNulls: !options.keepNull,
+                mergeObjects: options.mergeObjects,
+              }),
+            );
+      if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
+      return writing.catch(async (error: unknown) => {
+        throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
+      });
+    },
+  );
 }
 
 function isOutdated(change: ValueObject, current: StoredRecord, attribute: string): boolean {
@@ -271,21 +288,27 @@ function isOutdated(change: ValueObject, current: StoredRecord, attribute: strin
 }
 
 /** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
-async function insertOrOverwrite(
-  document: ValueObject,
-  deps: ModifyDeps,
-  run: Run,
-): Promise<Outcome> {
+function insertOrOverwrite(document: ValueObject, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   const { collection, options } = deps;
-  try {
-    return await run.transaction.insert(collection, document);
-  } catch (error) {
-    if (!hasCode(error, 'KEY_EXISTS') || options.overwriteMode === 'conflict') throw error;
-  }
-  const target = mustTarget(document, collection, 'INSERT');
-  if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
-  const change = changesOf(document, 'INSERT');
-  return writeChange(options.overwriteMode, target, change, {}, deps, run);
+  return orElse<Outcome>(
+    () => run.transaction.insert(collection, document),
+    async (error) => {
+      if (!hasCode(error, 'KEY_EXISTS') || options.overwriteMode === 'conflict')
+        throw options.isStatement === true
+          ? await asSqlViolation(error, { collection, written: document }, run)
+          : error;
+      const target = mustTarget(document, collection, 'INSERT');
+      if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
+      return await writeChange(
+        options.overwriteMode,
+        target,
+        changesOf(document, 'INSERT'),
+        {},
+        deps,
+        run,
+      );
+    },
+  );
 }
 
 /** Sets OLD and NEW (null if absent) and counts the write. */

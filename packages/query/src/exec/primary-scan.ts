@@ -1,6 +1,6 @@
-import { isArray, type Value } from '@themisdb/base';
+import { andThen, isArray, type Awaitable, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { CollectionInfo, StoredRecord } from '@themisdb/storage';
+import type { CollectionInfo, StoredRecord, WriteIntent } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from './entity-id.ts';
@@ -14,6 +14,8 @@ export interface PrimaryScanDeps {
   readonly attribute: '_key' | '_id' | '_urn';
   readonly value: Evaluate;
   readonly many: boolean;
+  /** Set if the statement writes the row whenever it exists. */
+  readonly lock: WriteIntent | undefined;
   readonly reader: Reader<StoredRecord>;
   readonly test: Test | undefined;
 }
@@ -27,13 +29,22 @@ export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator
   };
 }
 
-async function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Promise<Row | undefined> {
-  const key = run.evaluate((context) => deps.value(row, context));
-  const uuid = uuidOf(deps, key instanceof Promise ? await key : key);
-  const record = uuid && (await run.transaction.get(deps.collection, uuid));
-  if (!record) return undefined;
-  run.counters.scannedIndex++;
-  return run.evaluate((context) => filled(row, record, deps, run, context));
+function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Awaitable<Row | undefined> {
+  const fetching = andThen(
+    run.evaluate((context) => deps.value(row, context)),
+    (key) => {
+      const uuid = uuidOf(deps, key);
+      if (uuid === undefined) return undefined;
+      const { collection, lock } = deps;
+      const locking = lock && run.transaction.lockForWrite(collection, uuid, lock);
+      return andThen(locking, () => run.transaction.get(collection, uuid));
+    },
+  );
+  return andThen(fetching, (record) => {
+    if (record === undefined) return undefined;
+    run.counters.scannedIndex++;
+    return run.evaluate((context) => filled(row, record, deps, run, context));
+  });
 }
 
 /** Reads a record into a row. Returns undefined if the row fails the scan's filter. */

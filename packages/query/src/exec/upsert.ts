@@ -66,7 +66,7 @@ async function upsertRow(
   if (!isObject(found)) {
     const document = documentOf(await valueOf(deps.insert, row, run), 'UPSERT');
     const inserting = run.transaction.insert(collection, document);
-    if (written === undefined) return inserting;
+    if (written === undefined || !(inserting instanceof Promise)) return inserting;
     return inserting.catch(async (error: unknown) => {
       throw await asSqlViolation(error, { collection, written: document }, run);
     });

@@ -88,11 +88,12 @@ describe.each([1, 3])('on %i shards', (shards) => {
 
   test('a run that began before a write does not serve later runs', () =>
     withBooks(async (database) => {
-      const early = await database.start(total, {}, cache);
-      const computing = early.all();
+      const text = 'FOR b IN books SORT b.n RETURN b.n';
+      const early = await database.start(text, {}, { ...cache, batchSize: 1 });
+      expect(await early.next()).toEqual([1]);
       await database.query('INSERT { n: 10 } INTO books');
-      expect(await computing).toEqual([6]);
-      expect(await ask(database, total)).toEqual(['miss', 16]);
+      expect(await early.all()).toEqual([2, 3]);
+      expect(await ask(database, text, {}, { batchSize: 1 })).toEqual(['miss', 1, 2, 3, 10]);
     }));
 
   test('nondeterministic results are not cached', () =>

@@ -28,8 +28,8 @@ const groupBugs: readonly PlantedBug[] = [
   },
   bug('a leader serves a read before applying all committed entries', [
     'cluster/src/leadership/leadership.ts',
-    "await this.replica.awaitReadable({ type: 'committed' }, options);",
-    '',
+    "this.replica.awaitReadable({ type: 'committed' }, options)",
+    'undefined',
   ]),
   bug('a write of unknown outcome is retried without an idempotency key', [
     router,
@@ -188,6 +188,14 @@ const groupBugs: readonly PlantedBug[] = [
     'await this.#drained();\n    await this.#engine.flush();',
     'await this.#engine.flush();',
   ]),
+  {
+    ...bug('the filter of timed idempotency keys is trusted after a restart', [
+      'storage/src/mvcc/key-filter.ts',
+      'timestamp === 0n ? 0 : lastPeriodAt(timestamp) + 1',
+      '0',
+    ]),
+    fixed: { keyed: 3, kill: 30, checkpointKb: 4, logCacheKb: 1 },
+  },
   bug('the log is cut before the engine has flushed', [
     'storage/src/log/checkpoint.ts',
     'await sharedFlush(engine);',

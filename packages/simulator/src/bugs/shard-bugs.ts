@@ -46,8 +46,8 @@ const shardBug = (
 export const shardBugs: readonly PlantedBug[] = [
   shardBug(locks, 'a new lock does not report a change', [
     acquireLocks,
-    'if (!isStale && !isChangedSince(since)) return',
-    'if (!isStale) return',
+    'const isChanged = isChangedSince(since);',
+    'const isChanged = false;',
   ]),
   shardBug(locks, 'a new lock does not wait for prepared transactions', [
     acquireLocks,
@@ -81,7 +81,7 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   shardBug(skews, 'read-only participants are not validated', [
     twoPhaseCommit,
-    'readers.map(([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),',
+    'readers.map(async ([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),',
     '[],',
   ]),
   shardBug(skews, 'read-only participants are validated below the version', [
@@ -96,8 +96,8 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   shardBug({ ...distributed, registers: 3 }, 'a point read does not wait for a prepared write', [
     participant,
-    'if (atArrival.length > 0) {',
-    'if (atArrival.splice(0).length < 0) {',
+    'const atArrival = context.prepared.all;',
+    'const atArrival = [];',
   ]),
   shardBug(distributed, 'a snapshot lacks the transactions that were in doubt', [
     inDoubt,
@@ -216,6 +216,6 @@ export const shardBugs: readonly PlantedBug[] = [
   shardBug(
     { ...moves, keyed: 3, kill: 10 },
     'idempotency records stay behind when their range moves',
-    [transfer, 'tokensBehind(keys.idempotencyRecord(new Uint8Array(0)), range),', ''],
+    [transfer, '...[idempotencyTag.record, ...slotTags]', '...[]'],
   ),
 ];

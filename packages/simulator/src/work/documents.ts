@@ -81,7 +81,7 @@ export async function locking<T>(
   const t = store.begin({ isolation: 'read committed', lockSession: String(prng.float()) });
   const wait = { timeoutMs: prng.pick([100, 2500]) };
   try {
-    const value = await body(t, (work) => t.locks!.runStatement(work, wait));
+    const value = await body(t, async (work) => t.locks!.runStatement(work, wait));
     return { value, timestamp: await t.commit(), isLeadershipConfirmed: t.writes > 0 };
   } finally {
     t.rollback();

@@ -1,3 +1,4 @@
+import { formatTimestamp } from '@themisdb/storage';
 import type { Value } from '@themisdb/base';
 import {
   unrestricted,
@@ -32,10 +33,21 @@ export class Keyed implements Workload {
     this.#given.set(session.id, given);
     for (let n = 1; session.isRunning; n++) {
       await session.think();
+      // Every other key is timed, and so relies on a Bloom filter.
+      let prefix = n % 2 === 0 ? '' : undefined;
       let attempts = 0;
       for (let isDone = false; !isDone; attempts++) {
         const result = await session.write(
-          (_, env, { database }) => session.inTime(append(database, session.id, n), env),
+          (_, env, { database }) =>
+            session.inTime(
+              append(
+                database,
+                session.id,
+                n,
+                (prefix ??= `timed-${formatTimestamp(database.store.lastCommit)}-`),
+              ),
+              env,
+            ),
           { isKeyed: true },
         );
         isDone = result.type === 'ok';
@@ -75,8 +87,13 @@ export class Keyed implements Workload {
 }
 
 /** Appends `n` to the list `id` with an idempotency key, so that a retry only returns the stored result. */
-function append(database: OpenDatabase, id: string, n: number): Promise<Written<number>> {
-  const key = `${id}-${n}`;
+function append(
+  database: OpenDatabase,
+  id: string,
+  n: number,
+  prefix: string,
+): Promise<Written<number>> {
+  const key = `${prefix}${id}-${n}`;
   const caller = {
     ...embeddedCaller(namespace, unrestricted),
     idempotency: { key, fingerprint: key },

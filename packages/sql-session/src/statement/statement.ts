@@ -364,7 +364,7 @@ class Query implements PreparedStatement {
   #run(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
     const verb = queryTags[sqlTree.typeOfNode(this.#statement.tree)]!;
     return andThen(
-      this.#scope.session.database.queries.execute(this.request(params, options)),
+      this.#scope.session.database.queries.start(this.request(params, options)),
       (run) => new QueryResult(run, verb),
     );
   }
@@ -372,25 +372,21 @@ class Query implements PreparedStatement {
 
 class QueryResult implements StatementResult {
   readonly #run: QueryRun;
-  readonly #batches: AsyncIterableIterator<Value[]>;
   readonly #verb: string;
 
   constructor(run: QueryRun, verb: string) {
     this.#run = run;
-    this.#batches = run.batches();
     this.#verb = verb;
   }
 
-  async next(): Promise<readonly SqlRow[] | undefined> {
-    return (await this.#batches.next()).value as SqlRow[] | undefined;
+  next(): Awaitable<readonly SqlRow[] | undefined> {
+    return this.#run.next() as Awaitable<SqlRow[] | undefined>;
   }
 
   close(): void {
     if (this.#run.state !== 'running') return;
     // The client has abandoned the query, so its errors are ignored.
-    this.#batches.return!()
-      .then(() => this.#run.close())
-      .catch(() => undefined);
+    this.#run.close().catch(() => undefined);
   }
 
   get commandTag(): string {

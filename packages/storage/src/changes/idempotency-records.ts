@@ -1,15 +1,8 @@
-import {
-  assert,
-  makeObject,
-  pooledBytes,
-  utf8Encode,
-  type ValueObject,
-  latin1Decode,
-} from '@themisdb/base';
+import { assert, latin1Decode, pooledBytes, utf8Encode, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { tokenOfBytes } from '@themisdb/sharding';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
-import { getU64, setU64 } from '../format/codec/integers.ts';
+import { getU32, getU64, setU32, setU64 } from '../format/codec/integers.ts';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 import {
   formatTimestamp,
@@ -17,6 +10,8 @@ import {
   timestampOfMs,
   tryTimestamp,
 } from '../format/timestamp.ts';
+import { periodOfName, tagOfPeriod } from '../format/timed-keys.ts';
+import { idempotencyTag, type KeySpace } from '../format/keys.ts';
 
 /** The maximum length of an idempotency key. */
 export const idempotencyKeyBytesMax = 1024;
@@ -29,17 +24,17 @@ const recentSuffixes = new Map<string, Uint8Array>();
 const recentSuffixesMax = 512;
 
 /**
- * Returns the last part of an idempotency record's storage key: a ring token, which determines the shard,
- * followed by the idempotency key. With this layout, a range move carries the records along.
+ * Returns the last part of an idempotency record's storage key: a tag, the ring token that determines the shard,
+ * the period of a timed key, and the key. With this layout, a range move carries the records along.
  * @throws INVALID_FIELD
  */
 export function idempotencySuffix(key: string): Uint8Array {
   const known = recentSuffixes.get(key);
   if (known !== undefined) return known;
-  const name = utf8Encode(key);
+  const name = pooledUtf8(key);
   if (name.length > 0 && name.length <= idempotencyKeyBytesMax) {
     if (recentSuffixes.size === recentSuffixesMax) recentSuffixes.clear();
-    const suffix = suffixOfName(name);
+    const suffix = suffixOfName(name, periodOfName(key));
     recentSuffixes.set(key, suffix);
     return suffix;
   }
@@ -67,11 +62,39 @@ const uuidLength = 36;
 const tokenLength = 16;
 const atSign = 0x40;
 
-export function suffixOfName(name: Uint8Array): Uint8Array {
-  const suffix = pooledBytes(8 + name.length);
-  setU64(suffix, 0, tokenOfName(name));
-  suffix.set(name, 8);
+function suffixOfName(name: Uint8Array, period: number | undefined): Uint8Array {
+  const suffix = pooledBytes((period === undefined ? 9 : 13) + name.length);
+  suffix[0] = period === undefined ? idempotencyTag.record : tagOfPeriod(period);
+  setU64(suffix, 1, tokenOfName(name));
+  if (period !== undefined) setU32(suffix, 9, period);
+  suffix.set(name, suffix.length - name.length);
   return suffix;
+}
+
+/** Keys are almost always ASCII, and too long for V8 to allocate their bytes cheaply. */
+function pooledUtf8(text: string): Uint8Array {
+  const out = pooledBytes(text.length);
+  for (let i = 0; i < text.length; i++)
+    if ((out[i] = text.charCodeAt(i)) > 0x7f) return utf8Encode(text);
+  return out;
+}
+
+/** Returns the period of a timed key, and undefined for any other. @throws INVALID_FIELD */
+export function idempotencyPeriod(key: string): number | undefined {
+  const suffix = idempotencySuffix(key);
+  return suffix[0] === idempotencyTag.record ? undefined : getU32(suffix, 9);
+}
+
+/** Returns the expiry entry of a stored record on the shard of `keys`. The record of a timed key has none. */
+export function expiryEntryOf(
+  keys: KeySpace,
+  key: Uint8Array,
+  value: Uint8Array,
+): Uint8Array | undefined {
+  const suffix = key.subarray(5);
+  return suffix[0] === idempotencyTag.record
+    ? keys.idempotencyExpiry(decodeIdempotencyRecord(value).expires, suffix)
+    : undefined;
 }
 
 export interface StoredIdempotencyRecord extends IdempotencyRecord {
@@ -82,25 +105,25 @@ export interface StoredIdempotencyRecord extends IdempotencyRecord {
 export function encodeIdempotencyRecord(idempotencyRecord: StoredIdempotencyRecord): Uint8Array {
   const { fingerprint, body, timestamp, expires } = idempotencyRecord;
   assert(expires >= timestamp, 'an idempotency record expires after it was written');
-  const stored = makeObject();
-  stored['fingerprint'] = fingerprint;
-  stored['body'] = body;
-  stored['version'] = formatTimestamp(timestamp);
-  stored['expiresMs'] = msOfTimestamp(expires);
-  return sealValue(stored);
+  return sealValue([fingerprint, body, formatTimestamp(timestamp), msOfTimestamp(expires)]);
 }
 
 export function decodeIdempotencyRecord(bytes: Uint8Array): StoredIdempotencyRecord {
-  const stored = openValue(bytes, 'an idempotency record') as ValueObject;
+  const [fingerprint, body, version, expiresMs] = openValue(bytes, 'an idempotency record') as [
+    string,
+    Value,
+    string,
+    number,
+  ];
   return {
-    fingerprint: stored['fingerprint'] as string,
-    body: stored['body']!,
-    timestamp: tryTimestamp(stored['version'] as string)!,
-    expires: timestampOfMs(stored['expiresMs'] as number),
+    fingerprint,
+    body,
+    timestamp: tryTimestamp(version)!,
+    expires: timestampOfMs(expiresMs),
   };
 }
 
 /** Returns the ring token at which the record of an idempotency key is stored. @throws INVALID_FIELD */
 export function idempotencyToken(key: string): bigint {
-  return getU64(idempotencySuffix(key), 0);
+  return getU64(idempotencySuffix(key), 1);
 }

@@ -47,7 +47,7 @@ export interface TransactionLocks {
    * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
    * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
    */
-  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Promise<Result>;
+  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result>;
   /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
   lockTable(collection: CollectionInfo, mode: LockMode, policy?: WaitPolicy): Promise<void>;
   /** Returns the locks that are held or awaited on a table as a whole. */
@@ -120,8 +120,15 @@ export interface BulkLoad {
    */
   finish(
     wait: LockWait,
-    beginStatement: (table: CollectionInfo) => { finish(): Promise<void>; close(): void },
+    beginStatement: (table: CollectionInfo) => { finish(): Awaitable<void>; close(): void },
   ): Promise<void>;
   /** Must be called in any case. After an error, return to a savepoint from before the load, or roll back. */
   end(): void;
+}
+
+/** The write for which a row is locked before it is read. */
+export interface WriteIntent {
+  readonly isRemoval: boolean;
+  /** Whether the client learns nothing of the row's values, unless the statement fails. */
+  readonly isBlind: boolean;
 }

@@ -1,4 +1,4 @@
-import type { ByteWriter, Value, ValueObject, Lease } from '@themisdb/base';
+import type { Awaitable, ByteWriter, Lease, Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { EdgeLists, EdgeRequest } from './adjacency.ts';
@@ -10,6 +10,7 @@ import type {
   TransactionLocks,
   TransactionSchema,
   WaitPolicy,
+  WriteIntent,
 } from './locks.ts';
 import type { SearchHit, SearchRequest } from './search-index.ts';
 import type {
@@ -25,6 +26,11 @@ import type {
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
 
 export interface TransactionOptions {
+  /**
+   * Promises that the transaction writes one entity, and is run again without this option after a conflict. Other
+   * nodes then check its unique values during the commit, which saves reading them.
+   */
+  readonly assumesUnique?: boolean | undefined;
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
@@ -229,6 +235,8 @@ export interface WriteResult {
  *   records handed out by this transaction show it from then on.
  * - Writes must not overlap, so await each one. Reads may run in parallel.
  * - Every transaction must end in `commit` or `rollback`; `rollback` after an end is a no-op.
+ *
+ * Methods with an `Awaitable` result return a promise only if they have to wait, or if they fail.
  */
 export interface Transaction {
   readonly readTimestamp: Timestamp;
@@ -250,12 +258,12 @@ export interface Transaction {
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */
   readonly schema?: TransactionSchema | undefined;
 
-  get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined>;
+  get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined>;
   /** Returns the records in the same order as `uuids`. */
   getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
-  ): Promise<(StoredRecord | undefined)[]>;
+  ): Awaitable<(StoredRecord | undefined)[]>;
   /**
    * Reads up to 1,000 entities that are about to be modified, so that their writes do not wait for one read each.
    * @returns The total size of the entities.
@@ -323,7 +331,7 @@ export interface Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: InsertOptions,
-  ): Promise<WriteResult>;
+  ): Awaitable<WriteResult>;
   /**
    * Inserts many documents with a single round of reads. Returns a result or an error for each, in input
    * order.
@@ -346,23 +354,23 @@ export interface Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: PutOptions,
-  ): Promise<WriteResult>;
+  ): Awaitable<WriteResult>;
   /** Replaces a document. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED, UNIQUE_VIOLATION */
   replace(
     collection: CollectionInfo,
     uuid: Uuid,
     document: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult>;
+  ): Awaitable<WriteResult>;
   /** Merges a patch into a document. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED, UNIQUE_VIOLATION */
   update(
     collection: CollectionInfo,
     uuid: Uuid,
     patch: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult>;
+  ): Awaitable<WriteResult>;
   /** Removes an entity. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
-  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult>;
+  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult>;
 
   /**
    * Adds points to a `timeseries` collection, whose entities are series identified by their tags.
@@ -397,7 +405,7 @@ export interface Transaction {
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
 
   /** Returns the record stored under an idempotency key, as of the snapshot. */
-  findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;
+  findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined>;
   /**
    * Stores an idempotency record atomically with the transaction's writes. Its `fingerprint` identifies
    * the request, so that a different request with the same key is rejected. An earlier
@@ -439,6 +447,16 @@ export interface Transaction {
    * end of the statement, and any other one validates it at the commit.
    */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
+  /**
+   * Announces that the statement will write a row if it exists. At READ COMMITTED, this locks the row, and `get` then
+   * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
+   */
+  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void>;
+  /**
+   * Call this before a query that may reveal what it reads. If an earlier statement has used a version that was only
+   * proposed, `runStatement` waits for its commit, and repeats the running statement.
+   */
+  mustSeeCommitted(): void;
   /** Whether an earlier attempt of the running statement found the row locked, with the policy `skip locked`. */
   isSkipped(collection: CollectionInfo, uuid: Uuid): boolean;
   /** Marks the writes so far. Savepoints nest: use one only after all later ones have been released. */
@@ -472,7 +490,7 @@ export interface WriteOrigin {
 
 export interface WriteStatement {
   /** Runs the deferred checks and actions. */
-  finish(): Promise<void>;
+  finish(): Awaitable<void>;
   /** Must be called in any case. */
   close(): void;
 }

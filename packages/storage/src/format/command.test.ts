@@ -3,6 +3,7 @@ import { Prng } from '@themisdb/base';
 import { checkEnvelope, envelopeBytes, timestampOf } from './envelope.ts';
 import { KeySpace } from './keys.ts';
 import { CommandWriter, operationsOf, timestampOfCommand } from './command.ts';
+import { encodeChanges } from './change-codec.ts';
 
 const keys = new KeySpace(1);
 
@@ -17,11 +18,11 @@ test('the bytes mean what the writer says they mean', () => {
     else if (kind === 2) command.deleteRange(a, b);
     else command.putRecord(a, b, 77n);
   }
-  command.changes(new Uint8Array([1, 2, 3]));
+  command.changes(encodeChanges(77n, []));
   const { payload, operations, changes } = command.finish();
   expect(timestampOfCommand(payload)).toBe(77n);
   const read = operationsOf(payload, 9, keys);
-  expect(read.pop()).toEqual({ type: 'put', key: keys.change(9), value: changes });
+  expect(read.pop()).toEqual({ type: 'put', key: keys.change(77n, 9), value: changes });
   expect(read).toEqual(operations);
 });
 

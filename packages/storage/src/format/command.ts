@@ -5,6 +5,7 @@ import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { envelopeBytes, sealEnvelope } from './envelope.ts';
 import { rangeOf, type KeySpace } from './keys.ts';
+import { versionOfChanges } from './change-codec.ts';
 
 /**
  * A command is the encoded effect of one commit on the engine. Applying it needs no clock, catalog or
@@ -12,7 +13,7 @@ import { rangeOf, type KeySpace } from './keys.ts';
  *
  * `[format u8 = 5][timestamp u64]`, then operations: a type byte, then
  * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
- * - 4 changes: value, put under the change key of the log index the command got;
+ * - 4 changes: value, put under the change key of its version and the command's log index;
  * - 5 delete prefix: prefix;
  * each byte string preceded by its length as varint.
  *
@@ -183,6 +184,11 @@ export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace)
   return operations;
 }
 
+/** Returns the operation that stores the changes of the command at a log index. */
+export function putOfChanges(keys: KeySpace, index: number, changes: Uint8Array): KvOperation {
+  return { type: 'put', key: keys.change(versionOfChanges(changes), index), value: changes };
+}
+
 class CommandReader {
   readonly #payload: Uint8Array;
   at: number = commandHeaderBytes;
@@ -203,7 +209,7 @@ class CommandReader {
       case type.deletePrefix:
         return { type: 'deleteRange', ...rangeOf(this.#bytes()) };
       case type.changes:
-        return { type: 'put', key: keys.change(index), value: this.#bytes() };
+        return putOfChanges(keys, index, this.#bytes());
       default:
         throw themisError('LOG_CORRUPT', {
           message: `log record ${index} holds an operation of unknown type ${kind}`,

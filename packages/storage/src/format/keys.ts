@@ -6,7 +6,7 @@ import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers
 import type { Timestamp } from '../contract/transaction.ts';
 
 /**
- * The key layout of data format 4. Every key starts with `[shard u32][space u8]`. Integers are
+ * The key layout of data format 5. Every key starts with `[shard u32][space u8]`. Integers are
  * big-endian, so byte order equals numeric order. "Token" means ring token.
  *
  * | Space | Key after the prefix | Value |
@@ -18,10 +18,10 @@ import type { Timestamp } from '../contract/transaction.ts';
  * | placed | `[token u64][claims u32][tuple of values]` | claim: `[token u64][uuid 16]` of its entity |
  * | placed | `[token u64][claims u32][tuple of values][token u64][uuid 16]` | global entry: as for index |
  * | series | `[collection u32][token u64][uuid 16]`, then see `series/keys.ts` | time series points |
- * | change | `[log index u64]` | the changes of one command (`change-codec.ts`) |
- * | version | `[version u64][shard u32][log index u64]` | empty: orders changes across shards |
+ * | change | `[version u64][shard u32][log index u64]` | the changes of one command (`change-codec.ts`) |
  * | dedup | `[2][token u64][idempotency key]` | idempotency record |
- * | dedup | `[3][expiry timestamp u64][token u64][idempotency key]` | empty: expiry entry |
+ * | dedup | `[3][expiry timestamp u64][2][token u64][idempotency key]` | empty: expiry entry |
+ * | dedup | `[4 + slot][token u64][period u32][idempotency key]` | record of a timed key (`timed-keys.ts`) |
  * | txn | `[1][transaction id]` | a transaction prepared on this shard |
  * | txn | `[2][transaction id]` | a commit decision of this shard |
  *
@@ -54,7 +54,6 @@ export const space = {
   dedup: 10,
   digest: 11,
   placed: 12,
-  version: 13,
 } as const;
 
 export type Space = (typeof space)[keyof typeof space];
@@ -124,7 +123,8 @@ const claimIdOffset: number = prefixBytes + tokenBytes;
 /** The offset of the indexed values in the key of a claim, the entry that reserves a unique value. */
 export const claimPrefixBytes: number = claimIdOffset + 4;
 
-const idempotencyTag = { idempotencyRecord: 2, expiry: 3 } as const;
+/** The first byte of a key in the dedup space. */
+export const idempotencyTag = { record: 2, expiry: 3, firstSlot: 4 } as const;
 
 const transactionTag = { prepared: 1, decided: 2 } as const;
 export type TransactionRecord = keyof typeof transactionTag;
@@ -162,15 +162,9 @@ export class KeySpace {
     return key;
   }
 
-  change(index: number): Uint8Array {
-    const key = this.#start(space.change, 8);
-    setU53(key, prefixBytes, index);
-    return key;
-  }
-
-  /** The key that indexes a command's changes by version. */
-  changeAt(version: Timestamp, index: number): Uint8Array {
-    const key = this.#start(space.version, 20);
+  /** The key of a command's changes. Version order can differ from log order. */
+  change(version: Timestamp, index: number): Uint8Array {
+    const key = this.#start(space.change, 20);
     setU64(key, prefixBytes, version);
     setU32(key, prefixBytes + 8, this.shard);
     setU53(key, prefixBytes + 12, index);
@@ -179,7 +173,7 @@ export class KeySpace {
 
   /** A bound that sorts before all changes of a version. */
   version(version: Timestamp): Uint8Array {
-    const key = this.#start(space.version, 8);
+    const key = this.#start(space.change, 8);
     setU64(key, prefixBytes, version);
     return key;
   }
@@ -238,9 +232,8 @@ export class KeySpace {
 
   /** Returns the key of an idempotency record. `suffix` is the result of `idempotencySuffix`. */
   idempotencyRecord(suffix: Uint8Array): Uint8Array {
-    const key = this.#start(space.dedup, 1 + suffix.length);
-    key[prefixBytes] = idempotencyTag.idempotencyRecord;
-    key.set(suffix, prefixBytes + 1);
+    const key = this.#start(space.dedup, suffix.length);
+    key.set(suffix, prefixBytes);
     return key;
   }
 
@@ -326,7 +319,7 @@ export function ownerOf(key: Uint8Array): number {
   return getU32(key, key[4] === space.placed ? claimIdOffset : prefixBytes);
 }
 
-/** Decodes a key made by `changeAt`. */
+/** Decodes a key made by `change`. */
 export function changeOfKey(key: Uint8Array): {
   readonly version: Timestamp;
   readonly shard: number;

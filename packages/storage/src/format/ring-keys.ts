@@ -48,7 +48,7 @@ export function textOnShard(text: KeyText, shard: number): KeyText {
     (shard >>> 8) & 255,
     shard & 255,
   );
-  return `${prefix}${text.slice(4)}` as KeyText;
+  return text.startsWith(prefix) ? text : (`${prefix}${text.slice(4)}` as KeyText);
 }
 
 /** The part of a key range that lies on one shard. */

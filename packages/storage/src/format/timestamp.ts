@@ -88,6 +88,11 @@ export class HybridClock {
     return this.#last;
   }
 
+  /** The highest timestamp issued or observed. While a command is built, it is that command's. */
+  get last(): Timestamp {
+    return this.#last;
+  }
+
   observe(timestamp: Timestamp): void {
     assert(timestamp < provisionalFrom, 'a provisional version is never observed');
     if (timestamp > this.#last) this.#last = timestamp;

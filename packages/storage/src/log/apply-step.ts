@@ -1,18 +1,18 @@
 import { type Timestamp } from '../contract/transaction.ts';
-import { assert, emptyBytes } from '@themisdb/base';
+import { assert } from '@themisdb/base';
 import type { KvOperation, KvWrite } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
 import type { AppliedPosition, LogEntry } from '../contract/command-log.ts';
-import { hasFeedChange, versionOfChanges } from '../format/change-codec.ts';
-import { operationsOf, timestampOfCommand } from '../format/command.ts';
-import { isMeta, metaName } from '../format/keys.ts';
+import { operationsOf, putOfChanges, timestampOfCommand } from '../format/command.ts';
+import { isMeta, metaName, space, spaceOf } from '../format/keys.ts';
 import { encodeApplied } from './applied.ts';
 import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
 import type { Proposals, Proposed } from './proposals.ts';
 import { ReplicatedEffects } from './replicated-effects.ts';
 import { decodeOwnership, type Ownership } from '../format/owned-ranges.ts';
+import { hasFeedChange } from '../format/change-codec.ts';
 
 /** Collects the engine writes of one `apply` call, and the updates to memory that follow them. */
 export class ApplyStep {
@@ -100,9 +100,7 @@ export class ApplyStep {
     const operations = operationsOf(payload, entry.index, keys);
     for (const operation of operations) this.operations.push(operation);
     this.#setCatalog(entry.index, this.#replicated.note(entry.index, operations, this.catalog));
-    const changes = this.#replicated.changesOf(operations);
-    if (changes !== undefined) this.operations.push(this.#inOrder(entry.index, changes));
-    if (changes !== undefined && hasFeedChange(changes)) this.lastChange = { timestamp };
+    if (operations.some(isChange)) this.lastChange = { timestamp };
     clock.observe(timestamp);
     this.bytes += payload.length;
     this.commands++;
@@ -129,14 +127,15 @@ export class ApplyStep {
   }
 
   #addChanges({ index, timestamp }: Proposed, changes: Uint8Array): void {
-    const key = this.#context.keys.change(index);
-    this.operations.push({ type: 'put', key, value: changes }, this.#inOrder(index, changes));
+    this.operations.push(putOfChanges(this.#context.keys, index, changes));
     if (hasFeedChange(changes)) this.lastChange = { timestamp };
   }
+}
 
-  /** Indexes the changes by version. A sharded feed uses version order, which can differ from log order. */
-  #inOrder(index: number, changes: Uint8Array): KvOperation {
-    const key = this.#context.keys.changeAt(versionOfChanges(changes), index);
-    return { type: 'put', key, value: emptyBytes };
-  }
+function isChange(operation: KvOperation): boolean {
+  return (
+    operation.type === 'put' &&
+    spaceOf(operation.key) === space.change &&
+    hasFeedChange(operation.value)
+  );
 }

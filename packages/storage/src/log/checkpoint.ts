@@ -23,6 +23,7 @@ export class Checkpointer {
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
   readonly #garbage: GarbageCollector;
+  readonly #idempotency: ExpiredIdempotencyRecords;
   readonly #collectors: readonly { run(): Promise<void> }[];
   #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
@@ -35,10 +36,16 @@ export class Checkpointer {
   constructor(context: StoreContext, options: CheckpointOptions) {
     this.#context = context;
     this.#options = options;
-    this.#garbage = new GarbageCollector(context);
+    const { prepared, views } = context;
+    this.#garbage = new GarbageCollector(context, () =>
+      prepared.closedVersion(views.current.timestamp),
+    );
+    this.#idempotency = new ExpiredIdempotencyRecords(context, () =>
+      prepared.all.some(({ changesMetadata }) => changesMetadata),
+    );
     this.#collectors = [
       this.#garbage,
-      new ExpiredIdempotencyRecords(context),
+      this.#idempotency,
       new ObsoleteClaimCollector(context),
       new ExpiredPoints(context),
     ];
@@ -106,8 +113,12 @@ export class Checkpointer {
     await pipeline.release(index);
     if (isOvertaken()) return;
     this.flushedIndex = index;
-    // Old versions must expire even if nothing more is written.
-    if (pipeline.isLeading && (await this.#garbage.hasHistory()) && !this.#isClosed)
+    // Old versions and idempotency records must expire even if nothing more is written.
+    if (
+      pipeline.isLeading &&
+      (this.#idempotency.hasTimedRecords || (await this.#garbage.hasHistory())) &&
+      !this.#isClosed
+    )
       this.#timer ??= this.#context.env.timers.after(this.#options.everyMs, () => this.#start());
   }
 

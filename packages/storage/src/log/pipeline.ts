@@ -459,6 +459,9 @@ export class CommitPipeline implements Proposer {
     for (const each of step.catalogs) catalogs.note(each.index, each.catalog);
     views.publish(new ReadView(engine, { index, timestamp, catalog: step.catalog }));
     if (ownership !== undefined) splits.afterOwnership(ownership, owned);
+    // The records that a split has copied did not pass through the log.
+    if (ownership?.split !== undefined && owned.length === 0)
+      this.#context.keyFilters.restartPeriods(timestamp);
     searchIndexes.follow();
     this.#recordStates(step);
     this.#applied = step.applied;

@@ -58,14 +58,6 @@ export class ReplicatedEffects {
     return current;
   }
 
-  /** The changes of a command, if it has any. */
-  changesOf(operations: readonly KvOperation[]): Uint8Array | undefined {
-    for (const operation of operations)
-      if (operation.type === 'put' && spaceOf(operation.key) === space.change)
-        return operation.value;
-    return undefined;
-  }
-
   publish(): void {
     for (const run of this.#after) run();
   }
@@ -98,15 +90,14 @@ export class ReplicatedEffects {
       pages.invalidate(ownerOf(key), key);
       keyFilters.add(key);
       written.push(new WrittenKey(key));
-    } else if (where === space.placed) {
+    } else if (where === space.placed || where === space.dedup) {
       keyFilters.add(key);
       written.push(new WrittenKey(key));
     } else if (where === space.index) {
       written.push(new WrittenKey(key));
       const change = operation.type === 'put' ? 1 : -1;
       this.#after.push(() => statistics.note(ownerOf(key), key, false, change));
-    } else if (where === space.dedup) written.push(new WrittenKey(key));
-    else if (operation.type === 'put' && isFresh(key)) written.push(new WrittenKey(key));
+    } else if (operation.type === 'put' && isFresh(key)) written.push(new WrittenKey(key));
     return catalog;
   }
 

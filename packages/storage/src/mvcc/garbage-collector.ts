@@ -1,10 +1,10 @@
+import type { KvRange } from '@themisdb/kv';
 import { assert, retentionNowMs } from '@themisdb/base';
 import { tokenOf } from '@themisdb/sharding';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
-import { getU53 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
-import { metaName, rangeOf, space } from '../format/keys.ts';
+import { changeOfKey, metaName, rangeOf, space } from '../format/keys.ts';
 import { encodeRetained, type Retained } from '../format/retained.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import { movedHistoryUpTo } from './moved-history.ts';
@@ -33,7 +33,7 @@ interface Step {
  * scans the history space:
  *
  * 1. Delete expired versions that arrived with a range move (see `moved-history.ts`).
- * 2. Read the change log from `historyIndex` up to the cutoff, and delete the versions that those
+ * 2. Read the change log from `collectedVersion` up to the cutoff, and delete the versions that those
  * changes superseded.
  * 3. If the history exceeds its size limit, repeat steps 1 and 2 with a later cutoff.
  * 4. Trim the change log by age and by length.
@@ -47,18 +47,21 @@ interface Step {
  * 2. Versions are deleted in the same command that raises `historyStart`, so a read that would need them
  * fails with SNAPSHOT_TOO_OLD.
  * 3. A change record is physically deleted only after step 2 has processed it.
+ * 4. No change is added at or below a watermark, because the watermarks stay below every prepared transaction.
  */
 export class GarbageCollector {
   readonly #context: ShardState;
   /**
-   * The sizes of the oldest versions, in log order. The engine's estimate cannot replace them, because it includes
+   * The sizes of the oldest versions, in version order. The engine's estimate cannot replace them, because it includes
    * deleted versions until they are compacted. Empty while the history is well below its limit.
    */
-  #measured: { readonly index: number; readonly timestamp: Timestamp; readonly bytes: number }[] =
-    [];
+  #measured: { readonly version: Timestamp; readonly bytes: number }[] = [];
+  readonly #closedVersion: () => Timestamp;
 
-  constructor(context: ShardState) {
+  /** `closedVersion` returns a version up to which all changes have been applied. */
+  constructor(context: ShardState, closedVersion: () => Timestamp) {
     this.#context = context;
+    this.#closedVersion = closedVersion;
   }
 
   get #retained(): Retained {
@@ -90,24 +93,23 @@ export class GarbageCollector {
     const bytesMax = retention.historyBytesMax?.();
     if (bytesMax === undefined) return undefined;
     const estimate = await engine.approximateSize(rangeOf(keys.whole(space.history)));
-    const { historyIndex } = this.#retained;
+    const { collectedVersion } = this.#retained;
     this.#measured = this.#measured.filter(
-      ({ index }) => index > historyIndex && estimate > bytesMax / 2,
+      ({ version }) => version > collectedVersion && estimate > bytesMax / 2,
     );
     if (estimate > bytesMax / 2) await this.#measure();
     if (estimate <= bytesMax) return undefined;
     let excess = this.#measured.reduce((sum, { bytes }) => sum + bytes, -bytesMax);
     if (excess <= 0) return undefined;
-    const { timestamp } = this.#measured.find(({ bytes }) => (excess -= bytes) <= 0)!;
-    const latest = this.#ago(historyMsMin);
-    return timestamp < latest ? timestamp : latest;
+    const { version } = this.#measured.find(({ bytes }) => (excess -= bytes) <= 0)!;
+    return lowest(version, this.#ago(historyMsMin));
   }
 
   async #measure(): Promise<void> {
     const { engine } = this.#context;
     const now = this.#context.views.current.timestamp;
     for (let total = 0; total < measuredBytesMax;) {
-      const after = this.#measured.at(-1)?.index ?? this.#retained.historyIndex;
+      const after = this.#measured.at(-1)?.version ?? this.#retained.collectedVersion;
       const step = await this.#supersededAfter(after, now);
       if (step === undefined) return;
       let bytes = 0;
@@ -118,8 +120,7 @@ export class GarbageCollector {
           if (value !== undefined) bytes += keys[i]!.length + value.length;
         count = Math.ceil(Math.min(4 * count, 256, (4e6 * at) / (bytes + 1)));
       }
-      const { historyIndex: index, historyStart: timestamp } = step.next;
-      this.#measured.push({ index, timestamp, bytes });
+      this.#measured.push({ version: step.next.collectedVersion, bytes });
       total += bytes;
     }
   }
@@ -129,7 +130,7 @@ export class GarbageCollector {
     // version were deleted first, a historical read would wrongly find the older one in its place.
     if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
     for (;;) {
-      const step = await this.#supersededAfter(this.#retained.historyIndex, cutoff);
+      const step = await this.#supersededAfter(this.#retained.collectedVersion, cutoff);
       if (step === undefined) return;
       await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
     }
@@ -147,16 +148,17 @@ export class GarbageCollector {
     return historyStart > now.historyStart ? { ...now, historyStart } : now;
   }
 
-  /** Finds the versions that the next few commands between a log index and `cutoff` superseded. */
-  async #supersededAfter(index: number, cutoff: Timestamp): Promise<Step | undefined> {
+  /** Finds the versions that the next few commands between a version and `cutoff` superseded. */
+  async #supersededAfter(after: Timestamp, cutoff: Timestamp): Promise<Step | undefined> {
     const { engine, keys, views } = this.#context;
-    const gte = keys.change(index + 1);
+    const range = this.#changesBetween(after, cutoff);
     const found: Uint8Array[] = [];
     let next: Retained | undefined;
-    for await (const batch of engine.scan({ gte, lt: rangeOf(keys.whole(space.change)).lt })) {
-      for (const { key, value } of batch) {
-        const { timestamp, version, changes } = decodeChanges(value);
-        if (timestamp > cutoff || found.length >= deletesMax) return next && { keys: found, next };
+    for await (const batch of engine.scan(range)) {
+      for (const { value } of batch) {
+        const { version, changes } = decodeChanges(value);
+        if (found.length >= deletesMax && version > next!.collectedVersion)
+          return { keys: found, next: next! };
         for (const { operation, collectionId, uuid, previousVersion } of changes) {
           if (uuid === undefined || previousVersion === undefined) continue;
           // The history of a dropped collection is gone already.
@@ -166,55 +168,58 @@ export class GarbageCollector {
           found.push(keys.history(record, previousVersion));
           if (operation === 'remove') found.push(keys.history(record, version));
         }
-        next = { ...this.#withoutHistoryBefore(timestamp), historyIndex: indexOf(key) };
+        next = { ...this.#withoutHistoryBefore(version), collectedVersion: version };
       }
     }
     return next && { keys: found, next };
   }
 
   async #trimChanges(): Promise<void> {
-    const { retention, keys, views } = this.#context;
-    const byCount = views.current.index - retention.changesMax;
-    const byAge = await this.#lastChangeBefore(this.#ago(retention.changesMs));
-    const trimmedIndex = Math.max(byCount, byAge);
-    if (trimmedIndex <= this.#retained.trimmedIndex) return;
-    const trimmedVersion = await this.#versionAt(trimmedIndex);
-    await this.#commit({ ...this.#retained, trimmedIndex, trimmedVersion }, (command) => {
-      const last = Math.min(trimmedIndex, this.#retained.historyIndex);
-      command.deleteRange(keys.change(0), keys.change(last + 1));
-
-      command.deleteRange(keys.version(0n), keys.version(trimmedVersion + 1n));
+    const { keys } = this.#context;
+    const trimmedVersion = await this.#lastExpiredChange();
+    if (trimmedVersion === this.#retained.trimmedVersion) return;
+    await this.#commit({ ...this.#retained, trimmedVersion }, (command) => {
+      const last = lowest(trimmedVersion, this.#retained.collectedVersion);
+      command.deleteRange(keys.version(0n), keys.version(last + 1n));
     });
   }
 
-  /** Returns an upper bound for the versions of all changes up to a log index. */
-  async #versionAt(index: number): Promise<Timestamp> {
-    const { engine, keys } = this.#context;
-    const range = { gte: keys.change(0), lt: keys.change(index + 1) };
-    for await (const [entry] of engine.scan(range, { reverse: true, limit: 1 }))
-      if (entry !== undefined) return decodeChanges(entry.value).timestamp;
-    return this.#retained.trimmedVersion;
-  }
-
-  async #lastChangeBefore(cutoff: Timestamp): Promise<number> {
-    const { engine, keys } = this.#context;
-    const gte = keys.change(this.#retained.trimmedIndex + 1);
-    let last = 0;
-    for await (const batch of engine.scan({ gte, lt: rangeOf(keys.whole(space.change)).lt })) {
-      for (const { key, value } of batch) {
-        if (decodeChanges(value).timestamp > cutoff) return last;
-        last = indexOf(key);
+  /** Returns the version up to which all changes exceed the age or the length of the change log. */
+  async #lastExpiredChange(): Promise<Timestamp> {
+    const { engine, retention, views } = this.#context;
+    const byCount = views.current.index - retention.changesMax;
+    const byAge = this.#ago(retention.changesMs);
+    let last = this.#retained.trimmedVersion;
+    const range = this.#changesBetween(last, views.current.timestamp);
+    for await (const batch of engine.scan(range, { keysOnly: true })) {
+      for (const { key } of batch) {
+        const { version, index } = changeOfKey(key);
+        if (version > byAge && index > byCount) return last;
+        last = version;
       }
     }
     return last;
+  }
+
+  /** Returns the keys of the changes in (after, upTo], as far as no further change can join them (invariant 4). */
+  #changesBetween(after: Timestamp, upTo: Timestamp): KvRange {
+    const { keys } = this.#context;
+    const last = lowest(upTo, this.#closedVersion());
+    return { gte: keys.version(lowest(after, last) + 1n), lt: keys.version(last + 1n) };
   }
 
   async #commit(next: Retained, write: (command: CommandWriter) => void): Promise<void> {
     const { keys, pipeline } = this.#context;
     const now = this.#retained;
     assert(next.historyStart >= now.historyStart, 'invariant 1: historyStart never decreases');
-    assert(next.historyIndex >= now.historyIndex, 'invariant 1: historyIndex never decreases');
-    assert(next.trimmedIndex >= now.trimmedIndex, 'invariant 1: trimmedIndex never decreases');
+    assert(
+      next.collectedVersion >= now.collectedVersion,
+      'invariant 1: collectedVersion never decreases',
+    );
+    assert(
+      next.trimmedVersion >= now.trimmedVersion,
+      'invariant 1: trimmedVersion never decreases',
+    );
     const build = (timestamp: Timestamp): BuiltCommand => {
       const command = new CommandWriter(timestamp, 64 * deletesMax);
       write(command);
@@ -229,6 +234,6 @@ export class GarbageCollector {
   }
 }
 
-function indexOf(changeKey: Uint8Array): number {
-  return getU53(changeKey, 5);
+function lowest(a: Timestamp, b: Timestamp): Timestamp {
+  return a < b ? a : b;
 }

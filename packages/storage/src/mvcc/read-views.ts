@@ -177,6 +177,11 @@ export interface TransactionView {
   useDefinitions?(collections: readonly { readonly id: number }[], mustCheck: boolean): void;
   /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
   narrowScan?(read: { readonly gte: Uint8Array; readonly lt: Uint8Array }): void;
+  /**
+   * Makes the absence of a key, which the transaction writes, a precondition of the commit. Returns false if the
+   * caller should read the key instead, because that needs no other node.
+   */
+  requireAbsent?(key: Uint8Array): boolean;
   /** See `Transaction.isDistributed`. */
   readonly isDistributed?: boolean;
   /** Returns the shard that owns a ring token. Absent if there is only one shard. */

@@ -1,5 +1,5 @@
-import { hasCode } from '@themisdb/base';
-import { keyBytes, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
+import { awaited, hasCode, type Task } from '@themisdb/base';
+import { keyBytes, keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
 import { lockModes } from '../transaction/lock-modes.ts';
 import type { ParticipantContext } from './context.ts';
@@ -8,6 +8,7 @@ import type { Holder } from './lock-table.ts';
 import { matchesSchema, mustOwnKey, ownedIn } from './preconditions.ts';
 import type { Prepared } from './prepared-transactions.ts';
 import type { LockRequest, LockResult } from './shard.ts';
+import { isWholeRing } from '../format/owned-ranges.ts';
 
 /** A request waits for at most this long, so that it ends well within the timeout of its RPC. */
 export const lockPollMs = 500;
@@ -15,12 +16,9 @@ export const lockPollMs = 500;
 const reportedMax = 1000;
 
 /** Implements `Shard.lock` on the leader. */
-export async function acquireLocks(
-  context: ParticipantContext,
-  request: LockRequest,
-): Promise<LockResult> {
-  const { locks: table, pipeline, env } = context;
-  const { sequence, locks, ranges, policy } = request;
+export function* acquireLocks(context: ParticipantContext, request: LockRequest): Task<LockResult> {
+  const { locks: table, pipeline, env, engine } = context;
+  const { sequence, locks, ranges, policy, read, acceptsProposed } = request;
   const holder = table.enter(request);
   const result = (status: LockResult['status'], blockers: readonly Holder[] = []): LockResult => ({
     status,
@@ -28,7 +26,12 @@ export async function acquireLocks(
     blockers: blockers.map(({ session }) => session),
     waitedMs: Math.round(waitedMs),
     skipped,
+    value,
+    isProposed,
   });
+  let value: Uint8Array | undefined;
+  let isProposed = false;
+  const readText = read && keyText(read);
   let waitedMs = 0;
   const skipped: KeyText[] = [];
   // A heartbeat has the number 0. Any other older request is a delayed duplicate.
@@ -36,14 +39,16 @@ export async function acquireLocks(
   if (sequence > holder.sequence) table.stopWaiting(holder);
   holder.sequence = sequence;
   for (const { key, modes } of request.releases) table.unlock(holder, key, modes);
-  const keys = locks.map(({ key }) => keyBytes(key));
   const mustOwnKeys = (): void => {
     const owned = ownedIn(context, pipeline.catalog);
-    for (const key of keys) mustOwnKey(owned, key);
+    if (!isWholeRing(owned)) for (const { key } of locks) mustOwnKey(owned, keyBytes(key));
   };
   mustOwnKeys();
   const heldBack = locks.length === 0 ? undefined : table.holdBack(holder);
-  if (heldBack !== undefined) return heldBack.then(() => result('waiting'));
+  if (heldBack !== undefined) {
+    yield heldBack;
+    return result('waiting');
+  }
 
   const endMs = env.clock.monotonicMs() + lockPollMs;
   const leftMs = (): number => endMs - env.clock.monotonicMs();
@@ -62,19 +67,27 @@ export async function acquireLocks(
         skipped.push(key);
         break;
       }
-      await table.wait(holder, key, modes, leftMs());
+      // As in PostgreSQL, a statement does not wait for a row whose insertion has not committed.
+      if (key === readText && (yield* awaited(engine.get(read!))) === undefined) {
+        table.stopWaiting(holder);
+        skipped.push(key);
+        return result('unchanged');
+      }
+      if (!isCurrent()) return result('waiting');
+      if (table.tryLock(holder, key, modes).length === 0) break;
+      yield table.wait(holder, key, modes, leftMs());
       waitedMs = lockPollMs - leftMs();
       if (!isCurrent()) return result('waiting');
     }
   }
 
   // A prepared transaction has passed validation before the locks were granted, so its outcome decides.
-  for (const entry of preparedInTheWay(context, request, keys)) {
+  for (const entry of preparedInTheWay(context, request)) {
     try {
-      await entry.ended(env.timers, Math.max(1, leftMs()));
+      yield entry.ended(env.timers, Math.max(1, leftMs()));
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
-      await env.timers.sleep(Math.max(0, leftMs()));
+      yield env.timers.sleep(Math.max(0, leftMs()));
       return result('waiting');
     }
   }
@@ -87,20 +100,42 @@ export async function acquireLocks(
     recent.isForgotten(index) ||
     locks.some(({ key }) => !skipped.includes(key) && recent.changedSince(key, index)) ||
     ranges.some((range) => recent.rangeChangedSince(range, index));
-  if (!isStale && !isChangedSince(since)) return result('unchanged');
+  const isChanged = isChangedSince(since);
+  const proposed = acceptsProposed && readText !== undefined ? table.proposed(readText) : undefined;
+  if (proposed !== undefined && !isStale) {
+    [value, isProposed] = [proposed.value, true];
+    if (proposed.timestamp > holder.dependsOn) holder.dependsOn = proposed.timestamp;
+    return result('unchanged');
+  }
   // The caller's next snapshot must have the change, because a lock that is held is not checked again. After a
   // wait for a lock, the change is usually visible, and the commits of other rows need not be awaited.
-  if (isStale || isChangedSince(views.current.index)) await pipeline.visibleUpTo(clock.now());
-  return result(isStale ? 'stale' : 'changed');
+  const mustSee =
+    isChanged || read !== undefined || locks.some(({ key }) => table.proposed(key) !== undefined);
+  const upTo =
+    isStale || (mustSee && isChangedSince(views.current.index))
+      ? clock.now()
+      : acceptsProposed
+        ? 0n
+        : holder.dependsOn;
+  const applying = upTo === 0n ? undefined : pipeline.visibleUpTo(upTo);
+  if (applying !== undefined) yield applying;
+  if (read !== undefined) value = yield* awaited(engine.get(read));
+  if (!isCurrent()) return result('waiting');
+  for (const { key, modes } of locks) {
+    if (key !== readText || value !== undefined) continue;
+    table.unlock(holder, key, modes);
+    skipped.push(key);
+  }
+  return result(isStale ? 'stale' : isChanged ? 'changed' : 'unchanged');
 }
 
 function preparedInTheWay(
   context: ParticipantContext,
   { locks, ranges, schema }: LockRequest,
-  keys: readonly Uint8Array[],
 ): readonly Prepared[] {
   const { prepared } = context;
   if (prepared.isEmpty || locks.length + ranges.length === 0) return [];
+  const keys = locks.map(({ key }) => keyBytes(key));
   const scanned = new Footprint(new Set(), ranges);
   const removed = locks.filter(({ modes }) => (modes & lockModes.remove) !== 0);
   return prepared.all.filter((entry) => {

@@ -1,4 +1,4 @@
-import { assert } from '@themisdb/base';
+import { assert, equalBytes, type Awaitable } from '@themisdb/base';
 import type { KvRange } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
@@ -34,6 +34,14 @@ export function affects(
     const moving = [headOfTransfer(transfer).range];
     return target.keys.some((key) => hasToken(moving, tokenOfKey(key) ?? moving[0]!.start));
   }
+  // Most reads are ruled out without computing the locks.
+  if (
+    'keys' in target &&
+    schemaStep === undefined &&
+    target.keys.length <= 4 &&
+    !target.keys.some((key) => mayWrite(entry.writeSet, key))
+  )
+    return false;
   const locks = prepared.locksOf(entry);
   const isRedefined = (id: number): boolean =>
     locks.written.has(keyText(keys.meta(metaName.collection, id)));
@@ -42,6 +50,18 @@ export function affects(
   if ('range' in target) return writesRange(locks, target.range);
   if ('collection' in target) return locks.collections.has(target.collection);
   return writesRing(entry.writeSet, target.ringRanges);
+}
+
+function mayWrite(
+  { records, entries, idempotencyRecords }: ShardWriteSet,
+  key: Uint8Array,
+): boolean {
+  const where = spaceOf(key);
+  if (where === space.dedup) return idempotencyRecords.length > 0;
+  const writes = where === space.record ? records : where === space.placed ? entries : undefined;
+  return (
+    writes === undefined || writes.length > 8 || writes.some((write) => equalBytes(write.key, key))
+  );
 }
 
 function writesKey({ written, collections }: HeldLocks, key: Uint8Array): boolean {
@@ -56,7 +76,7 @@ function writesRange({ written, collections }: HeldLocks, { gte, lt }: KvRange):
   if (gte === undefined || lt === undefined) return true;
   const where = spaceOf(gte);
   if (where === space.history || where === space.series) return collections.has(ownerOf(gte));
-  if (where === space.version || where === space.change) return true;
+  if (where === space.change) return true;
   return written.hasPartOf({ gte: keyText(gte), lt: keyText(lt) });
 }
 
@@ -86,7 +106,7 @@ function writesRing(
  */
 export class PinnedState {
   readonly state: StateAt;
-  readonly confirm: () => Promise<void>;
+  readonly confirm: () => Awaitable<void>;
   readonly #context: ParticipantContext;
   readonly #readTimestamp: Timestamp;
   readonly #mayBeAcknowledged: (entry: Prepared) => boolean;
@@ -102,7 +122,7 @@ export class PinnedState {
     state: StateAt,
     readTimestamp: Timestamp,
     mayBeAcknowledged: (entry: Prepared) => boolean,
-    confirm: () => Promise<void> = confirmed,
+    confirm: () => Awaitable<void> = confirmed,
   ) {
     this.confirm = confirm;
     this.#context = context;
@@ -171,7 +191,7 @@ export class PinnedState {
   }
 }
 
-const confirmed = (): Promise<void> => Promise.resolve();
+const confirmed = (): void => {};
 
 function staleState(): Error {
   return themisError('WRITE_CONFLICT', {

@@ -1,4 +1,4 @@
-import { assert, toHex, type Env, type TimerHandle } from '@themisdb/base';
+import { assert, merge, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { keyBytes, keyText, metaName, space, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
@@ -6,6 +6,8 @@ import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../transact
 import type { Effects } from '../transaction/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
+import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
+import type { Timestamp } from '../contract/transaction.ts';
 
 /** The locks of a holder expire if it has sent no request for this long, because its node may have crashed. */
 export const lockLeaseMs = 8000;
@@ -24,6 +26,8 @@ const upgrade = 1 << 16;
 /** The longest time for which a drain waits for the holders to end. */
 const drainMs = 2000;
 const drainPollMs = 5;
+/** A larger transaction keeps all its locks until it is applied. */
+const earlyLocksMax = 256;
 
 /** A transaction or session that holds or awaits locks on this shard. */
 export interface Holder {
@@ -40,6 +44,14 @@ export interface Holder {
   awaited:
     { readonly key: KeyText; readonly modes: LockModes; readonly ticket: number } | undefined;
   wake: (() => void) | undefined;
+  /** The newest proposed version that the holder has read, or 0. */
+  dependsOn: Timestamp;
+}
+
+/** A version of a row that is in the log, but not yet applied. */
+export interface ProposedRow {
+  readonly value: Uint8Array;
+  readonly timestamp: Timestamp;
 }
 
 /**
@@ -59,6 +71,7 @@ export class LockTable {
   readonly #grants = new Map<number, Holder>();
   readonly #owners = new HoldersByMode<Holder>();
   readonly #queues = new HoldersByMode<Holder>();
+  readonly #proposed = new Map<KeyText, ProposedRow>();
   #lastTicket = 0;
   #lastGrant: number | undefined;
   #sweep: TimerHandle | undefined;
@@ -88,7 +101,6 @@ export class LockTable {
     if (holder === undefined) {
       // Grants start at a random number, so that a grant of another leader is not mistaken for one of these.
       this.#lastGrant = (this.#lastGrant ?? random.u32() * 2 ** 20) + 1;
-      const waits = { awaited: undefined, wake: undefined };
       holder = {
         id,
         session,
@@ -97,7 +109,9 @@ export class LockTable {
         sequence: 0,
         sinceMs: clock.monotonicMs(),
         expiresMs: 0,
-        ...waits,
+        awaited: undefined,
+        wake: undefined,
+        dependsOn: 0n,
       };
       this.#holders.set(id, holder);
       this.#grants.set(holder.grant, holder);
@@ -205,6 +219,7 @@ export class LockTable {
   clear(): void {
     for (const id of this.#holders.keys()) this.end(id);
     assert(this.isEmpty && this.#queues.size === 0, 'every lock has a holder');
+    this.#proposed.clear();
     this.#sweep?.cancel();
     this.#sweep = undefined;
   }
@@ -258,6 +273,63 @@ export class LockTable {
     if (scanned.length === 0) return;
     const footprint = new Footprint(new Set(), scanned);
     for (const key of this.#owners.keys()) if (footprint.has(key)) check(key, lockModes.remove);
+  }
+
+  /**
+   * Makes a one-phase commit release its transaction's locks. Those on the rows that it updates are released at once
+   * (early lock release), so that a hot row is not limited to one commit for each round of replication. The next holder
+   * may read the proposed version, under these rules:
+   *
+   * E1. Its client learns no value and no error before that version is applied.
+   * E2. It commits only with its grant, and so later in the same log and term.
+   * E3. A proposal that is undone ends the grants of its transaction and of all that depend on it.
+   * E4. Every other new holder waits until the version is applied.
+   *
+   * `docs/internals/locks.md` describes the model that shows each rule to be necessary.
+   */
+  releaseWith(
+    built: BuiltCommand,
+    { locking, writeBuffer }: Effects,
+    timestamp: Timestamp,
+  ): BuiltCommand {
+    if (locking?.isPessimistic !== true || locking.grant === undefined) return built;
+    const holder = this.#grants.get(locking.grant);
+    if (holder === undefined) return built;
+    const rows: KeyText[] = [];
+    if (built.catalog === undefined && holder.held.size <= earlyLocksMax)
+      writeBuffer.records.forEach(({ key, text, committed }) => {
+        // Nothing is gained without a waiter, and most rows have none.
+        if (committed === undefined || !this.#queues.has(text)) return;
+        const put = built.command.operations.find(
+          (each) => each.type === 'put' && each.key === key,
+        );
+        if (put?.type !== 'put') return;
+        rows.push(text);
+        this.#proposed.set(text, { value: put.value, timestamp });
+        this.unlock(holder, text, ~0);
+      });
+    const end = (): void => {
+      for (const text of rows)
+        if (this.#proposed.get(text)?.timestamp === timestamp) this.#proposed.delete(text);
+      this.end(holder.id);
+    };
+    return merge(built, {
+      applied: (position: CommitPosition) => {
+        built.applied?.(position);
+        end();
+      },
+      undo: () => {
+        built.undo?.();
+        end();
+        for (const { id, dependsOn } of this.#holders.values())
+          if (dependsOn >= timestamp) this.end(id);
+      },
+    });
+  }
+
+  /** Returns the version of a row whose lock was released early, until it is applied. */
+  proposed(key: KeyText): ProposedRow | undefined {
+    return this.#proposed.size === 0 ? undefined : this.#proposed.get(key);
   }
 
   #hasLocksIn(collectionId: number): boolean {

@@ -1,4 +1,14 @@
-import { assert, Cancellation, hasCode } from '@themisdb/base';
+import {
+  andFinally,
+  andThen,
+  assert,
+  Cancellation,
+  hasCode,
+  merge,
+  perform,
+  settle,
+  type Awaitable,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ChangeLog } from '../changes/change-log.ts';
 import type {
@@ -12,7 +22,7 @@ import { CommandWriter } from '../format/command.ts';
 import type { KeyText } from '../format/keys.ts';
 import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
-import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { keysOfRows } from '../transaction/bulk/packed-rows.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import type { Effects } from '../transaction/validation.ts';
@@ -32,6 +42,7 @@ import type { Prepared } from './prepared-transactions.ts';
 import {
   commitProposal,
   endProposal,
+  mustHaveReadHere,
   prepareProposal,
   validateWriteSet,
   type Deciding,
@@ -69,6 +80,7 @@ const changeWaitMs = 2000;
  */
 export class Participant implements Shard {
   #fragments: FragmentHost | undefined;
+  #askLeader: (() => void) | undefined;
   #backfill: Shard['backfill'] | undefined;
   #checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
@@ -87,9 +99,18 @@ export class Participant implements Shard {
   constructor(context: ParticipantContext, changes: ChangeLog) {
     this.#context = context;
     this.#changes = changes;
+    context.prepared.onWait = () => (this.isLocal ? context.pipeline.hurry() : this.#askLeader?.());
     this.#readLimit = new ReadTimestampLimit(context);
     this.#pending = new PendingTransactions(context.env);
     this.#deadlocks = new DeadlockDetector(context.env.clock);
+  }
+
+  /**
+   * Registers the call by which a follower makes its leader finish the commits that it is holding back. The coordinator
+   * of this node provides it.
+   */
+  serveWaits(askLeader: () => void): void {
+    this.#askLeader = askLeader;
   }
 
   get id(): number {
@@ -149,10 +170,8 @@ export class Participant implements Shard {
   }
 
   /** @param confirm Implements `ShardSnapshot.confirm`. Default: the leader needs no confirmation. */
-  async read(
-    { keys, ringRanges, schema, freshness, isInteractive }: ReadRequest,
-    confirm?: () => Promise<void>,
-  ): Promise<ReadResult> {
+  read(request: ReadRequest, confirm?: ShardSnapshot['confirm']): Awaitable<ReadResult> {
+    const { keys, ringRanges, schema, freshness, isInteractive } = request;
     const context = this.#context;
     if (freshness === undefined) this.#mustLead();
     else context.pipeline.mustBeAlive();
@@ -164,8 +183,20 @@ export class Participant implements Shard {
         (isInteractive === true && isEnding(entry)) ||
         affects(context, entry, { keys }, schema) ||
         (ringRanges.length > 0 && affects(context, entry, { ringRanges }, schema));
-      await this.#ended(atArrival.filter(isBlocking));
+      if (atArrival.some(isBlocking))
+        return this.#ended(atArrival.filter(isBlocking)).then(() =>
+          this.#pin(request, atArrival, confirm),
+        );
     }
+    return this.#pin(request, atArrival, confirm);
+  }
+
+  #pin(
+    { keys, ringRanges, schema }: ReadRequest,
+    atArrival: readonly Prepared[],
+    confirm: ShardSnapshot['confirm'] | undefined,
+  ): Awaitable<ReadResult> {
+    const context = this.#context;
     const { owned } = this;
     if (!isWholeRing(owned)) {
       for (const key of keys) mustOwnKey(owned, key);
@@ -180,12 +211,14 @@ export class Participant implements Shard {
       confirm,
     );
     const state = new StateReader(context, pinned, schema, this.#fragments);
-    try {
-      return { state, values: await state.get(keys) };
-    } catch (error) {
-      state.release();
-      throw error;
-    }
+    return settle(
+      () => state.get(keys),
+      (values) => ({ state, values }),
+      (error) => {
+        state.release();
+        throw error;
+      },
+    );
   }
 
   tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
@@ -194,13 +227,14 @@ export class Participant implements Shard {
     return new StateReader(context, pinUndisputed(context), schema, this.#fragments);
   }
 
-  async validate(reads: ShardWriteSet): Promise<void> {
+  validate(reads: ShardWriteSet): Awaitable<void> {
     assert(!writesAnything(reads), 'only a read-only participant is validated without a log entry');
     this.#mustLead();
     this.#context.clock.observe(reads.after);
-    await this.#readLimit.reach(reads.after);
-    this.#mustLead();
-    validateWriteSet(this.#context, reads);
+    return andThen<void, void>(this.#readLimit.reach(reads.after), () => {
+      this.#mustLead();
+      validateWriteSet(this.#context, reads);
+    });
   }
 
   async latest(): Promise<Timestamp> {
@@ -271,22 +305,22 @@ export class Participant implements Shard {
     return this.#changes.last.timestamp;
   }
 
-  async commit(writeSet: ShardWriteSet): Promise<Timestamp> {
-    try {
-      return await this.#submit(writeSet, commitProposal(this.#context, writeSet));
-    } catch (error) {
-      // An immediate retry would hit the same lock. A one-phase commit holds no locks, so waiting
-      // cannot deadlock.
-      if (hasCode(error, 'WRITE_CONFLICT')) await this.#awaitLocksOn(writeSet);
-      throw error;
-    }
+  commit(writeSet: ShardWriteSet): Promise<Timestamp> {
+    return this.#submit(writeSet, (checked) => commitProposal(this.#context, checked)).catch(
+      async (error: unknown) => {
+        // An immediate retry would hit the same lock. A one-phase commit holds no locks, so waiting
+        // cannot deadlock.
+        if (hasCode(error, 'WRITE_CONFLICT')) await this.#awaitLocksOn(writeSet);
+        throw error;
+      },
+    );
   }
 
   /**
    * Commits a transaction whose keys already carry this shard's prefix, without converting it to a write
    * set. The shard must own the whole ring.
    */
-  async commitInPlace(
+  commitInPlace(
     effects: Effects,
     { schema, after }: Pick<ShardWriteSet, 'schema' | 'after'>,
   ): Promise<Timestamp> {
@@ -296,22 +330,24 @@ export class Participant implements Shard {
     const build = (timestamp: Timestamp): BuiltCommand => {
       mustOwnRanges(ownedIn(context, pipeline.catalog), wholeRing);
       mustMatchSchema(pipeline.catalog, schema);
-      return proposal.build(timestamp);
+      return context.locks.releaseWith(proposal.build(timestamp), effects, timestamp);
     };
     clock.observe(after);
-    return (await pipeline.submit({ build, sizeHint: proposal.sizeHint })).timestamp;
+    return pipeline.submit({ build, sizeHint: proposal.sizeHint }).then(timestampOf);
   }
 
-  async expect(): Promise<string> {
+  expect(): Awaitable<string> {
     this.#mustLead();
-    return await Promise.resolve(this.#pending.add());
+    return this.#pending.add();
   }
 
   async prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp> {
     for (const collection of this.#changing?.keys() ?? [])
       if (writeSet.schema.has(collection)) throw schemaChanged();
     const submit = (): Promise<Timestamp> =>
-      this.#submit(writeSet, prepareProposal(this.#context, { id, primaryShard }, writeSet));
+      this.#submit(writeSet, (checked) =>
+        prepareProposal(this.#context, { id, primaryShard }, checked),
+      );
     if (rangeGivenBy(writeSet) === undefined || this.#context.locks.isEmpty)
       return await this.#prepare(writeSet, submit);
     // Locks do not move with their rows, so let their holders finish first.
@@ -342,7 +378,9 @@ export class Participant implements Shard {
     try {
       const deciding = { id, others };
       if (typeof own !== 'bigint')
-        return await this.#submit(own, commitProposal(this.#context, own, deciding));
+        return await this.#submit(own, (checked) =>
+          commitProposal(this.#context, checked, deciding),
+        );
       const entry = this.#context.prepared.get(id);
       if (entry === undefined || entry.ending !== undefined) throw notDecided();
       await this.#end(entry, own, deciding);
@@ -390,7 +428,7 @@ export class Participant implements Shard {
       const applied = (): void => known.forEach((id) => prepared.decisions.delete(id));
       return { command: command.finish(), written: [], applied };
     };
-    await pipeline.submit({ build, sizeHint: known.length * 64 });
+    await pipeline.submit({ build, sizeHint: known.length * 64, isLazy: true });
   }
 
   async backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {
@@ -399,9 +437,9 @@ export class Participant implements Shard {
     throw themisError('NO_LEADER', { message: `the leader of shard ${this.id} is still starting` });
   }
 
-  async lock(request: LockRequest): Promise<LockResult> {
+  lock(request: LockRequest): Awaitable<LockResult> {
     this.#mustLead();
-    return await acquireLocks(this.#context, request);
+    return perform(acquireLocks(this.#context, request));
   }
 
   async unlock(holder: string): Promise<void> {
@@ -424,10 +462,45 @@ export class Participant implements Shard {
     return this.#context.locks.isLocked(key);
   }
 
-  async #submit(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {
-    const { clock, pipeline, prepared } = this.#context;
-    if (writeSet.transfer !== undefined) this.#checkTransfer?.(headOfTransfer(writeSet.transfer));
+  #submit(
+    writeSet: ShardWriteSet,
+    propose: (checked: ShardWriteSet) => Proposal,
+  ): Promise<Timestamp> {
+    const { clock, pipeline } = this.#context;
     clock.observe(writeSet.after);
+    if (writeSet.absent !== undefined) return this.#submitIfAbsent(writeSet, propose);
+    if ((writeSet.schemaStep ?? writeSet.transfer) !== undefined)
+      return this.#submitMetadata(writeSet, propose(writeSet));
+    return pipeline.submit(propose(writeSet)).then(timestampOf);
+  }
+
+  /** Reads the keys that the coordinator has not read. Validation then catches any write after this read. */
+  async #submitIfAbsent(
+    writeSet: ShardWriteSet,
+    propose: (checked: ShardWriteSet) => Proposal,
+  ): Promise<Timestamp> {
+    this.#mustLead();
+    mustHaveReadHere(this.#context, writeSet);
+    const state = new StateReader(this.#context, pinUndisputed(this.#context), noSchema, undefined);
+    try {
+      const reading = state.get(writeSet.absent!);
+      if (
+        (reading instanceof Promise ? await reading : reading).some((value) => value !== undefined)
+      )
+        throw themisError('WRITE_CONFLICT', {
+          message:
+            'a unique value or the idempotency key of the transaction is already taken; run it again',
+        });
+      const since = Math.min(writeSet.since, state.index);
+      return await this.#submit(merge(writeSet, { since, absent: undefined }), propose);
+    } finally {
+      state.release();
+    }
+  }
+
+  async #submitMetadata(writeSet: ShardWriteSet, proposal: Proposal): Promise<Timestamp> {
+    const { pipeline, prepared } = this.#context;
+    if (writeSet.transfer !== undefined) this.#checkTransfer?.(headOfTransfer(writeSet.transfer));
     if (writeSet.schemaStep === undefined || prepared.isEmpty)
       return (await pipeline.submit(proposal)).timestamp;
     // A steady stream of transactions would starve a schema change, so it blocks new prepares and waits.
@@ -461,9 +534,9 @@ export class Participant implements Shard {
   #end(entry: Prepared, version: Timestamp | undefined, deciding?: Deciding): Promise<unknown> {
     const context = this.#context;
     if (version !== undefined) context.clock.observe(version);
-    return (entry.ending ??= context.pipeline
-      .submit(endProposal(context, entry, version, deciding))
-      .finally(() => (entry.ending = undefined)));
+    const submit = (): Promise<unknown> =>
+      context.pipeline.submit(endProposal(context, entry, version, deciding));
+    return (entry.ending ??= Promise.resolve(andFinally(submit, () => (entry.ending = undefined))));
   }
 
   #mustLead(): void {
@@ -472,6 +545,8 @@ export class Participant implements Shard {
 }
 
 const noSchema: SchemaVersions = new Map();
+
+const timestampOf = ({ timestamp }: CommitPosition): Timestamp => timestamp;
 
 const never = (): boolean => false;
 

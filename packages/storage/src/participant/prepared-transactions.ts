@@ -40,8 +40,12 @@ export class Prepared {
   ending: Promise<unknown> | undefined;
   /** Set when the transaction has ended. `unknown` means that another leader's command ended it. */
   result: CommittedWrites | 'aborted' | 'unknown' | undefined;
+  /** Called when a request begins to wait for the transaction, whose commit may be held back. */
+  onWait: (() => void) | undefined;
   #outage: Error | undefined;
   readonly #waiters = new Set<(error?: Error) => void>();
+  /** The keys under which `PreparedTransactions` has indexed the transaction. */
+  indexedKeys: readonly KeyText[] = [];
   #writeSet: ShardWriteSet | undefined;
   #locks: HeldLocks | undefined;
 
@@ -86,7 +90,12 @@ export class Prepared {
       };
       const timer = timers.after(timeoutMs, () => wake(this.#inDoubtError()));
       this.#waiters.add(wake);
+      if (this.#waiters.size === 1) this.onWait?.();
     });
+  }
+
+  get isAwaited(): boolean {
+    return this.#waiters.size > 0;
   }
 
   /** Records whether the primary shard could be asked for the outcome. If not, all waits fail. */
@@ -145,7 +154,14 @@ export interface PreparedTransactionsDeps {
  */
 export class PreparedTransactions {
   readonly decisions: Map<string, Decision> = new Map<string, Decision>();
+  /** See `Prepared.onWait`. */
+  onWait: () => void = () => {};
   readonly #entries = new Map<string, Prepared>();
+  /** The result of `all`, until it changes. */
+  #all: readonly Prepared[] | undefined;
+  /** The transactions that lock only single keys, by each of those keys. Only a leader fills it. */
+  readonly #byKey = new Map<KeyText, Prepared[]>();
+  readonly #unindexed = new Set<Prepared>();
   readonly #deps: PreparedTransactionsDeps;
 
   constructor(deps: PreparedTransactionsDeps) {
@@ -157,7 +173,7 @@ export class PreparedTransactions {
   }
 
   get all(): readonly Prepared[] {
-    return this.isEmpty ? none : [...this.#entries.values()];
+    return this.isEmpty ? none : (this.#all ??= [...this.#entries.values()]);
   }
 
   get(id: string): Prepared | undefined {
@@ -165,13 +181,25 @@ export class PreparedTransactions {
   }
 
   add(entry: Prepared): void {
+    entry.onWait = () => this.onWait();
     this.#entries.set(entry.id, entry);
+    this.#unindexed.add(entry);
+    this.#all = undefined;
   }
 
   /** Call this when the end of the transaction is visible, or its prepare command was withdrawn. */
   remove(id: string, result: NonNullable<Prepared['result']> = 'unknown'): void {
-    this.#entries.get(id)?.settle(result);
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return;
+    entry.settle(result);
     this.#entries.delete(id);
+    this.#all = undefined;
+    if (this.#unindexed.delete(entry)) return;
+    for (const text of entry.indexedKeys) {
+      const others = this.#byKey.get(text)?.filter((each) => each !== entry) ?? [];
+      if (others.length === 0) this.#byKey.delete(text);
+      else this.#byKey.set(text, others);
+    }
   }
 
   clear(): void {
@@ -182,6 +210,63 @@ export class PreparedTransactions {
   /** Returns the prepared transactions that may commit with a version at or below `readTimestamp`. */
   upTo(readTimestamp: Timestamp): readonly Prepared[] {
     return this.isEmpty ? none : this.all.filter((entry) => isAwaited(entry, readTimestamp));
+  }
+
+  /** Returns the highest version, at most `applied`, below all that a prepared transaction can get. */
+  closedVersion(applied: Timestamp): Timestamp {
+    return this.all.reduce(
+      (low, { prepareTimestamp }) => (prepareTimestamp <= low ? prepareTimestamp - 1n : low),
+      applied,
+    );
+  }
+
+  /** Returns a superset of the transactions that have read or written any of these records, entries or claims. */
+  near(texts: readonly KeyText[]): readonly Prepared[] {
+    for (const entry of this.#unindexed) this.#index(entry);
+    const found = [...this.#unindexed];
+    for (const text of texts)
+      for (const entry of this.#byKey.get(text) ?? none)
+        if (!found.includes(entry)) found.push(entry);
+    return found;
+  }
+
+  #index(entry: Prepared): void {
+    const { records, entries, guards, reads, points, idempotencyRecords } = entry.writeSet;
+    if (entry.changesMetadata || points.length > 0 || (reads?.ranges.length ?? 0) > 0) return;
+    const texts = [...guards, ...(reads?.keys ?? [])];
+    for (const { key } of records) texts.push(keyText(key));
+    for (const { key } of entries) texts.push(keyText(key));
+    for (const [name] of idempotencyRecords) texts.push(this.#textOfRecord(name));
+    for (const text of texts) this.#byKey.set(text, [...(this.#byKey.get(text) ?? none), entry]);
+    entry.indexedKeys = texts;
+    this.#unindexed.delete(entry);
+  }
+
+  /** Like `near`, for everything that a commit has read or writes. */
+  #nearEffects({
+    writeBuffer,
+    reads,
+    guards,
+    idempotencyRecords,
+    points,
+    locks,
+  }: Effects): readonly Prepared[] {
+    if ((writeBuffer.bulk ?? points ?? locks) !== undefined) return this.all;
+    const texts = [...guards];
+    let hasRanges = false;
+    reads?.forEach(
+      (text) => texts.push(text),
+      () => (hasRanges = true),
+    );
+    if (hasRanges) return this.all;
+    writeBuffer.records.forEach(({ text }) => texts.push(text));
+    writeBuffer.entries.forEach(({ text }) => texts.push(text));
+    for (const name of idempotencyRecords.keys()) texts.push(this.#textOfRecord(name));
+    return this.near(texts);
+  }
+
+  #textOfRecord(idempotencyKey: string): KeyText {
+    return keyText(this.#deps.keys.idempotencyRecord(idempotencySuffix(idempotencyKey)));
   }
 
   locksOf(entry: Prepared): HeldLocks {
@@ -196,7 +281,7 @@ export class PreparedTransactions {
       writesInto: (locked: Footprint) => writesInto(effects, keys, locked),
       touches: (locked: Footprint) => (all ??= withDefinitions(effects, keys)).overlaps(locked),
     };
-    return this.all.some((entry) => {
+    return this.#nearEffects(effects).some((entry) => {
       if (!entry.isLocking) return false;
       const held = this.locksOf(entry);
       if (entry.writeSet.points.length > 0 && hasScanned(effects, held.appended)) return true;
@@ -223,8 +308,7 @@ export class PreparedTransactions {
     for (const { recordKey } of writeSet.points) collections.add(ownerOf(recordKey));
     // Also lock the definitions, because the write set could not be applied if they changed.
     for (const id of collections) touched.add(keyText(keys.meta(metaName.collection, id)));
-    for (const [name] of writeSet.idempotencyRecords)
-      texts.add(keyText(keys.idempotencyRecord(idempotencySuffix(name))));
+    for (const [name] of writeSet.idempotencyRecords) texts.add(this.#textOfRecord(name));
     const days: TextRange[] = [];
     PendingPoints.of(writeSet.points).forEachRange((range) => days.push(range));
     const written = new Footprint(texts, metadata?.ranges ?? []);

@@ -1,4 +1,4 @@
-import { assert, ByteReader, ByteWriter, merge } from '@themisdb/base';
+import { assert, ByteReader, ByteWriter, merge, pooledBytes } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
@@ -13,7 +13,7 @@ import { CommandWriter } from '../format/command.ts';
 import { keyBytes } from '../format/keys.ts';
 import { hasToken, withoutRange } from '../format/owned-ranges.ts';
 import { tokenOfKey } from '../format/ring-keys.ts';
-import type { BuiltCommand, Proposal } from '../mvcc/shard-state.ts';
+import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
@@ -73,7 +73,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
     mustOwnStill(transfer, owned);
     mustHaveArrivedIntact(transfer);
   }
-  const leaving = prepared.all.flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
+  const leaving = prepared.near([]).flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
   mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = missing.reduce(catalogAfter, pipeline.catalog);
@@ -98,7 +98,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
  * A deposed leader can receive a write set that was read from its successor. `since` then names an entry of another
  * log, so validation would compare the write set with a state from which it was not derived.
  */
-function mustHaveReadHere({ views }: ParticipantContext, writeSet: ShardWriteSet): void {
+export function mustHaveReadHere({ views }: ParticipantContext, writeSet: ShardWriteSet): void {
   const { since } = writeSet;
   if (since > views.current.index && since !== sinceWithoutReads && writesAnything(writeSet))
     throw themisError('WRITE_CONFLICT', {
@@ -202,14 +202,13 @@ function finishCommand(
     return merge(built, { command: command.finish() });
   const decision = { version: built.version!, others: deciding.others };
   command.put(keys.transaction('decided', deciding.id), encodeDecision(decision));
-  return {
-    ...built,
+  return merge(built, {
     command: command.finish(),
-    applied: (position) => {
+    applied: (position: CommitPosition) => {
       prepared.decisions.set(deciding.id, decision);
       built.applied?.(position);
     },
-  };
+  });
 }
 
 /** Validates and applies a write set in one command: a one-phase commit, or a commit decision. */
@@ -227,7 +226,10 @@ export function commitProposal(
     const command = new CommandWriter(timestamp, sizeHint);
     const at = { timestamp, version: timestamp };
     const built = applyWriteSet(context, command, writeSet, validated, at);
-    return finishCommand(context, command, built, deciding);
+    const finished = finishCommand(context, command, built, deciding);
+    return deciding === undefined
+      ? context.locks.releaseWith(finished, validated.effects, timestamp)
+      : finished;
   };
   return { sizeHint, build };
 }
@@ -300,7 +302,10 @@ export function endProposal(
       },
     };
   };
-  return { sizeHint, build };
+  // The client already has its response, unless this command is the decision.
+  const isLazy =
+    version !== undefined && deciding === undefined && !entry.changesMetadata && !entry.isAwaited;
+  return { sizeHint, build, isLazy };
 }
 
 /** Estimates the bytes of the command that applies a write set. */
@@ -317,11 +322,11 @@ function sizeOfWriteSet({ records, entries, points, definitions, ...rest }: Shar
 
 /** `[prepare timestamp u64][primary shard u32][write set]`. */
 function encodePrepared({ prepareTimestamp, primaryShard, bytes }: Prepared): Uint8Array {
-  const out = new ByteWriter(bytes.length + 12);
+  const out = new ByteWriter(pooledBytes(bytes.length + 12));
   out.u64(prepareTimestamp);
   out.u32(primaryShard);
   out.raw(bytes);
-  return out.slice();
+  return out.subarray();
 }
 
 export function decodePrepared(id: string, stored: Uint8Array): Prepared {

@@ -1,10 +1,11 @@
-import { emptyBytes, type Env, type TimerHandle } from '@themisdb/base';
+import type { Env, TimerHandle } from '@themisdb/base';
 import { eachOperation, type KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { keyText, type KeySpace, type KeyText } from '../format/keys.ts';
 import type { ReadView, ReadViews } from '../mvcc/read-views.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
+import { putOfChanges } from '../format/command.ts';
 
 /** A command as it was applied. */
 export interface AppliedCommand {
@@ -188,11 +189,7 @@ export function appliedCommand(
 ): AppliedCommand {
   const { command, version = timestamp, counts = new Map<number, number>() } = built;
   const operations = [...command.operations];
-  if (command.changes !== undefined)
-    operations.push(
-      { type: 'put', key: keys.change(index), value: command.changes },
-      { type: 'put', key: keys.changeAt(version, index), value: emptyBytes },
-    );
+  if (command.changes !== undefined) operations.push(putOfChanges(keys, index, command.changes));
   const changesCatalog = built.catalog !== undefined;
   return { index, timestamp, version, operations, counts, changesCatalog };
 }

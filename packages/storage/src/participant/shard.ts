@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -37,7 +37,7 @@ export interface Shard {
    * Opens a snapshot of the shard and reads the requested keys from it. If prepared transactions write those
    * keys, it waits for them first. The caller must release the snapshot.
    */
-  read(request: ReadRequest): Promise<ReadResult>;
+  read(request: ReadRequest): Awaitable<ReadResult>;
   /**
    * Opens a snapshot that needs no leadership check, if that is possible without waiting: this node has the only
    * replica, and no transaction is prepared. Otherwise returns undefined. The caller must release the snapshot.
@@ -48,7 +48,7 @@ export interface Shard {
    * below `reads.after`, and confirms leadership. Writes no log entry of its own.
    * @throws WRITE_CONFLICT
    */
-  validate(reads: ShardWriteSet): Promise<void>;
+  validate(reads: ShardWriteSet): Awaitable<void>;
   /** The first round of a snapshot: confirms leadership and returns the applied timestamp. */
   latest(): Promise<Timestamp>;
   /**
@@ -71,7 +71,7 @@ export interface Shard {
   /** Commits a transaction that involves no other shard, in one phase. @throws WRITE_CONFLICT */
   commit(writeSet: ShardWriteSet): Promise<Timestamp>;
   /** Registers a transaction for which this shard is the primary, and returns its new id. */
-  expect(): Promise<string>;
+  expect(): Awaitable<string>;
   /** Validates and locks a write set, and returns its prepare timestamp. @throws WRITE_CONFLICT */
   prepare(id: string, primaryShard: number, writeSet: ShardWriteSet): Promise<Timestamp>;
   /**
@@ -99,7 +99,7 @@ export interface Shard {
    * Acquires and releases locks. Idempotent. It waits for half a second at most, and the caller then repeats it.
    * @throws WRITE_CONFLICT if the holder's earlier locks are gone, or a key belongs to another shard.
    */
-  lock(request: LockRequest): Promise<LockResult>;
+  lock(request: LockRequest): Awaitable<LockResult>;
   /** Releases all locks of a holder. */
   unlock(holder: string): Promise<void>;
   /** On shard 1: records a wait for a lock, and returns whether the waiter is the victim of a deadlock. */
@@ -131,6 +131,13 @@ export interface LockRequest {
   readonly schema: SchemaVersions;
   /** Whether the leader confirms its leadership, which matters for a lock that no commit checks. */
   readonly isConfirmed: boolean;
+  /** A record among the holder's locks, whose newest version is returned. If it does not exist, its lock is skipped. */
+  readonly read: Uint8Array | undefined;
+  /**
+   * Whether that version may be one that is proposed but not yet applied. A request without this flag first waits
+   * for the proposed versions that the holder has read.
+   */
+  readonly acceptsProposed: boolean;
 }
 
 export interface LockResult {
@@ -143,6 +150,10 @@ export interface LockResult {
   readonly waitedMs: number;
   /** With `skip locked`: the keys that were not granted, and other rows of their table that are locked. */
   readonly skipped: readonly KeyText[];
+  /** The stored bytes of the record `read`. */
+  readonly value?: Uint8Array | undefined;
+  /** Whether that version was only proposed. */
+  readonly isProposed?: boolean | undefined;
 }
 
 export interface WaitReport {
@@ -237,7 +248,7 @@ export interface ShardSnapshot extends SnapshotHead {
    * Returns the values in the order of `keys`.
    * @param areExpected A hint that most keys exist, so that a Bloom filter would not help.
    */
-  get(keys: readonly Uint8Array[], areExpected?: boolean): Promise<(Uint8Array | undefined)[]>;
+  get(keys: readonly Uint8Array[], areExpected?: boolean): Awaitable<(Uint8Array | undefined)[]>;
   scan(range: KvRange, options: Omit<ScanOptions, 'snapshot'>): AsyncGenerator<KvEntry[], void>;
   /** Scans a whole collection through the page cache. Available only if the state is on this node. */
   scanPages?(collection: CollectionInfo): Promise<AsyncIterable<PagedBatch> | undefined>;
@@ -253,7 +264,7 @@ export interface ShardSnapshot extends SnapshotHead {
    * Confirms that the replica was the leader when it pinned this state (ReadIndex).
    * @throws WRITE_CONFLICT if it has lost the leadership since.
    */
-  confirm(): Promise<void>;
+  confirm(): Awaitable<void>;
   /** Unpins the state, including all wrappers returned by `withSchema`. Idempotent. */
   release(): void;
 }

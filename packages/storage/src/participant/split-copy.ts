@@ -1,4 +1,4 @@
-import { concatBytes, crc32c, emptyBytes, equalBytes } from '@themisdb/base';
+import { crc32c, emptyBytes, equalBytes } from '@themisdb/base';
 import {
   eachOperation,
   type KvBatch,
@@ -7,8 +7,9 @@ import {
   type KvSnapshot,
 } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
-import { decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
+import { expiryEntryOf } from '../changes/idempotency-records.ts';
 import {
+  idempotencyTag,
   keyBytes,
   keyText,
   ownerOf,
@@ -211,7 +212,7 @@ export class SplitCopy {
   }
 
   #includes(key: Uint8Array): boolean {
-    if (spaceOf(key) === space.dedup && key[5] !== idempotencyRecordTag) return false;
+    if (spaceOf(key) === space.dedup && key[5] === idempotencyTag.expiry) return false;
     const token = tokenOfKey(key);
     return token !== undefined && this.range.start <= token && token < this.range.end;
   }
@@ -249,9 +250,7 @@ export class SplitCopy {
   #companionOf(key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
     const { keys } = this.#target;
     if (spaceOf(key) === space.history) return inheritedHistoryKey(keys, key);
-    if (spaceOf(key) !== space.dedup) return undefined;
-    const suffix = key.subarray(keys.idempotencyRecord(concatBytes()).length);
-    return keys.idempotencyExpiry(decodeIdempotencyRecord(value).expires, suffix);
+    return spaceOf(key) === space.dedup ? expiryEntryOf(keys, key, value) : undefined;
   }
 }
 
@@ -264,8 +263,6 @@ export const copiedSpaces: ReadonlySet<number> = new Set([
   space.dedup,
   space.placed,
 ]);
-
-const idempotencyRecordTag = 2;
 
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value, 0, value.length, crc32c(key));

@@ -1,4 +1,4 @@
-import { emptyBytes, type Value } from '@themisdb/base';
+import { andThen, emptyBytes, type Awaitable, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { uuidFromBytes } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -32,6 +32,8 @@ export interface FragmentHost {
   /** @param catalog The catalog of one scanned shard, which lacks the collections that are empty there. */
   run(request: FragmentRequest, catalog: CatalogView): AsyncGenerator<Value, void>;
 }
+
+type Values = (Uint8Array | undefined)[];
 
 /** Reads a snapshot of this node's replica. See `ShardSnapshot`. */
 export class StateReader implements ShardSnapshot {
@@ -72,27 +74,23 @@ export class StateReader implements ShardSnapshot {
     return new StateReader(this.#context, this.#pinned, schema, this.#fragments);
   }
 
-  async get(keys: readonly Uint8Array[], areExpected = false): Promise<(Uint8Array | undefined)[]> {
+  get(keys: readonly Uint8Array[], areExpected = false): Awaitable<Values> {
     const settling = this.#pinned.settle({ keys }, this.#schema);
-    if (settling !== undefined) await settling;
-    if (keys.length === 0) return [];
+    if (settling !== undefined) return settling.then(() => this.get(keys, areExpected));
     if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
-    const { engine, keyFilters } = this.#context;
-    const { view, patches, counts } = this.#pinned.state;
-    const values =
-      keys.length > 1
-        ? await (areExpected
-            ? engine.multiGet(keys, { snapshot: view.snapshot() })
-            : this.#stored(keys))
-        : !areExpected && keyFilters.isSurelyAbsent(keys[0]!)
-          ? [undefined]
-          : [await engine.get(keys[0]!, { snapshot: view.snapshot() })];
-    if (patches === undefined) return values;
+    const stored = this.#stored(keys, areExpected);
+    return this.#pinned.state.patches === undefined
+      ? stored
+      : andThen(stored, (values) => this.#patched(keys, values));
+  }
+
+  #patched(keys: readonly Uint8Array[], values: Values): Values {
+    const { patches, counts } = this.#pinned.state;
     return values.map((value, i) => {
       const key = keys[i]!;
       if (isMeta(key, metaName.count))
         return encodeCount(decodeCount(value) + (counts!.get(idAtEnd(key)) ?? 0));
-      const patch = patches.get(keyText(key));
+      const patch = patches!.get(keyText(key));
       return patch === undefined ? value : patch.value;
     });
   }
@@ -189,7 +187,7 @@ export class StateReader implements ShardSnapshot {
     }
   }
 
-  confirm(): Promise<void> {
+  confirm(): Awaitable<void> {
     return this.#pinned.confirm();
   }
 
@@ -198,15 +196,21 @@ export class StateReader implements ShardSnapshot {
   }
 
   /** Reads keys from the base snapshot, skipping those that a Bloom filter shows to be absent. */
-  async #stored(keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]> {
+  #stored(keys: readonly Uint8Array[], areExpected: boolean): Awaitable<Values> {
     const { engine, keyFilters } = this.#context;
-    const wanted = keys.filter((key) => !keyFilters.isSurelyAbsent(key));
+    const isWanted = (key: Uint8Array): boolean => areExpected || !keyFilters.isSurelyAbsent(key);
+    const wanted = keys.every(isWanted) ? keys : keys.filter(isWanted);
     if (wanted.length === 0) return keys.map(() => undefined);
     const options = { snapshot: this.#pinned.state.view.snapshot() };
-    const values = await engine.multiGet(wanted, options);
-    if (wanted.length === keys.length) return values;
+    const reading =
+      wanted.length === 1
+        ? andThen(engine.get(wanted[0]!, options), (value) => [value])
+        : engine.multiGet(wanted, options);
+    if (wanted === keys) return reading;
     let next = 0;
-    return keys.map((key) => (key === wanted[next] ? values[next++] : undefined));
+    return andThen(reading, (values) =>
+      keys.map((key) => (key === wanted[next] ? values[next++] : undefined)),
+    );
   }
 
   /** Returns undefined if the shard has no definition of the collection, which is then empty here. */

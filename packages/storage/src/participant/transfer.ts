@@ -10,6 +10,7 @@ import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
 import { checkEnvelope } from '../format/envelope.ts';
 import {
+  idempotencyTag,
   keyText,
   metaName,
   ownerOf,
@@ -32,6 +33,7 @@ import type { BuiltCommand } from '../mvcc/shard-state.ts';
 import type { Locks } from '../transaction/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { emptyWriteSet, sinceWithoutReads, type ShardWriteSet } from './write-set.ts';
+import { slotTags } from '../format/timed-keys.ts';
 
 /**
  * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
@@ -165,7 +167,9 @@ export function keyRangesOf(
 ): readonly Required<Pick<TextKeyRange, 'gte' | 'lt'>>[] {
   const out = [
     tokensBehind(keys.whole(space.placed), range),
-    tokensBehind(keys.idempotencyRecord(new Uint8Array(0)), range),
+    ...[idempotencyTag.record, ...slotTags].map((tag) =>
+      tokensBehind(keys.idempotencyRecord(Uint8Array.of(tag)), range),
+    ),
   ];
   for (const { info } of catalog.content.entries)
     for (const of of [space.record, space.history, space.series])
@@ -259,7 +263,7 @@ export function buildTransfer(
     if (operation.type === 'delete') command.delete(key);
     else {
       command.put(key, operation.value);
-      if (where === space.record || where === space.placed) keyFilters.add(key);
+      keyFilters.add(key);
     }
   }
   listMovedHistory(command, keys, { operations, version });

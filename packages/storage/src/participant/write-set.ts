@@ -50,6 +50,8 @@ export interface ShardWriteSet {
   readonly reads:
     { readonly keys: readonly KeyText[]; readonly ranges: readonly TextRange[] } | undefined;
   readonly guards: readonly KeyText[];
+  /** Written keys that were not read, and that must not exist. */
+  readonly absent?: readonly Uint8Array[] | undefined;
   readonly records: readonly RecordWrite[];
   readonly entries: readonly EntryWrite[];
   readonly idempotencyRecords: readonly (readonly [string, IdempotencyRecord])[];
@@ -116,14 +118,16 @@ export function writesAnything(writeSet: ShardWriteSet): boolean {
   return count > 0 || (schemaStep ?? transfer ?? writeSet.rows) !== undefined;
 }
 
-const flag = { reads: 1, locking: 2 } as const;
+const flag = { reads: 1, locking: 2, absent: 4 } as const;
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
-  const out = new ByteWriter(pooledBytes(2048));
+  const out = new ByteWriter(pooledBytes(768));
   out.varint(writeSet.since);
-  const { locking } = writeSet;
+  const { locking, absent } = writeSet;
   out.u8(
-    (writeSet.reads === undefined ? 0 : flag.reads) | (locking === undefined ? 0 : flag.locking),
+    (writeSet.reads === undefined ? 0 : flag.reads) |
+      (locking === undefined ? 0 : flag.locking) |
+      (absent === undefined ? 0 : flag.absent),
   );
   if (locking !== undefined) {
     out.u8(locking.isPessimistic ? 1 : 0);
@@ -136,6 +140,7 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
     out.sized(keyBytes(lt));
   });
   list(out, writeSet.guards, (key) => out.sized(keyBytes(key)));
+  if (absent !== undefined) list(out, absent, (key) => out.sized(key));
   list(out, writeSet.records, ({ key, body, committed }) => {
     out.sized(key);
     out.optional(body);
@@ -189,9 +194,10 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
   const ranges = listOf(from, () => ({ gte: text(), lt: text() }));
   return {
     since,
-    ...(locking && { locking }),
+    locking,
     reads: hasReads ? { keys, ranges } : undefined,
     guards: listOf(from, text),
+    absent: (flags & flag.absent) === 0 ? undefined : listOf(from, () => from.sized()),
     records: listOf(from, () => ({
       key: from.sized(),
       body: from.optional(),
@@ -216,7 +222,7 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
       return { recordKey, isCleared, blocks };
     }),
     transfer: from.optional(),
-    ...(from.isAtEnd ? undefined : { rows: readPackedRows(from) }),
+    rows: from.isAtEnd ? undefined : readPackedRows(from),
   };
 }
 
@@ -231,7 +237,9 @@ function list<T>(out: ByteWriter, all: readonly T[], write: (each: T) => void): 
 }
 
 function listOf<T>(from: ByteReader, read: () => T): T[] {
-  return Array.from({ length: from.varint() }, read);
+  const all: T[] = [];
+  for (let left = from.varint(); left > 0; left--) all.push(read());
+  return all;
 }
 
 /**

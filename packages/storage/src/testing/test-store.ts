@@ -1,4 +1,4 @@
-import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import { objectFrom, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { type Uuid } from '@themisdb/protocol';
 import { loadTokenHash, uuidOfKey } from '@themisdb/sharding';
@@ -84,7 +84,7 @@ export function plain(record: StoredRecord | undefined): unknown {
 /** Commits what `body` writes. */
 export async function write(
   store: Pick<OneShard, 'begin'>,
-  body: (transaction: Transaction) => Promise<unknown>,
+  body: (transaction: Transaction) => Awaitable<unknown>,
 ): Promise<void> {
   const transaction = store.begin();
   await body(transaction);

@@ -1,3 +1,4 @@
+import { andThen, type Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { idempotencySuffix, decodeIdempotencyRecord } from '../changes/idempotency-records.ts';
 import type { IdempotencyRecord, Timestamp } from '../contract/transaction.ts';
@@ -10,6 +11,7 @@ import { EffectsWriter } from './effects-writer.ts';
 import type { TransactionState } from './state.ts';
 import { Validation, type Effects } from './validation.ts';
 import type { BulkWrites } from './write-buffer.ts';
+import { mustBeLive, periodOfKey } from '../format/timed-keys.ts';
 
 /** Validates a single-shard transaction in the commit pipeline, and encodes its writes as a command. */
 export class TransactionProposal implements Proposal {
@@ -61,12 +63,18 @@ export class TransactionProposal implements Proposal {
  * Rejects a commit whose idempotency key already has a record in the snapshot, because the request was
  * already executed. Validation catches records written after the snapshot.
  */
-export async function mustBeUnused(
+export function mustBeUnused(
   state: TransactionState,
   key: string,
   { fingerprint }: IdempotencyRecord,
-): Promise<void> {
-  const idempotencyRecord = await findIdempotencyRecord(state, key);
+): Awaitable<void> {
+  const at = state.context.keys.idempotencyRecord(idempotencySuffix(key));
+  // SDKs never reuse a timed key for another request, so the conflict that its shard would report is the right error.
+  if (periodOfKey(at) !== undefined && state.view.requireAbsent?.(at) === true) return;
+  return andThen(findIdempotencyRecord(state, key), (found) => refuseUsed(found, fingerprint));
+}
+
+function refuseUsed(idempotencyRecord: IdempotencyRecord | undefined, fingerprint: string): void {
   if (idempotencyRecord === undefined) return;
   if (idempotencyRecord.fingerprint !== fingerprint)
     throw themisError('IDEMPOTENCY_MISMATCH', {
@@ -77,20 +85,26 @@ export async function mustBeUnused(
   });
 }
 
-/** Returns the unexpired idempotency record for `key` in the transaction's snapshot. */
-export async function findIdempotencyRecord(
+/**
+ * Returns the unexpired idempotency record for `key` in the transaction's snapshot.
+ * @throws The errors of `mustBeLive`, if a timed key has no record.
+ */
+export function findIdempotencyRecord(
   state: TransactionState,
   key: string,
-): Promise<IdempotencyRecord | undefined> {
-  const { keys, engine, env } = state.context;
-  const stored = await engine.get(keys.idempotencyRecord(idempotencySuffix(key)), {
-    snapshot: state.snapshot(),
+): Awaitable<IdempotencyRecord | undefined> {
+  const { keys, engine, env, clock } = state.context;
+  const at = keys.idempotencyRecord(idempotencySuffix(key));
+  const period = periodOfKey(at);
+  return andThen(engine.get(at, { snapshot: state.snapshot() }), (stored) => {
+    const found = stored && decodeIdempotencyRecord(stored);
+    if (found !== undefined && (period !== undefined || found.expires > expiredUpTo(env.clock))) {
+      const { fingerprint, body, timestamp } = found;
+      return { fingerprint, body, timestamp };
+    }
+    const [now, read] = [clock.now(), state.view.timestamp];
+    mustBeLive(period, now > read ? now : read);
+    state.unusedKeys.add(key);
+    return undefined;
   });
-  const idempotencyRecord = stored && decodeIdempotencyRecord(stored);
-  if (idempotencyRecord !== undefined && idempotencyRecord.expires > expiredUpTo(env.clock)) {
-    const { fingerprint, body, timestamp } = idempotencyRecord;
-    return { fingerprint, body, timestamp };
-  }
-  state.unusedKeys.add(key);
-  return undefined;
 }

@@ -13,6 +13,7 @@ import { timestampOfMs } from '../format/timestamp.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
 import type { ShardContext } from './context.ts';
 import type { Effects } from './validation.ts';
+import { periodOfKey } from '../format/timed-keys.ts';
 
 export interface CommitTimestamps {
   /** The timestamp of the command. */
@@ -132,13 +133,14 @@ export class EffectsWriter {
   }
 
   #idempotencyRecords(command: CommandWriter, version: Timestamp, written: Written[]): void {
-    const { keys, retention } = this.#context;
+    const { keys, retention, keyFilters } = this.#context;
     for (const [key, { fingerprint, body }] of this.#effects.idempotencyRecords) {
       const suffix = idempotencySuffix(key);
       const expires = version + timestampOfMs(retention.idempotencyMs);
       const at = keys.idempotencyRecord(suffix);
       command.put(at, encodeIdempotencyRecord({ fingerprint, body, timestamp: version, expires }));
-      command.put(keys.idempotencyExpiry(expires, suffix), emptyBytes);
+      if (periodOfKey(at) !== undefined) keyFilters.add(at);
+      else command.put(keys.idempotencyExpiry(expires, suffix), emptyBytes);
       written.push({ text: keyText(at) });
     }
   }

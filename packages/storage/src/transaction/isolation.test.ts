@@ -1,3 +1,4 @@
+import type { Awaitable } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import type { CollectionInfo, IndexInfo } from '../contract/catalog.ts';
 import type { Isolation, Transaction } from '../contract/transaction.ts';
@@ -13,7 +14,7 @@ interface Bank {
   begin(): Transaction;
 }
 
-function withBank(isolation: Isolation, body: (bank: Bank) => Promise<void>): Promise<void> {
+function withBank(isolation: Isolation, body: (bank: Bank) => Awaitable<void>): Promise<void> {
   return withStore(7, async ({ store }) => {
     const made = await store.createCollection('default', { name: 'accounts' });
     const byOwner = await store.createIndex(made, { type: 'persistent', fields: ['owner'] });
@@ -32,7 +33,12 @@ async function amount(t: Transaction, { accounts }: Bank, key: string): Promise<
   return (await t.get(accounts, idOf(accounts, key)))!.document()['amount'] as number;
 }
 
-function setAmount(t: Transaction, { accounts }: Bank, key: string, to: number): Promise<unknown> {
+function setAmount(
+  t: Transaction,
+  { accounts }: Bank,
+  key: string,
+  to: number,
+): Awaitable<unknown> {
   return t.update(accounts, idOf(accounts, key), doc({ amount: to }));
 }
 
@@ -113,7 +119,10 @@ describe.each(['serializable', 'snapshot'] as const)('%s', (isolation) => {
  * Either account may be negative, but their sum may not. Each transaction checks the sum and withdraws from
  * its own account.
  */
-async function writeSkew(bank: Bank, sum: (t: Transaction) => Promise<number>): Promise<unknown[]> {
+async function writeSkew(
+  bank: Bank,
+  sum: (t: Transaction) => Awaitable<number>,
+): Promise<unknown[]> {
   const [a, b] = [bank.begin(), bank.begin()];
   if ((await sum(a)) >= 100) await setAmount(a, bank, 'x', -50);
   if ((await sum(b)) >= 100) await setAmount(b, bank, 'y', -50);
@@ -123,7 +132,7 @@ async function writeSkew(bank: Bank, sum: (t: Transaction) => Promise<number>): 
   );
 }
 
-const sums: Record<string, (bank: Bank) => (t: Transaction) => Promise<number>> = {
+const sums: Record<string, (bank: Bank) => (t: Transaction) => Awaitable<number>> = {
   'by keys': (bank) => async (t) => (await amount(t, bank, 'x')) + (await amount(t, bank, 'y')),
   'by a scan': (bank) => async (t) =>
     (await allOf(t.scan(bank.accounts))).reduce(
@@ -152,7 +161,10 @@ test('write skew is what snapshot isolation allows', () =>
   }));
 
 /** Each transaction inserts a row if it finds none, which creates a phantom for the other. */
-async function phantom(bank: Bank, find: (t: Transaction) => Promise<number>): Promise<unknown[]> {
+async function phantom(
+  bank: Bank,
+  find: (t: Transaction) => Awaitable<number>,
+): Promise<unknown[]> {
   const [a, b] = [bank.begin(), bank.begin()];
   for (const [t, key] of [
     [a, 'p'],
@@ -164,7 +176,7 @@ async function phantom(bank: Bank, find: (t: Transaction) => Promise<number>): P
   return results.map(({ status }) => status);
 }
 
-const finds: Record<string, (bank: Bank) => (t: Transaction) => Promise<number>> = {
+const finds: Record<string, (bank: Bank) => (t: Transaction) => Awaitable<number>> = {
   'a scan': (bank) => async (t) =>
     (await allOf(t.scan(bank.accounts))).filter((r) => r.document()['owner'] === 'bob').length,
   'an index point': (bank) => async (t) =>

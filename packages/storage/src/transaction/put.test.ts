@@ -1,3 +1,4 @@
+import type { Awaitable } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '../contract/catalog.ts';
@@ -47,7 +48,7 @@ test('a version that is asked for must be there', () =>
   withEntity(async ({ store, c }) => {
     const t = store.begin();
     const { version } = (await t.get(c, idOf(c, 'a')))!;
-    const put = (_key: string, ifVersion: bigint): Promise<unknown> =>
+    const put = (_key: string, ifVersion: bigint): Awaitable<unknown> =>
       t.put(c, doc({ _key, n: 1 }), { ifVersion });
     await expect(put('new', version)).rejects.toMatchObject({ code: 'ENTITY_NOT_FOUND' });
     await expect(put('a', version - 1n)).rejects.toMatchObject({ code: 'PRECONDITION_FAILED' });

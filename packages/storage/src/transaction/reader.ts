@@ -1,4 +1,13 @@
-import { assert, compareBytes, concatBytes, merge, type Value } from '@themisdb/base';
+import {
+  andThen,
+  assert,
+  compareBytes,
+  concatBytes,
+  equalBytes,
+  merge,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
@@ -20,11 +29,11 @@ const scanBatchEntries = 512;
 const lastReadMax = 1000;
 const noValue = new Uint8Array(0);
 
-export async function readRecord(
+export function readRecord(
   state: TransactionState,
   collection: CollectionInfo,
   uuid: Uuid,
-): Promise<AnyRecord | undefined> {
+): Awaitable<AnyRecord | undefined> {
   const key = state.recordKey(collection, uuid);
   if (state.reads !== undefined || !state.writeBuffer.isEmpty) {
     const text = keyText(key);
@@ -36,17 +45,19 @@ export async function readRecord(
       return known && new CommittedRecord(collection, key, known);
     }
   }
+  if (state.lockedRow !== undefined && equalBytes(state.lockedRow.recordKey, key))
+    return state.lockedRow;
   // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
   if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return undefined;
-  const envelope = await state.context.engine.get(key, { snapshot: state.snapshot() });
-  return envelope && new CommittedRecord(collection, key, envelope);
+  const reading = state.context.engine.get(key, { snapshot: state.snapshot() });
+  return andThen(reading, (envelope) => envelope && new CommittedRecord(collection, key, envelope));
 }
 
-export async function readRecords(
+export function readRecords(
   state: TransactionState,
   collection: CollectionInfo,
   uuids: readonly Uuid[],
-): Promise<(AnyRecord | undefined)[]> {
+): Awaitable<(AnyRecord | undefined)[]> {
   const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(uuids.length).fill(
     undefined,
   );
@@ -71,16 +82,18 @@ export async function readRecords(
     texts.push(text);
   });
   if (missing.length === 0) return out;
-  const found = await state.context.engine.multiGet(missing, { snapshot: state.snapshot() });
-  if (!state.readOnly && found.length <= lastReadMax) {
-    const lastRead = (state.lastRead = new Map<KeyText, Uint8Array | undefined>());
-    found.forEach((envelope, i) => lastRead.set(texts[i] ?? keyText(missing[i]!), envelope));
-  }
-  found.forEach((envelope, i) => {
-    if (envelope !== undefined)
-      out[positions[i]!] = new CommittedRecord(collection, missing[i]!, envelope);
+  const reading = state.context.engine.multiGet(missing, { snapshot: state.snapshot() });
+  return andThen(reading, (found) => {
+    if (!state.readOnly && found.length <= lastReadMax) {
+      const lastRead = (state.lastRead = new Map<KeyText, Uint8Array | undefined>());
+      found.forEach((envelope, i) => lastRead.set(texts[i] ?? keyText(missing[i]!), envelope));
+    }
+    found.forEach((envelope, i) => {
+      if (envelope !== undefined)
+        out[positions[i]!] = new CommittedRecord(collection, missing[i]!, envelope);
+    });
+    return out;
   });
-  return out;
 }
 
 export function scanRecords(

@@ -1,4 +1,4 @@
-import { hasCode, isThemisError, merge } from '@themisdb/base';
+import { hasCode, isThemisError, merge, type Awaitable } from '@themisdb/base';
 import { revealsState } from '../contract/errors.ts';
 import type { Store } from '../contract/store.ts';
 import type {
@@ -77,7 +77,7 @@ export interface CommittedRun<Result> {
 export function runTransaction<Result>(
   store: TransactionSource,
   options: RunOptions,
-  work: (transaction: Transaction) => Promise<Result>,
+  work: (transaction: Transaction) => Awaitable<Result>,
 ): Promise<CommittedRun<Result>> {
   const { check } = options;
   return retryOnConflict(store, options, async (begin) => {

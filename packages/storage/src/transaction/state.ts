@@ -11,7 +11,7 @@ import type {
   WriteOrigin,
 } from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
-import type { VersionCell } from '../format/record.ts';
+import type { CommittedRecord, VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
@@ -54,9 +54,12 @@ export class TransactionState {
   preferredToken: bigint | undefined;
   /** The result of the last small multi-get, cached for the writes that usually follow. */
   lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
+  /** The newest version of the row that the running statement has locked before reading it. */
+  lockedRow: CommittedRecord | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
   #sliceEndMs: number | undefined;
+  #lastKey: { readonly id: number; readonly uuid: Uuid; readonly key: Uint8Array } | undefined;
   #nowMs: number | undefined;
   writes = 0;
   /** See `Transaction.chargeTo`. */
@@ -154,6 +157,11 @@ export class TransactionState {
     return nowMs >= (this.#sliceEndMs ??= nowMs + sliceMs);
   }
 
+  /** Starts a new time slice, because the transaction has been idle. */
+  resetSlice(): void {
+    this.#sliceEndMs = undefined;
+  }
+
   /** Yields to the event loop. Throws if the transaction was cancelled or has ended meanwhile. */
   async pause(): Promise<void> {
     await this.waitFor(this.context.env.timers.yield());
@@ -162,7 +170,12 @@ export class TransactionState {
   }
 
   recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
-    return this.context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
+    // A write needs the key of the row that was just read.
+    const last = this.#lastKey;
+    if (last?.uuid === uuid && last.id === collection.id) return last.key;
+    const key = this.context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
+    this.#lastKey = { id: collection.id, uuid, key };
+    return key;
   }
 
   noteRead(text: KeyText): void {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hasCode, invariants, type ValueObject } from '@themisdb/base';
+import { hasCode, invariants, type Awaitable, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo, IndexSpec } from '../contract/catalog.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { makeWorld, randomDocument, type Model, type ModelWorld } from '../testing/model.ts';
@@ -89,7 +89,7 @@ async function oneWrite(
   const current = model.get(key);
   const isUniqueTaken = collection.indexes.some(({ unique }) => unique);
   const attempt = async (
-    write: () => Promise<unknown>,
+    write: () => Awaitable<unknown>,
     next: ValueObject | undefined,
     isAllowed: boolean,
     code: string,

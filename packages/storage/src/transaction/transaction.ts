@@ -1,4 +1,10 @@
-import { type Value, type ValueObject, type Lease } from '@themisdb/base';
+import {
+  rejecting,
+  type Awaitable,
+  type Lease,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import { beingChanged } from '../catalog/migrations.ts';
@@ -10,6 +16,7 @@ import type {
   TransactionLocks,
   TransactionSchema,
   WaitPolicy,
+  WriteIntent,
 } from '../contract/locks.ts';
 import { keyText } from '../format/keys.ts';
 import type { SearchHit, SearchRequest } from '../contract/search-index.ts';
@@ -94,21 +101,25 @@ export class StoreTransaction implements Transaction {
     return this.#state.writes;
   }
 
-  async get(collection: CollectionInfo, uuid: Uuid): Promise<StoredRecord | undefined> {
-    this.#state.mustBeOpen();
-    return this.#state.asOf === undefined
-      ? await reader.readRecord(this.#state, collection, uuid)
-      : asOf.readRecord(this.#state, collection, uuid);
+  get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined> {
+    return rejecting(() => {
+      this.#state.mustBeOpen();
+      return this.#state.asOf === undefined
+        ? reader.readRecord(this.#state, collection, uuid)
+        : asOf.readRecord(this.#state, collection, uuid);
+    });
   }
 
-  async getMany(
+  getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
-  ): Promise<(StoredRecord | undefined)[]> {
-    this.#state.mustBeOpen();
-    return this.#state.asOf === undefined
-      ? await reader.readRecords(this.#state, collection, uuids)
-      : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, collection, uuid)));
+  ): Awaitable<(StoredRecord | undefined)[]> {
+    return rejecting(() => {
+      this.#state.mustBeOpen();
+      return this.#state.asOf === undefined
+        ? reader.readRecords(this.#state, collection, uuids)
+        : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, collection, uuid)));
+    });
   }
 
   async prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number> {
@@ -207,8 +218,8 @@ export class StoreTransaction implements Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: InsertOptions,
-  ): Promise<WriteResult> {
-    return this.#writer().insert(collection, document, options);
+  ): Awaitable<WriteResult> {
+    return rejecting(() => this.#writer().insert(collection, document, options));
   }
 
   insertMany(
@@ -226,8 +237,8 @@ export class StoreTransaction implements Transaction {
     collection: CollectionInfo,
     document: ValueObject,
     options?: PutOptions,
-  ): Promise<WriteResult> {
-    return this.#writer().put(collection, document, options);
+  ): Awaitable<WriteResult> {
+    return rejecting(() => this.#writer().put(collection, document, options));
   }
 
   replace(
@@ -235,8 +246,8 @@ export class StoreTransaction implements Transaction {
     uuid: Uuid,
     document: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult> {
-    return this.#writer().replace(collection, uuid, document, options);
+  ): Awaitable<WriteResult> {
+    return rejecting(() => this.#writer().replace(collection, uuid, document, options));
   }
 
   update(
@@ -244,12 +255,12 @@ export class StoreTransaction implements Transaction {
     uuid: Uuid,
     patch: ValueObject,
     options?: WriteOptions,
-  ): Promise<WriteResult> {
-    return this.#writer().update(collection, uuid, patch, options);
+  ): Awaitable<WriteResult> {
+    return rejecting(() => this.#writer().update(collection, uuid, patch, options));
   }
 
-  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Promise<WriteResult> {
-    return this.#writer().remove(collection, uuid, options);
+  remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
+    return rejecting(() => this.#writer().remove(collection, uuid, options));
   }
 
   beginStatement(_collection: CollectionInfo, clock?: StatementClock): WriteStatement {
@@ -276,6 +287,10 @@ export class StoreTransaction implements Transaction {
     const state = this.#state;
     if (!state.readOnly) state.guards.add(keyText(state.recordKey(collection, uuid)));
   }
+
+  lockForWrite(_collection: CollectionInfo, _uuid: Uuid, _intent: WriteIntent): Awaitable<void> {}
+
+  mustSeeCommitted(): void {}
 
   isSkipped(_collection: CollectionInfo, _uuid: Uuid): boolean {
     return false;
@@ -309,10 +324,13 @@ export class StoreTransaction implements Transaction {
     return this.#writer().removePoints(collection, points);
   }
 
-  async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
-    this.#state.mustBeOpen();
-    if (this.#state.view.shardOf !== undefined) this.#state.preferredToken = idempotencyToken(key);
-    return await findIdempotencyRecord(this.#state, key);
+  findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
+    return rejecting(() => {
+      this.#state.mustBeOpen();
+      if (this.#state.view.shardOf !== undefined)
+        this.#state.preferredToken = idempotencyToken(key);
+      return findIdempotencyRecord(this.#state, key);
+    });
   }
 
   putIdempotencyRecord(key: string, idempotencyRecord: IdempotencyRecord): void {
@@ -340,8 +358,10 @@ export class StoreTransaction implements Transaction {
     state.status = 'committing';
     try {
       if (state.points !== undefined) await state.points.encode(state.context.env.timers);
-      for (const [key, record] of state.idempotencyRecords)
-        if (!state.unusedKeys.has(key)) await mustBeUnused(state, key, record);
+      for (const [key, record] of state.idempotencyRecords) {
+        const checking = state.unusedKeys.has(key) ? undefined : mustBeUnused(state, key, record);
+        if (checking instanceof Promise) await checking;
+      }
       const { retryPriority, keys } = state.context;
       // A transaction with priority may be waiting for the row locks of this one.
       if (retryPriority.isTaken && (state.priorityLock ?? this.locks) === undefined) {

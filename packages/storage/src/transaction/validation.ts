@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import { idempotencySuffix } from '../changes/idempotency-records.ts';
+import { idempotencyPeriod, idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { CollectionInfo } from '../contract/catalog.ts';
 import type { IdempotencyRecord } from '../contract/transaction.ts';
 import { keyText, metaName, type KeyText, type TextRange } from '../format/keys.ts';
@@ -7,6 +7,7 @@ import type { PendingPoints } from '../series/pending-points.ts';
 import type { ShardContext } from './context.ts';
 import type { ReadSet } from './read-set.ts';
 import type { BulkWrites, WriteBuffer } from './write-buffer.ts';
+import { mustBeLive } from '../format/timed-keys.ts';
 
 /** The reads and writes to commit: a whole transaction, or this shard's part of a distributed one. */
 export interface Effects {
@@ -29,7 +30,7 @@ export interface Effects {
 }
 
 export interface Locking {
-  /** Whether the transaction has locked all its writes. See `LockTable`. */
+  /** Whether this is the commit of a transaction that has locked all its writes, which ends its locks. See `LockTable`. */
   readonly isPessimistic: boolean;
   /** Identifies the locks that the transaction holds on this shard, which must still exist. */
   readonly grant: number | undefined;
@@ -72,6 +73,8 @@ export class Validation {
   run(): void {
     const { view, writeBuffer, reads, guards, idempotencyRecords } = this.#effects;
     const { recent, prepared, keys } = this.#context;
+    for (const key of idempotencyRecords.keys())
+      mustBeLive(idempotencyPeriod(key), this.#context.clock.last);
     this.#context.locks.mustAllow(this.#effects);
     if (!prepared.isEmpty && prepared.locksOut(this.#effects))
       this.#conflict('something it read or wrote is being changed by another transaction');

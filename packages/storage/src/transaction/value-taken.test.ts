@@ -32,7 +32,9 @@ test('long values are cut in the error', () =>
     const text = 'x'.repeat(300);
     await write(store, (t) => t.insert(c, doc({ _key: 'a', text })));
     await write(store, async (t) => {
-      const error = await t.insert(c, doc({ _key: 'b', text })).catch((caught: unknown) => caught);
+      const error = await Promise.resolve(t.insert(c, doc({ _key: 'b', text }))).catch(
+        (caught: unknown) => caught,
+      );
       expect((error as Error).message.length).toBeLessThan(250);
     });
   }));

@@ -1,4 +1,5 @@
 import {
+  andThen,
   assert,
   equalBytes,
   hasCode,
@@ -106,7 +107,17 @@ type StoredValues = ReadonlyMap<KeyText, Uint8Array | undefined>;
 
 const noneStored: StoredValues = new Map();
 
-/** The writing half of a transaction. */
+/**
+ * The writing half of a transaction, for every language and route. A write has these steps:
+ *
+ * 1. Fetch the entity, unless the caller has.
+ * 2. Apply the collection's rules, encode the document, and derive its index entries (a draft).
+ * 3. Fetch the unique values that the draft takes or frees.
+ * 4. Check them, and buffer the draft.
+ * 5. Check foreign keys, at once or at the end of the SQL statement.
+ *
+ * A write of one entity returns a promise only if a fetch has to wait, or its time slice is over.
+ */
 export class TransactionWriter {
   readonly #state: TransactionState;
   readonly #transaction: Transaction;
@@ -116,19 +127,23 @@ export class TransactionWriter {
     this.#transaction = transaction;
   }
 
-  async insert(
+  insert(
     given: CollectionInfo,
     document: ValueObject,
     options: DraftOptions = {},
-  ): Promise<WriteResult> {
-    if (options.check !== undefined) {
-      const collection = this.#current(given);
-      const uuid = uuidIn(collection, document);
-      options.check(uuid && (await this.#read(collection, uuid, {})));
-    }
-    const [result] = await this.insertMany(given, [document], options);
-    if ('error' in result!) throw result.error;
-    return result!;
+  ): Awaitable<WriteResult> {
+    const collection = this.#current(given);
+    const { check } = options;
+    const uuid = check && uuidIn(collection, document);
+    return andThen(uuid && this.#read(collection, uuid, {}), (before) => {
+      check?.(before);
+      if (collection.model === 'timeseries')
+        return this.insertMany(collection, [document], options).then(([result]) =>
+          'error' in result! ? Promise.reject(result.error as Error) : result!,
+        );
+      const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
+      return this.#finish(this.#draftInsert(collection, rules, document, options));
+    });
   }
 
   async insertMany(
@@ -144,11 +159,7 @@ export class TransactionWriter {
       const draft = attempt(() => this.#draftInsert(collection, rules, document, options));
       return draft instanceof Promise ? attemptLater(() => draft) : draft;
     };
-    const only = documents.length === 1 ? draftOf(documents[0]!) : undefined;
-    const drafts =
-      only === undefined
-        ? await this.#draftAll(documents, draftOf)
-        : [only instanceof Promise ? await only : only];
+    const drafts = await this.#draftAll(documents, draftOf);
     if (this.#mustPause(collection, rules)) await this.#state.pause();
     const reading = this.#readStored(drafts);
     const stored = reading instanceof Promise ? await reading : reading;
@@ -196,9 +207,9 @@ export class TransactionWriter {
   beginStatement(): WriteStatement {
     const state = this.#state;
     // The writes of a WITH clause belong to the enclosing statement.
-    if (state.deferred !== undefined) return { finish: () => Promise.resolve(), close() {} };
+    if (state.deferred !== undefined) return { finish() {}, close() {} };
     state.deferred = [];
-    const finish = async (): Promise<void> => {
+    const runDeferred = async (): Promise<void> => {
       const { reads } = state;
       state.reads ??= state.constraintReads ??= new ReadSet();
       try {
@@ -212,6 +223,8 @@ export class TransactionWriter {
         state.reads = reads;
       }
     };
+    const finish = (): Awaitable<void> =>
+      state.deferred!.length === 0 ? undefined : runDeferred();
     return { finish, close: () => void (state.deferred = undefined) };
   }
 
@@ -240,77 +253,78 @@ export class TransactionWriter {
     return results.map((result) => ('error' in result ? result : undefined));
   }
 
-  async put(
+  put(
     given: CollectionInfo,
     document: ValueObject,
     options: PutOptions = {},
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     const collection = mustNotHoldSeries(this.#current(given));
     const uuid = uuidIn(collection, document);
     if (uuid === undefined) return this.insert(collection, document, options);
-    const before = await this.#read(collection, uuid, options);
-    options.check?.(before);
-    if (before === undefined && options.ifVersion === undefined)
-      return await this.insert(collection, document, { isAbsent: true });
-    mustMatch(collection, uuid, before, options);
-    const found = { collection, uuid, before };
-    return options.existing === 'update'
-      ? await this.#patch(found, document, options)
-      : await this.#rewrite('replace', found, () => document);
+    return andThen(this.#read(collection, uuid, options), (before) => {
+      options.check?.(before);
+      if (before === undefined && options.ifVersion === undefined)
+        return this.insert(collection, document, { isAbsent: true });
+      mustMatch(collection, uuid, before, options);
+      const found = { collection, uuid, before };
+      return options.existing === 'update'
+        ? this.#patch(found, document, options)
+        : this.#rewrite('replace', found, () => document);
+    });
   }
 
-  async replace(
+  replace(
     given: CollectionInfo,
     uuid: Uuid,
     document: ValueObject,
     options: WriteOptions = {},
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     const collection = mustNotHoldSeries(this.#current(given));
-    const before = await this.#mustRead(collection, uuid, options);
-    return this.#rewrite('replace', { collection, uuid, before }, () => document);
+    return andThen(this.#mustRead(collection, uuid, options), (before) =>
+      this.#rewrite('replace', { collection, uuid, before }, () => document),
+    );
   }
 
-  async update(
+  update(
     given: CollectionInfo,
     uuid: Uuid,
     patch: ValueObject,
     options: WriteOptions = {},
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     const collection = mustNotHoldSeries(this.#current(given));
-    const before = await this.#mustRead(collection, uuid, options);
-    return this.#patch({ collection, uuid, before }, patch, options);
+    return andThen(this.#mustRead(collection, uuid, options), (before) =>
+      this.#patch({ collection, uuid, before }, patch, options),
+    );
   }
 
-  async remove(
-    given: CollectionInfo,
-    uuid: Uuid,
-    options: WriteOptions = {},
-  ): Promise<WriteResult> {
+  remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = {}): Awaitable<WriteResult> {
     const collection = this.#current(given);
-    const before = await this.#mustRead(collection, uuid, options);
-    const old = storedDocument(before);
-    const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
-    const result = await this.#finish(this.#draft('remove', collection, parts));
-    if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
-    return result;
+    return andThen(this.#mustRead(collection, uuid, options), (before) => {
+      const old = storedDocument(before);
+      const parts = { uuid, key: old['_key'] as string, before, document: undefined, old };
+      return andThen(this.#finish(this.#draft('remove', collection, parts)), (result) => {
+        if (collection.model === 'timeseries') removeSeries(this.#state, collection, uuid);
+        return result;
+      });
+    });
   }
 
   #patch(
     found: Found,
     patch: ValueObject,
     { mergeObjects = true, removeNulls = false, isUnchanged }: WriteOptions,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     if (isUnchanged === true) return this.#rewrite('update', found);
     return this.#rewrite('update', found, (old) =>
       mergePatch(old, patch, { mergeObjects, removeNulls }),
     );
   }
 
-  async #rewrite(
+  #rewrite(
     operation: 'replace' | 'update',
     { collection, uuid, before }: Found,
     change?: (before: ValueObject) => ValueObject,
-  ): Promise<WriteResult> {
+  ): Awaitable<WriteResult> {
     const rules = this.#state.context.rulesOf(collection, this.#state.view.catalog);
     const old = storedDocument(before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
@@ -326,9 +340,7 @@ export class TransactionWriter {
       return this.#move({ collection, uuid, before }, prepared, rules!);
     const plain = toStored(collection, prepared, key);
     const document = rules?.encrypt?.(plain, uuid) ?? plain;
-    return await this.#finish(
-      this.#draft(operation, collection, { uuid, key, before, document, old }),
-    );
+    return this.#finish(this.#draft(operation, collection, { uuid, key, before, document, old }));
   }
 
   /** Stores a row under the `_key` of its new primary key. The rules see one update. */
@@ -360,15 +372,16 @@ export class TransactionWriter {
   }
 
   /** Performs the reads that a draft's index entries require, and then buffers the draft. */
-  async #finish(drafting: Awaitable<Draft>): Promise<WriteResult> {
-    const draft = drafting instanceof Promise ? await drafting : drafting;
+  #finish(draft: Awaitable<Draft>): Awaitable<WriteResult> {
+    if (draft instanceof Promise) return draft.then((ready) => this.#finish(ready));
     const rules = this.#state.context.rulesOf(draft.collection, this.#state.view.catalog);
-    if (this.#mustPause(draft.collection, rules)) await this.#state.pause();
-    const reading = this.#readStored([draft]);
-    const stored = reading instanceof Promise ? await reading : reading;
-    return rules?.afterWrite === undefined
-      ? this.#buffer(draft, stored)
-      : this.#bufferWithRules(draft, stored, rules);
+    if (this.#mustPause(draft.collection, rules))
+      return this.#state.pause().then(() => this.#finish(draft));
+    return andThen(this.#readStored([draft]), (stored) =>
+      rules?.afterWrite === undefined
+        ? this.#buffer(draft, stored)
+        : this.#bufferWithRules(draft, stored, rules),
+    );
   }
 
   /**
@@ -395,22 +408,19 @@ export class TransactionWriter {
     });
   }
 
-  async #mustRead(
-    collection: CollectionInfo,
-    uuid: Uuid,
-    options: WriteOptions,
-  ): Promise<AnyRecord> {
-    const record = await this.#read(collection, uuid, options);
-    options.check?.(record);
-    mustMatch(collection, uuid, record, options);
-    return record;
+  #mustRead(collection: CollectionInfo, uuid: Uuid, options: WriteOptions): Awaitable<AnyRecord> {
+    return andThen(this.#read(collection, uuid, options), (record) => {
+      options.check?.(record);
+      mustMatch(collection, uuid, record, options);
+      return record;
+    });
   }
 
   #read(
     collection: CollectionInfo,
     uuid: Uuid,
     options: WriteOptions,
-  ): Promise<AnyRecord | undefined> | AnyRecord {
+  ): Awaitable<AnyRecord | undefined> {
     const known = options.current;
     if (known instanceof CommittedRecord && known.uuid === uuid) {
       const text = keyText(known.recordKey);
@@ -476,7 +486,7 @@ export class TransactionWriter {
   #readStored(drafts: readonly Attempted[]): Awaitable<StoredValues> {
     const texts: KeyText[] = [];
     const keys: Uint8Array[] = [];
-    const { writeBuffer, context } = this.#state;
+    const { writeBuffer, context, options, view } = this.#state;
     const { keyFilters } = context;
     for (const draft of drafts) {
       if ('error' in draft) continue;
@@ -489,10 +499,16 @@ export class TransactionWriter {
         texts.push(draft.text!);
         keys.push(draft.recordKey);
       }
-      for (const { needsOwner, key } of draft.changes) {
+      for (const { needsOwner, key, value } of draft.changes) {
         if (!needsOwner || keyFilters.isSurelyAbsent(key)) continue;
         const text = keyText(key);
         if (writeBuffer.entries.get(text) !== undefined) continue;
+        if (
+          options.assumesUnique === true &&
+          value !== undefined &&
+          view.requireAbsent?.(key) === true
+        )
+          continue;
         texts.push(text);
         keys.push(key);
       }
@@ -500,19 +516,23 @@ export class TransactionWriter {
     return keys.length === 0 ? noneStored : this.#readKeys(drafts, keys, texts);
   }
 
-  async #readKeys(
+  #readKeys(
     drafts: readonly Attempted[],
     keys: readonly Uint8Array[],
     texts: readonly KeyText[],
-  ): Promise<StoredValues> {
+  ): Awaitable<StoredValues> {
     const { engine } = this.#state.context;
-    const values = await engine.multiGet(keys, { snapshot: this.#state.snapshot() });
-    const found = new Map<KeyText, Uint8Array | undefined>();
-    values.forEach((value, i) => {
-      if (value !== undefined) found.set(texts[i]!, value);
-    });
-    await this.#readHolders(drafts, found);
-    return found;
+    return andThen(
+      engine.multiGet(keys, { snapshot: this.#state.snapshot() }),
+      (values): Awaitable<StoredValues> => {
+        if (values.every((value) => value === undefined)) return noneStored;
+        const found = new Map<KeyText, Uint8Array | undefined>();
+        values.forEach((value, i) => {
+          if (value !== undefined) found.set(texts[i]!, value);
+        });
+        return this.#readHolders(drafts, found).then(() => found);
+      },
+    );
   }
 
   /** Also reads the records that own conflicting unique values, so that the error can name their keys. */
@@ -520,7 +540,6 @@ export class TransactionWriter {
     drafts: readonly Attempted[],
     found: Map<KeyText, Uint8Array | undefined>,
   ): Promise<void> {
-    if (found.size === 0) return;
     const keys: Uint8Array[] = [];
     for (const draft of drafts) {
       if ('error' in draft) continue;

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import time
 import uuid
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
 
 #: The timeout for fetching the shard map, in seconds.
 _MAP_TIMEOUT = 2
+#: The highest age of the commit token, and the longest timeout, for a timed idempotency key.
+_TIMED_KEY = 15 * 60
 #: Both values are in seconds. The first is the timeout for telling the server that a call was
 #: cancelled. The second is how long closing the client waits for such notifications.
 _ABANDON_TIMEOUT, _CLOSE_WAIT = 10, 1
@@ -70,6 +73,18 @@ class AsyncCaller:
         #: The ids of the cancelled calls that the server is being told about.
         self._abandoning: set[str] = set()
         self.routes = ShardRoutes()
+
+    def key_prefix(self, timeout: float | None = None) -> str:
+        """Returns the start of a generated idempotency key.
+
+        A key that names a recent commit token is cheaper for the server, but is valid for only an
+        hour from that token's time.
+        """
+        token = self._seen
+        now = time.time()
+        first, last = (f"{int((now + shift) * 1000):012x}" for shift in (-_TIMED_KEY, _TIMED_KEY))
+        is_short = (self.timeout if timeout is None else timeout) < _TIMED_KEY
+        return f"timed-{token}-" if is_short and first < token < last else ""
 
     async def call(self, call: Call) -> Any:
         if call.opens is None:

@@ -80,7 +80,8 @@ class Transaction(Scope):
         # involve an additional one.
         placement = self._session.home or self._session.last_placement
         suffix = f"@{placement}" if placement else ""
-        self._commit_key = self._commit_key or f"commit-{self.id}{suffix}"
+        prefix = self._session.caller.key_prefix()
+        self._commit_key = self._commit_key or f"{prefix}commit-{self.id}{suffix}"
         deadline = Deadline(self._session.caller.timeout)
         while True:
             call = Call(

@@ -60,9 +60,8 @@ class Session:
             return self.call(replace(call, repeatable=False))
         # The `@…` suffix of the idempotency key tells the server to store the key's record on the
         # same shard as the entity. The write then involves only one shard.
-        key = idempotency_key or str(uuid.uuid4()) + (
-            f"@{call.placement}" if call.placement else ""
-        )
+        suffix = f"@{call.placement}" if call.placement else ""
+        key = idempotency_key or f"{self.caller.key_prefix(call.timeout)}{uuid.uuid4()}{suffix}"
         headers = {**call.headers, "idempotency-key": key}
         is_free = call.write and not idempotency_key and not call.placement
         movable = is_free and self.caller.routes.may_be_sharded

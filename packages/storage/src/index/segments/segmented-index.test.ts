@@ -127,7 +127,7 @@ test('the index is complete after a crash at any write of a build, a sealing or 
         runTransaction(store, {}, async (t) => {
           for (const key of Array.from({ length: 4 }, () => String(prng.below(150)))) {
             if (prng.chance(0.8)) await t.put(c, doc({ _key: key, n: prng.below(100) }));
-            else await t.remove(c, idOf(c, key)).catch(() => undefined);
+            else await Promise.resolve(t.remove(c, idOf(c, key))).catch(() => undefined);
           }
         });
       await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);

@@ -15,10 +15,13 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 
 /** Executes calls: picks a node, enforces the deadline, and retries when that is safe. */
 final class Caller {
   private static final Duration MAP_TIMEOUT = Duration.ofSeconds(2);
+  private static final Duration TIMED_KEY = Duration.ofMinutes(15);
+  private static final Pattern COMMIT_TOKEN = Pattern.compile("[0-9a-f]{16}");
   private static final Duration ABANDON_TIMEOUT = Duration.ofSeconds(10);
 
   /** How long {@link #close} waits for the server to learn of abandoned calls. */
@@ -56,6 +59,17 @@ final class Caller {
         new RetryPolicy(options.attemptsMax, () -> ThreadLocalRandom.current().nextDouble());
     this.transport = new Transport(options.protocol, options.sslContext);
     this.token = options.token;
+  }
+
+  /**
+   * Returns the start of a generated idempotency key. A key that names a recent commit token is
+   * cheaper for the server, but is valid for only an hour from that token's time.
+   */
+  synchronized String keyPrefix(Duration timeout) {
+    if (!COMMIT_TOKEN.matcher(seen).matches()) return "";
+    long ageMs = System.currentTimeMillis() - Long.parseLong(seen.substring(0, 12), 16);
+    boolean isShort = (timeout == null ? options.timeout : timeout).compareTo(TIMED_KEY) < 0;
+    return isShort && Math.abs(ageMs) < TIMED_KEY.toMillis() ? "timed-" + seen + "-" : "";
   }
 
   /** The default timeout of a call. */

@@ -50,7 +50,8 @@ record Session(
     // The "@..." suffix of the idempotency key tells the server to store the key's record on the
     // same shard as the entity. The write then involves only one shard.
     String suffix = call.placement == null ? "" : "@" + call.placement;
-    String key = idempotencyKey == null ? UUID.randomUUID() + suffix : idempotencyKey;
+    String key = idempotencyKey;
+    if (key == null) key = caller.keyPrefix(call.timeout) + UUID.randomUUID() + suffix;
     boolean isFree = call.isWrite && idempotencyKey == null && call.placement == null;
     call.hasMovableKey = isFree && caller.routes.mayBeSharded();
     return call(call.header("idempotency-key", key).repeatable());

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import pg from 'pg';
 import { describe, expect, test } from 'vitest';
 import { button, field, link, queryPath, see } from './find.ts';
 import { needsChromium, useConsole } from './fixture.ts';
@@ -126,6 +127,30 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
       .catch((error: unknown) => error);
     await press(button(page, 'Stop'));
     expect(await endless).toMatchObject({ code: 'QUERY_KILLED' });
+  });
+
+  test('end an SQL session that blocks another', async () => {
+    const [holder, waiter] = ['holder', 'waiter'].map((name) =>
+      new pg.Client({
+        host: '127.0.0.1',
+        port: Number(new URL(it.url).port),
+        user: name,
+        database: 'postgres',
+      }).on('error', () => undefined),
+    );
+    for (const each of [holder!, waiter!]) await each.connect();
+    const { rows } = await holder!.query<{ pid: number }>(
+      'SELECT pg_backend_pid() AS pid, pg_advisory_lock(1)',
+    );
+    const pid = String(rows[0]!.pid);
+    const waiting = waiter!.query('SELECT pg_advisory_lock(1)');
+    const page = await it.open('/activity');
+    await see(page, `waits for ${pid}`);
+    await press(button(page.getByRole('row').filter({ hasText: 'blocks others' }), 'Terminate'));
+    await fill(field(page, 'Type the number of the session'), pid);
+    await press(button(page, `Terminate ${pid}`));
+    await waiting;
+    await waiter!.end();
   });
 
   test('8. download a backup that can be restored', async () => {

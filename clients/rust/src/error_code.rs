@@ -280,7 +280,7 @@ pub enum ErrorCode {
     QueryIncomplete,
     /// The query was killed.
     QueryKilled,
-    /// No running query has this id.
+    /// No running query or SQL session has this id.
     QueryNotFound,
     /// The cursor is exhausted, has expired or never existed.
     CursorNotFound,

@@ -74,6 +74,11 @@ export class FrameReader {
     return this.#gather(1) ? String.fromCharCode(this.#buffer[this.#at]!) : undefined;
   }
 
+  /** The length of the next message, or 0 until it is known. */
+  get nextLength(): number {
+    return this.#gather(5) ? int32At(this.#buffer, this.#at + 1) : 0;
+  }
+
   /** Whether a Sync has arrived that only Flush messages precede. */
   get isSyncNext(): boolean {
     for (let offset = 0; this.#gather(offset + 5); offset += 5) {

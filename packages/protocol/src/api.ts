@@ -195,7 +195,9 @@ export interface RunningQueryBody {
   readonly memory_bytes: number;
   readonly rows: number;
   readonly modifies: boolean;
-  readonly state: 'running' | 'killed';
+  readonly state: 'running' | 'waiting' | 'killed';
+  /** While it is waiting for a lock, the process IDs of the SQL sessions in the way. */
+  readonly blocked_by?: readonly number[] | undefined;
 }
 
 /**

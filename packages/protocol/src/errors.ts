@@ -731,7 +731,7 @@ export const errorCatalog = {
     kind: 'not-found',
     status: 404,
     arango: 1591,
-    meaning: 'No running query has this id.',
+    meaning: 'No running query or SQL session has this id.',
   },
   CURSOR_NOT_FOUND: {
     kind: 'not-found',

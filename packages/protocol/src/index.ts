@@ -19,6 +19,7 @@ export { sha1 } from './sha1.ts';
 export * from './signed-request.ts';
 export * from './sizes.ts';
 export * from './sql.ts';
+export type * from './sessions.ts';
 export * from './statements.ts';
 export * from './urn.ts';
 export * from './uuid.ts';

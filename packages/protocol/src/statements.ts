@@ -28,6 +28,8 @@ export interface StatementBody {
   readonly errors: number;
   readonly retries: number;
   readonly total_ms: number;
+  /** The total time spent waiting for locks. */
+  readonly lock_wait_ms: number;
   readonly mean_ms: number;
   readonly p50_ms: number;
   readonly p95_ms: number;

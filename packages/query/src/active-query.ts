@@ -109,6 +109,8 @@ export class ActiveQuery implements QueryRun {
   #busy = false;
   #rows = 0;
   #conflictRetries = 0;
+  #blockers: readonly string[] | undefined;
+  #lockWaitMs = 0;
   #joinsSubqueries = false;
   #waiting: Cancellation | undefined;
   #endMs: number | undefined;
@@ -295,7 +297,8 @@ export class ActiveQuery implements QueryRun {
       rows: this.#rows,
       // The selection of a write with `commitEvery` stands for the whole write.
       modifies: this.modifies || request.step !== undefined,
-      state: this.#killed ? 'killed' : 'running',
+      state: this.#killed ? 'killed' : this.#blockers?.length ? 'waiting' : 'running',
+      blockers: this.#blockers ?? [],
       progress: this.#execution?.progress,
     };
   }
@@ -631,6 +634,7 @@ export class ActiveQuery implements QueryRun {
       ast,
       catalogVersion,
       durationMs: (this.#idleSinceMs ?? this.#endMs!) - startMs - this.#idleMs,
+      lockWaitMs: this.#lockWaitMs,
       errorCode: error === undefined ? undefined : isThemisError(error) ? error.code : 'INTERNAL',
       stats: this.stats,
       summarize: () => ({ plan: outlineOf(plan, statistics.shards), advice: this.#advice() }),

@@ -11,3 +11,5 @@ export { temporarySchemasOf } from './session/temporary-objects.ts';
 export type { Portal, SessionStatement } from './statement/portal.ts';
 export type { SqlRow } from './statement/statement.ts';
 export type { ErasedObject } from './system-catalog/scope.ts';
+export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
+export { pidsOf } from './session/activity.ts';

@@ -35,6 +35,7 @@ export type { StoreLimits } from './format/limits.ts';
 export { formatTimestamp, msOfTimestamp, timestampOfMs, tryTimestamp } from './format/timestamp.ts';
 export {
   attemptsMaxDefault,
+  lockInTheWay,
   retryOnConflict,
   runTransaction,
   validatedError,

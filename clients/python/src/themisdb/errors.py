@@ -785,7 +785,7 @@ class QueryKilled(ConflictError):
 
 
 class QueryNotFound(NotFoundError):
-    """No running query has this id."""
+    """No running query or SQL session has this id."""
 
     code = "QUERY_NOT_FOUND"
 

@@ -32,6 +32,7 @@ export const auditEvents = [
   'RESTORE_REQUESTED',
   'SIGNATURE_FAILED',
   'SIGNATURE_VERIFIED',
+  'SESSION_INTERRUPTED',
   'UPGRADE_FINALIZED',
 ] as const;
 

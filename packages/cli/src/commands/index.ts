@@ -120,6 +120,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Show the slow-query log of the whole cluster, newest first.',
     load: async () => (await import('./statements.ts')).setupSlowQueries,
   },
+  sessions: {
+    usage: 'sessions',
+    description: 'List the SQL sessions of the cluster with their blockers, or end one.',
+    load: async () => (await import('./sessions.ts')).setupSessions,
+  },
   debug: {
     usage: 'debug <action> [file]',
     description:

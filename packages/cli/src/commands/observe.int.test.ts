@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32, inflateRawSync } from 'node:zlib';
 import { ThemisClient } from '@themisdb/client';
+import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestCli, type TestCli } from '../testing/cli.ts';
 
@@ -129,4 +130,34 @@ test('debug zip has the diagnostics, but no secret and no user data', async () =
   expect([...files.values()].join()).not.toMatch(new RegExp(`SECRET|${btoa('SECRET')}`));
   if (process.platform !== 'win32') expect(statSync(path).mode & 0o077).toBe(0);
   expect((await cli.run(['debug', 'zip', path])).err).toContain('it exists already');
+});
+
+test('sessions shows the blocker of a statement, and terminates it', async () => {
+  const [holder, waiter] = ['holder', 'waiter'].map((name) =>
+    new pg.Client({
+      host: '127.0.0.1',
+      port: Number(new URL(cli.url).port),
+      user: name,
+      database: 'postgres',
+    }).on('error', () => undefined),
+  );
+  for (const each of [holder!, waiter!]) await each.connect();
+  const { rows } = await holder!.query<{ pid: number }>(
+    'SELECT pg_backend_pid() AS pid, pg_advisory_lock(1)',
+  );
+  const pid = String(rows[0]!.pid);
+  const waiting = waiter!.query('SELECT pg_advisory_lock(1)');
+  await expect
+    .poll(async () => (await cli.run(['sessions'])).out, { timeout: 60_000 })
+    .toMatch(
+      new RegExp(
+        `${pid} .* holder .* idle .*\n.* waiter .* waiting for advisory lock .* ${pid} +SELECT`,
+      ),
+    );
+  expect((await cli.run(['sessions', '--cancel', '7'])).err).toContain('there is no SQL session');
+  expect((await cli.run(['sessions', '--terminate', pid])).out).toBe(
+    `Session ${pid} was terminated.\n`,
+  );
+  await waiting;
+  await waiter!.end();
 });

@@ -94,10 +94,10 @@ export const setupSlowQueries: Setup = (command, terminal, fail) => {
   );
 };
 
-function show(
+export function show(
   terminal: Terminal,
   fail: (code: number) => void,
-  { json }: Flags,
+  { json }: Pick<Flags, 'json'>,
   body: Pick<StatementsBody, 'unreachable'>,
   text: string,
 ): void {
@@ -142,6 +142,7 @@ function statementText(body: StatementBody): string {
     ...(body.spilled_bytes === 0
       ? []
       : [`spilled per call: ${byteSize(body.spilled_bytes / calls)}`]),
+    ...(body.lock_wait_ms === 0 ? [] : [`waited for locks: ${ms(body.lock_wait_ms)}`]),
     planText(body.plan),
     ...body.advice.map((advice) => `advice: ${adviceText(advice, namespace)}`),
   ]);

@@ -1,3 +1,4 @@
+import { temporaryOwnerOf } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type { Owner, Principal } from './principal.ts';
 
@@ -55,6 +56,25 @@ export type Authorizer = (principal: Principal, accessRequest: AccessRequest) =>
 
 /** The authorizer of a database without users: it allows only the unrestricted principal. */
 export const isAllowed: Authorizer = (principal) => principal.type === 'unrestricted';
+
+/** Whether a collection is a temporary table of another SQL session than the principal's. */
+export function isOfOtherSession(principal: Principal, collection: string): boolean {
+  if (!('name' in principal)) return false;
+  const owner = temporaryOwnerOf(collection);
+  return owner !== undefined && owner.schema !== principal.temporarySchema;
+}
+
+/** Adds the rule that no grant covers the rows of another session's temporary table. */
+export function withPrivateTables(authorizer: Authorizer): Authorizer {
+  return (principal, request) => {
+    const { permission, collection } = request;
+    const isAboutRows =
+      collection !== undefined && (permission === 'entity:read' || permission === 'entity:write');
+    return (
+      authorizer(principal, request) && !(isAboutRows && isOfOtherSession(principal, collection))
+    );
+  };
+}
 
 /**
  * Checks that the owner has a permission in its namespace, or in one collection of it.

@@ -29,6 +29,8 @@ export type Principal =
       readonly endsMs?: number;
       /** If the request came through a router with limited capabilities, the list of those capabilities. */
       readonly via?: readonly string[];
+      /** Within an SQL session, the schema of its temporary tables. */
+      readonly temporarySchema?: string | undefined;
     }
   /** A cluster operator, authenticated by a certificate or by a login created with one. */
   | {
@@ -40,6 +42,8 @@ export type Principal =
       /** The capabilities to which the certificate limits the operator. Undefined means no limit. */
       readonly capabilities?: readonly string[] | undefined;
       readonly via?: readonly string[];
+      /** Within an SQL session, the schema of its temporary tables. */
+      readonly temporarySchema?: string | undefined;
     };
 
 export const unrestricted: Principal = { type: 'unrestricted' };

@@ -1,4 +1,5 @@
 import { Cancellation } from '@themisdb/base';
+import { isTemporary } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -33,15 +34,16 @@ export async function readChanges(
 
 /**
  * Filters out changes to collections that the caller may not read or follow, including dropped
- * collections.
+ * collections, and changes to temporary tables.
  */
 function onlyVisible({ database, caller }: Session, page: ChangesPage): ChangesPage {
   const { principal, namespace } = caller;
-  if (principal.type === 'unrestricted') return page;
+  const mayFollow = (collection: string): boolean =>
+    principal.type === 'unrestricted' ||
+    (database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
+      database.isAllowed(principal, { permission: 'changes:read', namespace, collection }));
   const changes = page.changes.filter(
-    ({ collection }) =>
-      database.isAllowed(principal, { permission: 'entity:read', namespace, collection }) &&
-      database.isAllowed(principal, { permission: 'changes:read', namespace, collection }),
+    ({ collection }) => !isTemporary(collection) && mayFollow(collection),
   );
   return { ...page, changes };
 }

@@ -9,7 +9,7 @@ import {
   type IndexSpec,
   type Store,
 } from '@themisdb/storage';
-import { mustBeAllowed } from '../access/permission.ts';
+import { isOfOtherSession, mustBeAllowed } from '../access/permission.ts';
 import { encryptedIndex } from '../encryption/encrypted-index.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { rewriteStale } from '../encryption/rewrite-stale.ts';
@@ -58,6 +58,11 @@ export class Collections {
 
   /** @throws COLLECTION_NOT_FOUND or NAMESPACE_NOT_FOUND. */
   get(name: string): CollectionInfo {
+    // SQL checks the target of its statement, and can cascade to the temporary objects that depend on it.
+    if (this.#handlesDependents && isOfOtherSession(this.#session.caller.principal, name))
+      throw themisError('PERMISSION_DENIED', {
+        message: `"${name}" is a temporary table, which only its SQL session can use`,
+      });
     return mustCollection(this.#session.catalog, this.#session.namespace, name);
   }
 

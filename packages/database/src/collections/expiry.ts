@@ -1,7 +1,13 @@
 import { isThemisError, retentionNowMs, type Env, type TimerHandle } from '@themisdb/base';
 import { ttlIndex, ttlTimeMs } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
-import { runTransaction, type CollectionInfo, type IndexInfo, type Store } from '@themisdb/storage';
+import {
+  lockInTheWay,
+  runTransaction,
+  type CollectionInfo,
+  type IndexInfo,
+  type Store,
+} from '@themisdb/storage';
 
 export interface ExpiryDeps {
   readonly store: Store;
@@ -20,6 +26,7 @@ const skippedMax = 50_000;
 /**
  * Removes the entities that have expired under a TTL index. It uses ordinary transactions, so history, the change feed
  * and foreign keys see the removals. It keeps no durable state, so a new leader simply starts again.
+ * Locked rows and tables are left for a later pass.
  */
 export class Expiry {
   readonly #deps: ExpiryDeps;
@@ -71,7 +78,8 @@ export class Expiry {
         try {
           if (!(await this.#expire(pass))) unfinished.set(index.id, pass.skipped);
         } catch (error) {
-          pass.code = isThemisError(error) ? error.code : String(error);
+          if (lockInTheWay(error) === undefined)
+            pass.code = isThemisError(error) ? error.code : String(error);
         }
         if (!this.#isActive()) return false;
         if (pass.code === undefined) continue;
@@ -124,10 +132,14 @@ export class Expiry {
       if ((await this.#remove(pass, uuids, untilMs)) > 0) pass.hasAdvanced = true;
       return true;
     } catch (error) {
-      if (!isThemisError(error) || error.retryable || !rejections.has(error.kind)) throw error;
+      const isLocked = lockInTheWay(error) === 'row';
+      if (!isThemisError(error) || (!isLocked && (error.retryable || !rejections.has(error.kind))))
+        throw error;
       if (uuids.length === 1) {
-        pass.refused++;
-        pass.code = error.code;
+        if (!isLocked) {
+          pass.refused++;
+          pass.code = error.code;
+        }
         if (pass.skipped.size < skippedMax) {
           pass.skipped.add(uuids[0]!);
           pass.hasAdvanced = true;
@@ -147,22 +159,26 @@ export class Expiry {
     uuids: readonly Uuid[],
     untilMs: number,
   ): Promise<number> {
-    const { result } = await runTransaction(this.#deps.store, {}, async (transaction) => {
-      // The index may have been dropped, or an entity renewed, since the snapshot was taken.
-      const current = transaction.catalog.byId(collection.id);
-      const same = current?.indexes.find(({ id }) => id === index.id);
-      if (current === undefined || same === undefined) return 0;
-      let removed = 0;
-      for (const record of await transaction.getMany(current, uuids)) {
-        if (record === undefined || (ttlTimeMs(same, record.document()) ?? Infinity) > untilMs)
-          continue;
-        // A cascade from an earlier entity of this batch may have removed this one.
-        if (removed > 0 && (await transaction.get(current, record.uuid)) === undefined) continue;
-        await transaction.remove(current, record.uuid);
-        removed++;
-      }
-      return removed;
-    });
+    const { result } = await runTransaction(
+      this.#deps.store,
+      { noWait: true },
+      async (transaction) => {
+        // The index may have been dropped, or an entity renewed, since the snapshot was taken.
+        const current = transaction.catalog.byId(collection.id);
+        const same = current?.indexes.find(({ id }) => id === index.id);
+        if (current === undefined || same === undefined) return 0;
+        let removed = 0;
+        for (const record of await transaction.getMany(current, uuids)) {
+          if (record === undefined || (ttlTimeMs(same, record.document()) ?? Infinity) > untilMs)
+            continue;
+          // A cascade from an earlier entity of this batch may have removed this one.
+          if (removed > 0 && (await transaction.get(current, record.uuid)) === undefined) continue;
+          await transaction.remove(current, record.uuid);
+          removed++;
+        }
+        return removed;
+      },
+    );
     return result;
   }
 }

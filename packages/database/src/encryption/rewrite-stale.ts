@@ -1,6 +1,6 @@
 import { makeObject, type Env } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import { runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
+import { lockInTheWay, runTransaction, type CollectionInfo, type Store } from '@themisdb/storage';
 import { inSmallBatches } from '../lookup/small-batches.ts';
 import type { DocumentCipher } from './document-cipher.ts';
 
@@ -51,7 +51,7 @@ async function reencrypt(
   uuids: readonly Uuid[],
 ): Promise<void> {
   if (uuids.length === 0) return;
-  await runTransaction(store, {}, async (transaction) => {
+  await runTransaction(store, { noWait: true }, async (transaction) => {
     for (const current of await transaction.getMany(collection, uuids)) {
       if (current === undefined) continue;
       await transaction.update(collection, current.uuid, makeObject(), {
@@ -59,5 +59,8 @@ async function reencrypt(
         isUnchanged: true,
       });
     }
+  }).catch((error: unknown) => {
+    // The next pass finds these entities again.
+    if (lockInTheWay(error) === undefined) throw error;
   });
 }

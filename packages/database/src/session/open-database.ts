@@ -4,7 +4,7 @@ import type { QueryEngine } from '@themisdb/query';
 import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec, ChangeFeed, Store } from '@themisdb/storage';
 import { takeOverRule } from '../access/may-take-over.ts';
-import { isAllowed, type Authorizer } from '../access/permission.ts';
+import { isAllowed, withPrivateTables, type Authorizer } from '../access/permission.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
 import { checkColumnExpressions } from '../lookup/check-expressions.ts';
@@ -91,7 +91,7 @@ export class OpenDatabase {
     this.cipher = cipher;
     this.limits = limits;
     this.beforeErasure = options.beforeErasure;
-    this.isAllowed = options.isAllowed ?? isAllowed;
+    this.isAllowed = withPrivateTables(options.isAllowed ?? isAllowed);
     const mayTakeOver = takeOverRule(() => store.catalog(), this.isAllowed);
     this.transactions = new OpenTransactions({
       env,

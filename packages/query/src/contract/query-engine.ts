@@ -18,6 +18,7 @@ import type {
   Catalog,
   Consistency,
   Isolation,
+  LockWaitListener,
   Store,
   Timestamp,
   Transaction,
@@ -156,6 +157,8 @@ export interface FinishedQuery {
   readonly catalogVersion: number;
   /** The run time, without the time that a cursor waited for its client. */
   readonly durationMs: number;
+  /** The part of that time for which the query's own transaction has waited for locks. */
+  readonly lockWaitMs?: number;
   /** The code of the error that ended the query. Undefined if it succeeded. */
   readonly errorCode: string | undefined;
   readonly stats: QueryStats;
@@ -215,6 +218,8 @@ export interface QueryRequest {
   readonly visibleCatalog?: ((catalog: Catalog) => Catalog) | undefined;
   /** Set if `text` is an SQL statement, which the caller has parsed. */
   readonly sql?: SqlSource | undefined;
+  /** Observes the waits of the query's own transaction. */
+  readonly onLockWait?: LockWaitListener | undefined;
 }
 
 /** An SQL statement, as the planner sees it. Its results are arrays of column values. */
@@ -352,7 +357,9 @@ export interface RunningQuery {
   /** Rows delivered so far. */
   readonly rows: number;
   readonly modifies: boolean;
-  readonly state: 'running' | 'killed';
+  readonly state: 'running' | 'waiting' | 'killed';
+  /** The sessions whose locks it is waiting for. */
+  readonly blockers: readonly string[];
   /** Progress of a long-running operator, such as "iteration 7". Most queries report none. */
   readonly progress?: string | undefined;
 }

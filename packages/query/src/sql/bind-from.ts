@@ -283,6 +283,7 @@ function fromSystemTable(
   { relname, alias }: pg.RangeVar,
   context: BindContext,
 ): Relation {
+  context.sessionCalls.add(name);
   const call = invokeCall(
     resolveCall('system_rows', [constant(name, types.text)], context),
     context,

@@ -44,7 +44,7 @@ export interface BoundStatement extends BoundPlan {
   readonly named: readonly CollectionInfo[];
   /** Whether the statement has a clause such as FOR UPDATE. */
   readonly locksRows: boolean;
-  /** The names of the functions of `SqlSchema.functions` that it calls. */
+  /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
   readonly sessionCalls: ReadonlySet<string>;
 }
 

@@ -153,7 +153,7 @@ export class BindContext {
   readonly named: Set<CollectionInfo> = new Set();
   /** The relations that it uses, also through views and `regclass` literals. */
   readonly definitions: Set<CollectionInfo> = new Set();
-  /** The names of the functions of `SqlSchema.functions` that it calls. */
+  /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
   readonly sessionCalls: Set<string> = new Set();
   readonly writeQueries: WriteQuery[] = [];
   /** The WITH clause of the statement itself, which is the only one that may write. */

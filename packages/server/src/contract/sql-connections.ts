@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Principal } from '@themisdb/database';
 import type { CancelKey } from '@themisdb/pgwire';
+import { sqlError } from '@themisdb/sql';
 
 /** The open PostgreSQL connections of a process, by process ID, as a CancelRequest addresses them. */
 export type SqlConnections = Map<
@@ -44,4 +45,12 @@ export interface PostgresSocket {
    * the server has no certificates, or if the socket is encrypted.
    */
   readonly startTls?: (() => void) | undefined;
+}
+
+export function shuttingDown(): Error {
+  return sqlError('57P01', 'terminating connection due to administrator command');
+}
+
+export function cancelledByUser(): Error {
+  return sqlError('57014', 'canceling statement due to user request');
 }

@@ -37,6 +37,7 @@ import { themisError, version } from '@themisdb/protocol';
 import type { ReplicaStatus } from '@themisdb/replication';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import type { PostgresSocket } from '../contract/sql-connections.ts';
+import { LargeRequests } from '../requests/large-requests.ts';
 import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
 import { openClock } from './open-clock.ts';
 import { BackupService } from '../backup/jobs/backup-service.ts';
@@ -53,7 +54,7 @@ import { nodeLimits } from '../env/node-profile.ts';
 import { ThreadedSqlParser } from '../env/sql-parser.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
 import { forwardedRequestHandler } from '../http/forwarding/forwarded-transport.ts';
-import { reportForPeer } from '../http/routes/admin/node-reports.ts';
+import { reportForPeer } from '../requests/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
@@ -633,6 +634,13 @@ function makeServices(
     },
   });
   const sqlParser = new ThreadedSqlParser(2 * database.queries.memory.max);
+  const sql = new SqlEngine(database, {
+    node: cluster.nodes.nodeId,
+    onLockWait: statements.recordLockWait,
+    parse: (text) => sqlParser.parse(text),
+    hasCatalogLeader: () => cluster.leadership.leader !== undefined,
+  });
+  metrics.watchSessions(sql, statements);
   let document: string | undefined;
   return {
     config,
@@ -654,10 +662,8 @@ function makeServices(
     }),
     traffic: new UserTraffic(audit, limits.userRequestsPerSecond),
     sqlParser,
-    sql: new SqlEngine(database, {
-      parse: (text) => sqlParser.parse(text),
-      hasCatalogLeader: () => cluster.leadership.leader !== undefined,
-    }),
+    sql,
+    largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
     sqlConnections: new Map(),
     keyChanges: new KeyManager(database, () => data.replica.status().role === 'leader'),
     backups,

@@ -8,10 +8,9 @@ import type { ShardChannel } from '@themisdb/channel';
 import { Conversation, protocolViolation } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { PostgresSocket } from '../contract/sql-connections.ts';
+import { shuttingDown, type PostgresSocket } from '../contract/sql-connections.ts';
 import { encodeHead } from '../http/forwarding/forward-codec.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
-import { shuttingDown } from '../postgres/connection.ts';
 import { factsOf, loginTimeoutMs, readStartup, type ClientFacts } from '../postgres/startup.ts';
 import { Wire } from '../postgres/wire.ts';
 

@@ -21,12 +21,15 @@ import {
   type SqlRow,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
+import { cancelledByUser, shuttingDown } from '../contract/sql-connections.ts';
 import { brokenInvariant } from '../requests/broken-invariant.ts';
+import { monitorOf } from '../requests/monitoring.ts';
 import {
   admit,
   authorize,
   recordEnd,
   recordFailure,
+  takeTurn,
   type ClientRequest,
   type Operation,
   type RequestOrigin,
@@ -40,6 +43,7 @@ import type { Wire } from './wire.ts';
 /** Output is sent before the client asks for it once this many bytes have accumulated. */
 const flushBytes = 32_768;
 const sliceMs = 5;
+const noTurn = (): void => undefined;
 const knownTypes = 'QPBDECSHXFdcf';
 
 export type Login = Pick<SqlSessionOptions, 'principal' | 'namespace' | 'settings' | 'user'>;
@@ -84,6 +88,8 @@ export class Connection implements ClientRequest {
   /** A portal whose description is sent once it has started. */
   #describing: Portal | undefined;
   #batchStatus = 200;
+  /** The error for a message that was cancelled while it waited for its turn. */
+  #refusal: Error | undefined;
   /** The text to which the position of an error refers. */
   #source: string | undefined;
 
@@ -106,6 +112,7 @@ export class Connection implements ClientRequest {
         forward: (statement, signal) => forwardStatement(this, statement, signal),
       },
       audited: auditErasures(this),
+      monitor: monitorOf(this),
       onNotice: (severity, sqlstate, message) => out.report(severity, { sqlstate, message }),
     }));
     const rows: RowSink['rows'] = (batch, portal) => this.#sendFrom(0, batch, portal);
@@ -118,6 +125,14 @@ export class Connection implements ClientRequest {
     session.copyChannel = {
       receive: (...given) => this.#receiveCopy(...given),
       send: (...given) => this.#sendCopy(...given),
+    };
+    wire.takeTurn = async (bytes) => {
+      try {
+        return (await session.work(() => takeTurn(this, bytes, session.session.caller))) ?? noTurn;
+      } catch (error) {
+        if (!this.#isSkipping) this.#refusal = error as Error;
+        return noTurn;
+      }
     };
     wire.onGone = () => session.cancel(sqlError('57014', 'the client has closed the connection'));
   }
@@ -181,6 +196,7 @@ export class Connection implements ClientRequest {
 
   #handle({ type, body }: Frame): Promise<void> | void {
     this.#source = undefined;
+    if (this.#refusal !== undefined) throw this.#refusal;
     switch (type) {
       case 'Q':
         this.#admit();
@@ -410,6 +426,7 @@ export class Connection implements ClientRequest {
     if (brokenInvariant(error) !== undefined) throw error;
     const fields = toSqlError(error, this.#source);
     this.#sendDescription();
+    this.#refusal = undefined;
     this.session.fail();
     this.#wire.out.report('ERROR', fields);
     // A stack overflow is the fault of the statement.
@@ -437,7 +454,7 @@ export class Connection implements ClientRequest {
   }
 
   cancel(): void {
-    this.session.cancel(sqlError('57014', 'canceling statement due to user request'));
+    this.session.cancel(cancelledByUser());
   }
 
   /** Applies a change of users or permissions. */
@@ -460,10 +477,6 @@ export class Connection implements ClientRequest {
   terminate(error: Error): void {
     this.session.terminate(error);
   }
-}
-
-export function shuttingDown(): Error {
-  return sqlError('57P01', 'terminating connection due to administrator command');
 }
 
 function parameterType(oid: number, { catalog }: SqlSession): SqlType | undefined {

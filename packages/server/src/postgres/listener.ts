@@ -8,13 +8,14 @@ import {
   idsPerNode,
   nodesOfConnection,
   nodeTag,
+  shuttingDown,
   type PostgresSocket,
 } from '../contract/sql-connections.ts';
 import { brokenInvariant } from '../requests/broken-invariant.ts';
 import type { Operation } from '../requests/pipeline.ts';
 import type { Services } from '../requests/services.ts';
 import { sqlOperation } from '../requests/sql-requests.ts';
-import { Connection, shuttingDown, type Login } from './connection.ts';
+import { Connection, type Login } from './connection.ts';
 import { logIn, namespaceOf } from './login.ts';
 import { keepDroppingOrphanedSchemas } from './orphaned-schemas.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';

@@ -123,3 +123,31 @@ test('the first user ends the trusted connections of an open server', async () =
   await (await connectSql(open.running.port, { user: 'root', password })).end();
   await open.stop();
 });
+
+test('a user sees and ends only its own sessions, and an administrator all of them', async () => {
+  for (const name of ['eva', 'finn']) await addUser(name);
+  const [eva, twin, finn] = await Promise.all(
+    ['eva', 'eva', 'finn'].map((user) => connectSql(server.running.port, { ssl, password, user })),
+  );
+  const pidOf = async (client: pg.Client): Promise<number> =>
+    (await client.query('select pg_backend_pid() as pid')).rows[0].pid as number;
+  expect((await eva!.query('select usename from pg_stat_activity')).rows).toEqual([
+    { usename: 'eva' },
+    { usename: 'eva' },
+  ]);
+  const outcomes = [await outcomeOf(eva!.query('table pg_stat_statements'))];
+  for (const other of [finn!, twin!])
+    outcomes.push(
+      await outcomeOf(eva!.query('select pg_terminate_backend($1)', [await pidOf(other)])),
+    );
+  expect(outcomes).toEqual(['42501', '42501', 'ok']);
+  expect(
+    (await admin.send('POST', `/api/admin/sessions/${await pidOf(finn!)}/terminate`)).status,
+  ).toBe(204);
+  for (const ended of [finn!, twin!])
+    expect(await outcomeOf(ended.query('select 1'))).not.toBe('ok');
+  expect(
+    (await admin.send('GET', '/api/admin/audit')).text.match(/SESSION_INTERRUPTED/g),
+  ).toHaveLength(2);
+  await eva!.end();
+});

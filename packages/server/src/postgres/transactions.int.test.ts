@@ -113,3 +113,13 @@ test('a schema change is an error only for statements that were prepared by name
   expect(await run('select * from §')).toBe('C SELECT 0, Z I');
   expect(await client.exchange(bind('', 'all'), execute(), sync)).toEqual(['2', 'E 0A000', 'Z I']);
 });
+
+test('the statement timeout ends a COPY that is waiting for its client', async () => {
+  const { name, run } = await withTable();
+  expect(
+    (
+      await client.exchange(query(`set local statement_timeout = 50; copy ${name} from stdin`))
+    ).slice(-2),
+  ).toEqual(['E 57014', 'Z I']);
+  expect(await run('select from §')).toBe('C SELECT 0, Z I');
+});

@@ -17,6 +17,9 @@ export class Wire {
   onGone: () => void = () => undefined;
   /** Pays for long messages. */
   memory: Lease | undefined;
+  /** Awaited before a long message is received. Its result is called when the next message is awaited. */
+  takeTurn: ((bytes: number) => Promise<() => void>) | undefined;
+  #endTurn: (() => void) | undefined;
   readonly #socket: Duplex;
   readonly #timers: Pick<Timers, 'after'>;
   readonly #stallMs: number;
@@ -77,11 +80,24 @@ export class Wire {
   /** Waits for the next message. Returns undefined once the connection has ended. */
   async read(isStartup = false, signal?: Abortable): Promise<Frame | undefined> {
     this.#charge(0);
+    this.#endTurn?.();
+    this.#endTurn = undefined;
     while (!this.isClosed) {
       throwIfAborted(signal);
       const frame = this.reader.next(isStartup);
       if (frame !== undefined || this.#hasEnded) return frame;
       const { buffered } = this.reader;
+      // The data of a COPY belongs to a request that is already running.
+      if (
+        buffered > readAheadBytes &&
+        this.takeTurn !== undefined &&
+        this.#endTurn === undefined &&
+        this.reader.nextType !== 'd'
+      ) {
+        this.#endTurn = await this.takeTurn(this.reader.nextLength);
+        if (this.isClosed) this.#endTurn();
+        continue;
+      }
       this.#charge(buffered > readAheadBytes ? 2 * buffered : 0);
       if (this.#socket.isPaused()) this.#socket.resume();
       signal?.addEventListener('abort', this.#resume);
@@ -134,6 +150,7 @@ export class Wire {
     }
     this.#isClosed = true;
     this.memory?.close();
+    this.#endTurn?.();
     this.memory = undefined;
     this.#resume();
   }

@@ -4,6 +4,7 @@
  *
  * 1. `admit` applies the sender's rate limit.
  * 2. `authorize` checks the operation's permission. `database` checks those of each collection later.
+ *    `takeTurn` then delays a large request until there is memory to receive it.
  * 3. `cluster.requests` chooses the node, runs the operation there, and confirms the leadership. The statements of an
  *    SQL connection stay with their session, except for those of `forwardStatement`.
  * 4. `audited` surrounds a change that the audit log must show.
@@ -13,10 +14,11 @@
  */
 import type { AuditDetails, AuditEvent } from '@themisdb/auth';
 import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
-import { mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
+import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
 import type { Problem } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
+import { largeBytesMin } from './large-requests.ts';
 import type { Services } from './services.ts';
 
 /** The way by which a request has reached this node. */
@@ -78,6 +80,16 @@ export function authorize(
   }
   if (request.principal.type === 'user' && !isAlwaysServed) access.mustBeCurrent();
   return undefined;
+}
+
+/** Resolves with the function that ends the turn. Returns undefined if the request needs none. */
+export function takeTurn(
+  { services, principal, transport }: ClientRequest,
+  bytes: number,
+  caller: Pick<Caller, 'signal'>,
+): Promise<() => void> | undefined {
+  if (bytes < largeBytesMin || transport.forwardedBy !== undefined) return undefined;
+  return services.largeRequests.enter(holderOf(principal), bytes, caller.signal);
 }
 
 /** Runs `run` once an audit entry for each change is durable. If it fails, another entry records the failure. */

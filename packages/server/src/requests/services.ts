@@ -27,6 +27,7 @@ import type { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import type { SignedRequests } from '../signed-requests/signed-requests.ts';
 import type { ServerMetrics } from '../telemetry/metrics.ts';
 import type { MetricsHistory } from '../telemetry/metrics-history.ts';
+import type { LargeRequests } from './large-requests.ts';
 
 /** The components that handlers use. There is one set per server. */
 export interface Services {
@@ -35,6 +36,7 @@ export interface Services {
   readonly jsonLimits: JsonLimits;
   /** The quota of concurrent streams, whose size is `limits.streamsMax`. */
   readonly streams: Quota;
+  readonly largeRequests: LargeRequests;
   /** Handlers normally use the database through the session of their request. */
   readonly database: OpenDatabase;
   /** The data of this node, for health, metrics and topology. */

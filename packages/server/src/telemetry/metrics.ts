@@ -4,6 +4,7 @@ import type { Clock } from '@themisdb/base';
 import type { Cluster, ShardAccess } from '@themisdb/cluster';
 import type { OpenDatabase } from '@themisdb/database';
 import type { ReplicaStatus } from '@themisdb/replication';
+import type { SqlEngine } from '@themisdb/sql-session';
 import type { CertificateFolder } from '../env/certificate-folder.ts';
 import { shardName } from '@themisdb/sharding';
 import { msOfTimestamp } from '@themisdb/storage';
@@ -214,6 +215,38 @@ export class ServerMetrics {
       'themis_certificates_revoked',
       'Certificates that were revoked.',
       () => access.snapshot.revocations().length,
+    );
+  }
+
+  watchSessions(
+    { sessions, database }: SqlEngine,
+    statements: { readonly lockWaitMs: number },
+  ): void {
+    const { registry } = this;
+    registry.gauge(
+      'themis_sql_connections',
+      'Connections of PostgreSQL clients.',
+      () => sessions.size,
+    );
+    registry.gauge(
+      'themis_sql_oldest_transaction_seconds',
+      'Age of the oldest open transaction of these connections.',
+      () =>
+        [...sessions].reduce((max, { transactionMs = 0 }) => Math.max(max, transactionMs), 0) /
+        1000,
+    );
+    registry.gauge(
+      'themis_lock_waiters',
+      'SQL sessions and AQL queries that have waited for a lock for half a second or longer.',
+      () =>
+        [...sessions].filter(({ activity }) => activity.blockers.length > 0).length +
+        database.queries.running().filter(({ state, isSql }) => state === 'waiting' && !isSql)
+          .length,
+    );
+    registry.counted(
+      'themis_lock_wait_seconds_total',
+      'Time that finished statements have spent waiting for locks.',
+      () => statements.lockWaitMs / 1000,
     );
   }
 

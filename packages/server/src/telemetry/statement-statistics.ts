@@ -74,6 +74,8 @@ export class StatementStatistics {
   slowCount = 0;
   /** The number of statements that were dropped for lack of space. */
   evictions = 0;
+  /** The time for which all statements have waited for locks since the start. */
+  lockWaitMs = 0;
   readonly #options: StatementStatisticsOptions;
   /** By namespace and normalized statement. */
   readonly #entries = new Map<string, Map<string, Entry>>();
@@ -90,7 +92,7 @@ export class StatementStatistics {
   }
 
   readonly record = (query: FinishedQuery): void => {
-    const { request, ast, stats, durationMs, errorCode } = query;
+    const { request, ast, stats, durationMs, errorCode, lockWaitMs = 0 } = query;
     // After NOT_LEADER the request is forwarded, and counted by the node that runs it.
     if (errorCode === 'NOT_LEADER' || request.namespace === systemNamespace) return;
     let statement = this.#normalized.get(ast);
@@ -107,6 +109,8 @@ export class StatementStatistics {
     totals.calls++;
     totals.retries += stats.conflictRetries;
     totals.totalMs += durationMs;
+    totals.lockWaitMs += lockWaitMs;
+    this.lockWaitMs += lockWaitMs;
     totals.rowsRead += stats.scannedFull + stats.scannedIndex;
     totals.rowsDiscarded += stats.filtered;
     totals.rowsReturned += stats.rowsReturned;
@@ -135,6 +139,13 @@ export class StatementStatistics {
       entry.catalogVersion = query.catalogVersion;
     }
     if (isSlow) this.#logSlow(query, totals);
+  };
+
+  /** Adds the wait of an SQL session to a statement that has been recorded. */
+  readonly recordLockWait = (namespace: string, text: string, waitedMs: number): void => {
+    const entry = this.#entries.get(namespace)?.get(normalizeSql(text));
+    if (entry !== undefined) entry.totals.lockWaitMs += waitedMs;
+    this.lockWaitMs += waitedMs;
   };
 
   /** Lists the statements of a namespace, or with `*` of all. */

@@ -142,6 +142,8 @@ export class Ddl {
       this.notice(`${kinds[0]} "${name.relname}" does not exist, skipping`);
       return undefined;
     }
+    if (isTemporary(collection.name) && sqlSchemaOf(collection) !== this.scope.temporarySchema)
+      throw sqlError('0A000', 'cannot alter temporary tables of other sessions');
     if (!kinds.some((kind) => kind === sqlKindOf(collection)))
       throw sqlError('42809', `"${name.relname}" is not a ${kinds[0]}`);
     this.mustManage(collection.name);

@@ -167,7 +167,7 @@ async function dropDatabase({ dbname }: pg.DropdbStmt, ddl: Ddl): Promise<void> 
   if (dbname === ddl.session.namespace)
     throw sqlError('55006', 'cannot drop the currently open database');
   const collections = collectionsIn(dbname!, ddl);
-  await ignoringEmpty(
-    ddl.scope.audited([{ namespace: dbname!, operation: 'drop' }], () => collections.dropAll()),
-  );
+  const erased =
+    collections.list().length === 0 ? [] : [{ namespace: dbname!, operation: 'drop' } as const];
+  await ddl.scope.audited(erased, () => ignoringEmpty(collections.dropAll()));
 }

@@ -6,6 +6,9 @@ import type { SqlSession } from './session.ts';
 
 /** The services that a server adds. An embedded database needs none of them. */
 export interface SqlHost {
+  readonly node?: number;
+  /** Called after a statement whose session has waited for locks. The query engine reports the waits of autocommit writes. */
+  onLockWait?(namespace: string, text: string, waitedMs: number): void;
   readonly parse?: ParseSql;
   /** Whether the catalog shard has a leader. Default: always. */
   hasCatalogLeader?(): boolean;
@@ -17,13 +20,13 @@ export class SqlEngine implements SharedState {
   readonly cache: StatementCache;
   readonly sequences: Sequences;
   readonly sessions: Set<SqlSession> = new Set();
-  readonly #host: SqlHost;
+  readonly host: SqlHost;
 
   constructor(database: OpenDatabase, host: SqlHost = {}) {
     this.database = database;
     this.cache = new StatementCache(() => database.sqlParser(), host.parse);
     this.sequences = new Sequences(database);
-    this.#host = host;
+    this.host = host;
     database.closing.addEventListener('abort', () => {
       for (const session of this.sessions) session.abort(database.closing.reason as Error);
     });
@@ -31,7 +34,7 @@ export class SqlEngine implements SharedState {
 
   /** Lets this node's catalog catch up, unless the catalog shard is unavailable. */
   trySyncCatalog(): Promise<void> | undefined {
-    return this.#host.hasCatalogLeader?.() === false
+    return this.host.hasCatalogLeader?.() === false
       ? undefined
       : this.database.store.syncCatalog()?.catch(() => undefined);
   }

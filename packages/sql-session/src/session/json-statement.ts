@@ -43,6 +43,7 @@ export interface SqlRequest {
   readonly text: string;
   /** The parsing of `text`, if the caller has begun it. */
   readonly parsing?: Promise<readonly ParsedStatement[]>;
+  readonly monitor?: SqlSessionOptions['monitor'];
   readonly audited?: SqlSessionOptions['audited'];
   readonly params?: readonly Value[] | undefined;
   /** Default: UTC. */
@@ -72,7 +73,7 @@ export async function runJsonStatement(
 ): Promise<Written<SqlResponse>> {
   const { caller } = given;
   const { namespace, principal } = caller;
-  const { timeZone, searchPath, temporarySchema, audited } = request;
+  const { timeZone, searchPath, temporarySchema, audited, monitor } = request;
   const notices: SqlResponse['notices'][number][] = [];
   const settings = new Map<string, string>();
   if (timeZone !== undefined) settings.set('timezone', timeZone);
@@ -87,6 +88,7 @@ export async function runJsonStatement(
     request: caller,
     temporarySchema,
     audited,
+    monitor,
     onNotice: (severity, sqlstate, message) => void notices.push({ severity, sqlstate, message }),
   });
   const cancel = (): void => session.cancel(signal.reason as Error);

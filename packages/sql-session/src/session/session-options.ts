@@ -31,5 +31,6 @@ export interface SqlSessionOptions extends Owner {
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
   readonly temporarySchema?: string | undefined;
   readonly audited?: SqlScope['audited'] | undefined;
+  readonly monitor?: SqlScope['monitor'] | undefined;
   readonly onNotice: (severity: string, sqlstate: string, message: string) => void;
 }

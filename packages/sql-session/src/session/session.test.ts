@@ -1,4 +1,13 @@
 import { describe, expect, test, vi } from 'vitest';
+import {
+  Collections,
+  embeddedCaller,
+  Expiry,
+  getEntity,
+  readChanges,
+  Session,
+  unrestricted,
+} from '@themisdb/database';
 import { sqlError } from '@themisdb/sql';
 import { bump, withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
@@ -211,3 +220,63 @@ describe.each([1, 3])('on %i shards', (shards) => {
       expect([await copying, await a.must('SELECT count(*) FROM t')]).toEqual(['COPY 30', '30']);
     }));
 });
+
+test.each([
+  ['SELECT FROM a WHERE id = 2 FOR UPDATE', '2'],
+  ['LOCK a', '1, 2, 3'],
+  ['ALTER TABLE a ADD n int DEFAULT 1', '1, 2, 3'],
+])('expiry skips what %s has locked, and returns to it', (lock, left) =>
+  withAccounts({}, async ({ a, b, env, store, database }) => {
+    for (const name of ['a', 'z']) {
+      await a.must(
+        `CREATE TABLE ${name} (id int PRIMARY KEY, at timestamptz); INSERT INTO ${name} SELECT generate_series(1, 3), now()`,
+      );
+      await database
+        .collection(name)
+        .createIndex({ type: 'ttl', fields: ['at'], params: { expireAfter: 1 } });
+    }
+    await a.must(`BEGIN; ${lock}`);
+    const expiry = new Expiry({ store, env, isLeading: () => true });
+    const remaining = (): Promise<string> =>
+      env.timers.sleep(15_000).then(() => b.must('SELECT id FROM a UNION ALL SELECT -id FROM z'));
+    expect(await remaining()).toBe(left);
+    await a.must('ROLLBACK');
+    expect(await remaining()).toBe('');
+    expiry.close();
+  }),
+);
+
+test('only its session can reach a temporary table, whatever the permissions', () =>
+  withAccounts({ isAllowed: () => true }, async ({ open, store }) => {
+    const principal = { type: 'user', name: 'ada' } as const;
+    const [own, other] = [new TestConnection(open, principal), new TestConnection(open, principal)];
+    const outside = new Session(open, embeddedCaller('default', principal));
+    const start = await store.changesEnd();
+    await own.must(
+      'CREATE TEMP TABLE mine (id serial PRIMARY KEY); INSERT INTO mine DEFAULT VALUES',
+    );
+    const schema = own.session.temporarySchema!;
+    const aql = `SELECT * FROM aql('FOR r IN \`${schema}-mine\` RETURN r.id')`;
+    for (const text of [
+      aql,
+      ...['TABLE', 'DELETE FROM', 'TRUNCATE', 'DROP TABLE'].map((verb) => `${verb} ${schema}.mine`),
+      `DROP SCHEMA ${schema} CASCADE`,
+    ])
+      expect(await other.query(text), text).toMatch(/^ERROR (42501|42P01|3F000|0A000)/);
+    await expect(getEntity(outside, `${schema}-mine/1`)).rejects.toMatchObject({
+      code: 'PERMISSION_DENIED',
+    });
+    await expect(
+      new Collections(outside).alter(`${schema}-mine`, { name: 'stolen' }),
+    ).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+    expect(
+      (
+        await readChanges(
+          new Session(open, embeddedCaller('default', unrestricted)),
+          { limit: 10 },
+          start,
+        )
+      ).changes,
+    ).toEqual([]);
+    expect([await own.must('TABLE mine'), await own.must(aql)]).toEqual(['1', '1']);
+  }));

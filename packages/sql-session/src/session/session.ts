@@ -19,8 +19,9 @@ import {
 } from '@themisdb/base';
 import { holderOf, Session, TimeSlice, tryConsistencyLevel } from '@themisdb/database';
 import { temporarySchemaName } from '@themisdb/models';
-import type { SqlResponse } from '@themisdb/protocol';
+import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
+  normalizeSql,
   sqlError,
   sqlstateOf,
   toSqlError,
@@ -28,7 +29,12 @@ import {
   type ParsedStatement,
   type SqlContext,
 } from '@themisdb/sql';
-import type { LockWait, Transaction } from '@themisdb/storage';
+import {
+  hasServerKeys,
+  type LockWait,
+  type LockWaitListener,
+  type Transaction,
+} from '@themisdb/storage';
 import type { CopyChannel } from '../copy/copy.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { messageLevels, SqlSettings } from '../settings/settings.ts';
@@ -47,9 +53,11 @@ import {
 } from '../statement/statement.ts';
 import { TransactionBlock } from '../statement/transaction-block.ts';
 import { SessionAdvisoryLocks } from '../system-catalog/advisory-locks.ts';
+import { unmonitored, type Monitor } from '../system-catalog/monitor.ts';
 import type { ErasedObject } from '../system-catalog/scope.ts';
 import { SessionSequences } from '../system-catalog/sequences.ts';
 import { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import { Activity, pidsOf } from './activity.ts';
 import type { SqlEngine } from './engine.ts';
 import {
   emptyStatement,
@@ -90,6 +98,8 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   readonly sequences: SessionSequences;
   readonly statements: StatementRegistry;
   readonly portals: PortalRegistry;
+  readonly activity: Activity;
+  readonly monitor: Monitor;
   readonly executor: Executor = new Executor(this);
   copyChannel: CopyChannel | undefined;
   readonly #options: SqlSessionOptions;
@@ -100,6 +110,8 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   #timeout: TimerHandle | undefined;
   /** The memory that is released when that work ends. */
   #transientBytes = 0;
+  /** The time for which the running statement has waited for locks. */
+  #lockWaitMs = 0;
   /** The start of the transaction. */
   #startMs: number | undefined;
 
@@ -109,13 +121,18 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     const { connection } = options;
     this.engine = engine;
     this.#options = options;
-    this.#caller = new StatementCaller(options, options.request);
-    this.session = new Session(database, this.#caller);
     this.backendPid = connection?.backendPid ?? 0;
     this.temporarySchema =
       connection === undefined
         ? options.temporarySchema
         : temporarySchemaName(this.backendPid, toHex(database.env.random.bytes(8)));
+    const { namespace, principal } = options;
+    const own =
+      'name' in principal ? { ...principal, temporarySchema: this.temporarySchema } : principal;
+    this.#caller = new StatementCaller({ namespace, principal: own }, options.request);
+    this.session = new Session(database, this.#caller);
+    this.activity = new Activity(database.env.clock);
+    this.monitor = options.monitor ?? unmonitored(() => this.describe());
     this.memory = new SessionMemory(this.lease());
     try {
       this.parameters = new SqlSettings(options.user, options.settings, this.memory);
@@ -225,7 +242,61 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     return {
       signal: this.#caller.cancellation,
       timeoutMs: this.parameters.timeoutMs('lock_timeout'),
+      onWait: this.#onLockWait,
     };
+  }
+
+  readonly #onLockWait: LockWaitListener = (blockers, waitedMs) => {
+    this.activity.setBlockers(blockers);
+    this.#lockWaitMs += waitedMs;
+  };
+
+  /** The row of this session in `pg_stat_activity`. */
+  describe(): SessionBody {
+    const { activity, block, engine } = this;
+    const { namespace, user, connection } = this.#options;
+    const isIdle = block.state === 'idle';
+    const isSound = block.state !== 'failed' && !block.isAborted;
+    const time = (ms: number): string => tryFormatIso(Math.floor(ms))!;
+    // A literal could be the plaintext of an encrypted column.
+    const isSecret = engine.database.store.catalog().collections(namespace).some(hasServerKeys);
+    return {
+      pid: this.backendPid,
+      node: engine.host.node ?? 1,
+      namespace,
+      user,
+      application: this.parameters.get('application_name')!,
+      address: connection?.address,
+      state: this.#isBusy
+        ? 'active'
+        : isIdle
+          ? 'idle'
+          : isSound
+            ? 'idle in transaction'
+            : 'idle in transaction (aborted)',
+      started: time(activity.startedMs),
+      state_changed: time(activity.changedMs),
+      transaction_started: this.#startMs === undefined ? undefined : time(this.#startMs),
+      transaction_ms: this.transactionMs,
+      query_started: activity.query === '' ? undefined : time(activity.queryMs),
+      query: isSecret ? normalizeSql(activity.query) : activity.query,
+      waiting_for:
+        activity.blockers.length === 0
+          ? undefined
+          : this.advisoryLocks.isWaiting
+            ? 'advisory lock'
+            : block.locks?.awaitsRow === false
+              ? 'table lock'
+              : 'row lock',
+      blocked_by: pidsOf(activity.blockers),
+    };
+  }
+
+  /** The age of the transaction, if there is one. */
+  get transactionMs(): number | undefined {
+    return this.#startMs === undefined
+      ? undefined
+      : Math.max(0, Math.floor(this.engine.database.env.clock.nowMs()) - this.#startMs);
   }
 
   /** Returns an empty lease on the memory of the session's user. */
@@ -249,6 +320,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     if (this.#caller.cancellation.aborted) this.#caller.cancellation = new Cancellation();
     this.memory.release(this.#transientBytes);
     this.#transientBytes = 0;
+    this.activity.pause();
     this.block.startIdling();
   };
 
@@ -270,6 +342,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   query(text: string, sink: ResultSink): Awaitable<void> {
     this.statements.close('');
     this.portals.close('');
+    this.activity.begin(text);
     return this.work(() =>
       andThen(this.#withLiteralParameters(text), (portal) =>
         portal !== undefined
@@ -422,6 +495,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
     throwIfAborted(this.#caller.cancellation);
     if (portal.hasStarted && portal.columns === undefined)
       throw sqlError('55000', 'the portal has already been run');
+    if (!this.#isBusy) this.activity.begin(portal.statement.source);
     this.portals.running = portal;
     this.executor.beginStatement(isLast);
     let isDescribed = false;
@@ -431,7 +505,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       return this.#sendRows(portal, rowsMax, sink);
     };
     const fail = (error: unknown): never => {
-      this.portals.running = undefined;
+      this.#endStatement(portal);
       if (!isDescribed && portal.hasStarted && portal.columns !== undefined)
         sink.columns?.(portal.columns, portal);
       // The engine reports a cancellation in its own words.
@@ -456,12 +530,23 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
       },
     );
     return andThen(sending, () => {
-      this.portals.running = undefined;
+      this.#endStatement(portal);
       if (count === rowsMax) return undefined;
       return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
         ? `SELECT ${count}`
         : portal.commandTag;
     });
+  }
+
+  #endStatement({ statement }: Portal): void {
+    this.portals.running = undefined;
+    if (this.#lockWaitMs === 0) return;
+    this.engine.host.onLockWait?.(
+      this.session.namespace,
+      statement.parsed?.text ?? '',
+      this.#lockWaitMs,
+    );
+    this.#lockWaitMs = 0;
   }
 
   forward({ text, offset }: ParsedStatement): Promise<StatementResult> | undefined {

@@ -31,6 +31,7 @@ import {
   type StatementContext,
 } from '../system-catalog/binding-schema.ts';
 import { builtInExtensions } from '../system-catalog/extensions.ts';
+import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { Ddl, isOn, type RunStatement } from '../ddl/ddl-context.ts';
@@ -154,7 +155,7 @@ interface UnusedPlan {
 
 /** The functions of the session that read no definitions, or only those that their arguments name. */
 const withoutCatalog =
-  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(try_)?advisory_.*))$/;
+  /^(lock_row|is_row_available|(next|set|curr|last)val|sequence_state|set_config|version|(current|session)_(user|setting|database)|pg_(sleep|backend_pid|(cancel|terminate)_backend|(try_)?advisory_.*))$/;
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
   return JSON.stringify(columns?.map(({ name, type }) => [name, type.oid]) ?? null);
@@ -247,6 +248,7 @@ function describe({
       (table) => table.encryption !== undefined && table.columns !== undefined,
     ),
     signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}`,
+    figures: figuresReadBy(sessionCalls),
     kept: undefined,
   };
 }
@@ -291,7 +293,11 @@ class Query implements PreparedStatement {
       : parameterTypes;
   }
 
-  request(params: readonly Value[], { transaction, signal }: ExecuteOptions): QueryRequest {
+  request(
+    params: readonly Value[],
+    { transaction, signal }: ExecuteOptions,
+    figures?: Figures,
+  ): QueryRequest {
     const scope = this.#scope;
     const { database, caller, namespace, authorize, visibleCatalog } = scope.session;
     const { principal, consistency } = caller;
@@ -302,7 +308,7 @@ class Query implements PreparedStatement {
         throw unsupported(`reading "${table.name}", which its clients encrypt,`, 'Use an SDK.');
       mustBeAllowed(caller, 'encrypted:read', database.isAllowed, table.name);
     }
-    const running = { scope, parser: scope.engine.cache.parser, transaction, signal };
+    const running = { scope, parser: scope.engine.cache.parser, transaction, signal, figures };
     const context = contextOf(running);
     const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
       this.#bind(running, catalog, context, { values: params, joinsSubqueries });
@@ -322,6 +328,7 @@ class Query implements PreparedStatement {
       consistency,
       signal,
       authorize,
+      onLockWait: scope.activity.setBlockers,
       visibleCatalog,
     };
   }
@@ -353,18 +360,38 @@ class Query implements PreparedStatement {
 
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
     if (!this.#description.readsCatalog) return this.#run(params, options);
-    const scope = this.#scope;
-    return syncCatalog({
-      scope,
-      parser: scope.engine.cache.parser,
-      transaction: options.transaction,
-    }).then(() => this.#run(params, options));
+    return this.gather(options).then((figures) => this.#run(params, options, figures));
   }
 
-  #run(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
+  /** Fetches the catalog and the figures that the statement reads. */
+  async gather({ transaction }: ExecuteOptions): Promise<Figures> {
+    const scope = this.#scope;
+    const figures: Figures = {};
+    if (this.#description.readsCatalog)
+      await syncCatalog({ scope, parser: scope.engine.cache.parser, transaction });
+    for (const kind of this.#description.figures) {
+      const { unreachable, ...found } = await scope.session.caller.wait(
+        scope.monitor.collect(kind),
+      );
+      Object.assign(figures, found);
+      for (const node of unreachable)
+        scope.notice(
+          'WARNING',
+          '01000',
+          `the ${kind} of node ${node} are missing, because it did not respond`,
+        );
+    }
+    return figures;
+  }
+
+  #run(
+    params: readonly Value[],
+    options: ExecuteOptions,
+    figures?: Figures,
+  ): Awaitable<StatementResult> {
     const verb = queryTags[sqlTree.typeOfNode(this.#statement.tree)]!;
     return andThen(
-      this.#scope.session.database.queries.start(this.request(params, options)),
+      this.#scope.session.database.queries.start(this.request(params, options, figures)),
       (run) => new QueryResult(run, verb),
     );
   }
@@ -433,7 +460,9 @@ async function prepareExplain(
     execute: async (params, each) =>
       fixedRows(
         'EXPLAIN',
-        (await planText(query.request(params, each))).split('\n').map((line) => [line]),
+        (await planText(query.request(params, each, await query.gather(each))))
+          .split('\n')
+          .map((line) => [line]),
       ),
   };
 }

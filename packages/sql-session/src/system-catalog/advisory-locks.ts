@@ -40,6 +40,10 @@ export class SessionAdvisoryLocks {
     return this.#locks?.grant;
   }
 
+  get isWaiting(): boolean {
+    return this.#awaited !== undefined;
+  }
+
   get isEmpty(): boolean {
     return this.#held.size === 0;
   }

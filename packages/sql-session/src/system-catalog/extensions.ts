@@ -6,7 +6,13 @@ import { oidOfName, oidOfSchema, ownerOid } from './oids.ts';
 import type { Relations } from './relations.ts';
 
 /** CREATE EXTENSION accepts these names, without effect. */
-export const builtInExtensions: readonly string[] = ['vector', 'pgcrypto', 'uuid-ossp', 'plpgsql'];
+export const builtInExtensions: readonly string[] = [
+  'vector',
+  'pgcrypto',
+  'uuid-ossp',
+  'plpgsql',
+  'pg_stat_statements',
+];
 
 export const metricOfOperatorClass: Readonly<Record<string, string>> = {
   vector_cosine_ops: 'cosine',

@@ -30,6 +30,7 @@ import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { informationSchemaRows } from './information-schema.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { pgCatalogRows } from './pg-catalog.ts';
+import { sizeOfCollection, sizeOfRelation, type RelationSize } from './pg-stat.ts';
 import type { Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
 import { asInteger, type SessionSequences } from './sequences.ts';
@@ -369,12 +370,44 @@ define<[readonly string[]]>(
 define('pg_tablespace_location', '(oid) → text', () => '');
 define('pg_relation_is_publishable', '(regclass) → bool', () => false);
 define('pg_partition_ancestors', '(regclass) → setof (relid regclass)', () => []);
+
+// Monitoring.
 define(
-  'pg_table_size pg_relation_size pg_total_relation_size pg_indexes_size',
-  '(regclass) → int8',
-  () => null,
+  'pg_blocking_pids',
+  '(int4) → int4[]',
+  ([pid], { statement }) =>
+    statement!.figures?.sessions?.find((each) => each.pid === pid)?.blocked_by ?? [],
 );
-define('pg_database_size', '(name) → int8', () => null);
+for (const [signal, signature] of [
+  ['cancel', '(int4) → bool'],
+  ['terminate', '(int4, int8?) → bool'],
+] as const)
+  defineAwaited<[number]>(`pg_${signal}_backend`, signature, async ([pid], catalog) => {
+    const isFound = await scopeOf(catalog).monitor.signal(pid, signal);
+    if (!isFound)
+      scopeOf(catalog).notice('WARNING', '01000', `PID ${pid} is not a PostgreSQL backend process`);
+    return isFound;
+  });
+const totalOf = ({ table, indexes }: RelationSize): number => table + indexes;
+define<[number]>(
+  'pg_table_size pg_relation_size',
+  '(regclass) → int8',
+  ([oid], catalog) => sizeOfRelation(oid, catalog)?.table,
+);
+define<[number]>(
+  'pg_indexes_size',
+  '(regclass) → int8',
+  ([oid], catalog) => sizeOfRelation(oid, catalog)?.indexes,
+);
+define<[number]>('pg_total_relation_size', '(regclass) → int8', ([oid], catalog) => {
+  const size = sizeOfRelation(oid, catalog);
+  return size && totalOf(size);
+});
+define('pg_database_size', '(name) → int8', ([name], { statement }) =>
+  statement!.figures?.sizes
+    ?.filter(({ namespace }) => namespace === name)
+    .reduce((sum, each) => sum + totalOf(sizeOfCollection(each)), 0),
+);
 define<[Numeric]>('pg_size_pretty', '(int8) → text', ([bytes]) => {
   const units = ['bytes', 'kB', 'MB', 'GB', 'TB', 'PB'];
   let [size, unit] = [Number(bytes), 0];

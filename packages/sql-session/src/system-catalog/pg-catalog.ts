@@ -9,6 +9,7 @@ import { extensionRows } from './extensions.ts';
 import { databaseOid, oidOfSchema, ownerOid, rowTypeAt } from './oids.ts';
 import { lockRows } from './pg-locks.ts';
 import { dependencyRows } from './pg-depend.ts';
+import { activityRows, statementRows } from './pg-stat.ts';
 import { collationOf, layoutOf, typeRows } from './pg-type.ts';
 import type { Relation, Relations } from './relations.ts';
 import { asInteger } from './sequences.ts';
@@ -401,18 +402,8 @@ export const pgCatalogRows: Readonly<Record<string, RowSource>> = {
       pending_restart: false,
     })),
   pg_locks: ({ statement, relations }) => lockRows(statement!.scope, relations.all),
-  pg_stat_activity: ({ session: { namespace }, statement, userName }) => [
-    {
-      datid: databaseOid(namespace),
-      datname: namespace,
-      pid: statement!.scope.backendPid,
-      usesysid: ownerOid,
-      usename: userName,
-      application_name: statement!.scope.setting('application_name'),
-      state: 'active',
-      backend_type: 'client backend',
-    },
-  ],
+  pg_stat_activity: activityRows,
+  pg_stat_statements: statementRows,
   // Drizzle finds the indexes of a table here. The counters are null.
   pg_stat_user_indexes: ({ relations }) =>
     relations.all.flatMap(({ oid, schema, name, indexes }) =>

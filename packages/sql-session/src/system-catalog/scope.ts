@@ -1,6 +1,7 @@
 import type { SqlContext } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { SessionAdvisoryLocks } from './advisory-locks.ts';
+import type { Monitor } from './monitor.ts';
 import type { SequenceUser, SessionSequences } from './sequences.ts';
 
 export interface ErasedObject {
@@ -28,6 +29,8 @@ export interface SqlScope extends SequenceUser {
   /** The schema for the temporary objects of the session. It exists only while it has any. */
   readonly temporarySchema: string | undefined;
   readonly advisoryLocks: SessionAdvisoryLocks;
+  readonly monitor: Monitor;
+  readonly activity: { readonly setBlockers: (sessions: readonly string[]) => void };
   readonly sequences: SessionSequences;
   readonly block: { readonly locks: Transaction['locks'] };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty. */

@@ -16,6 +16,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { Catalog, Transaction } from '@themisdb/storage';
+import type { Figures } from './monitor.ts';
 import { oidOfSchema, ownerOid } from './oids.ts';
 import { Relations, type Index, type Relation } from './relations.ts';
 import type { SqlScope } from './scope.ts';
@@ -45,6 +46,7 @@ export interface RunningStatement {
   readonly parser: SqlParser;
   readonly transaction?: Transaction | undefined;
   readonly signal?: Abortable | undefined;
+  readonly figures?: Figures | undefined;
 }
 
 /** The parts of a session that determine the meaning of names. */

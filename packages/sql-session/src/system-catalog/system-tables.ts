@@ -185,6 +185,10 @@ pg_stat_activity 12222 datid:oid datname:name pid:int4 leader_pid:int4 usesysid:
   client_addr:text client_hostname:text client_port:int4 backend_start:timestamptz xact_start:timestamptz
   query_start:timestamptz state_change:timestamptz wait_event_type:text wait_event:text state:text backend_xid:xid
   backend_xmin:xid query_id:int8 query:text backend_type:text;
+pg_stat_statements 12990 userid:oid dbid:oid toplevel:bool queryid:int8 query:text plans:int8 total_plan_time:float8
+  calls:int8 total_exec_time:float8 min_exec_time:float8 max_exec_time:float8 mean_exec_time:float8
+  stddev_exec_time:float8 rows:int8 shared_blks_hit:int8 shared_blks_read:int8 temp_blks_written:int8
+  blk_read_time:float8 blk_write_time:float8 lock_wait_time:float8;
 pg_stat_ssl 12249 pid:int4 ssl:bool version:text cipher:text bits:int4 client_dn:text client_serial:numeric
   issuer_dn:text;
 pg_stat_user_tables 12161 relid:oid schemaname:name relname:name seq_scan:int8 seq_tup_read:int8 idx_scan:int8

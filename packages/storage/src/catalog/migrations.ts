@@ -382,6 +382,6 @@ export function mustNotBeMigrating(collection: CollectionInfo | undefined): void
 export function beingChanged({ name }: CollectionInfo): Error {
   return themisError('WRITE_CONFLICT', {
     message: `the definition of collection "${name}" is being changed; try again when that has finished`,
-    details: { collection: name },
+    details: { locked: 'table', collection: name },
   });
 }

@@ -1,6 +1,14 @@
 import { assert, merge, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { keyBytes, keyText, metaName, space, type KeySpace, type KeyText } from '../format/keys.ts';
+import {
+  keyBytes,
+  keyText,
+  metaName,
+  space,
+  spaceOf,
+  type KeySpace,
+  type KeyText,
+} from '../format/keys.ts';
 import { Footprint } from '../transaction/footprint.ts';
 import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../transaction/lock-modes.ts';
 import type { Effects } from '../transaction/validation.ts';
@@ -403,6 +411,9 @@ function lockedOut(key: KeyText): Error {
   return themisError('WRITE_CONFLICT', {
     message:
       'the transaction was not committed because an SQL transaction has locked a row or table that it uses; run it again',
-    details: { lockedKey: toHex(keyBytes(key)) },
+    details: {
+      lockedKey: toHex(keyBytes(key)),
+      locked: spaceOf(keyBytes(key)) === space.meta ? 'table' : 'row',
+    },
   });
 }

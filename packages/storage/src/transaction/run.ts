@@ -14,6 +14,9 @@ export interface RetryOptions {
    * needed.
    */
   readonly attemptsMax?: number | undefined;
+  /** Whether to fail instead of waiting for a lock or a migration, as background work must. See `lockInTheWay`. */
+  readonly noWait?: boolean | undefined;
+  readonly onLockWait?: TransactionOptions['onLockWait'];
   /** Called before each attempt. Throws to stop, for example after a deadline. */
   readonly check?: (() => void) | undefined;
   /** Returns a signal that aborts waiting for other transactions. Called only if there is a wait. */
@@ -34,7 +37,7 @@ export const attemptsMaxDefault = 20;
  */
 export async function retryOnConflict<Result>(
   store: TransactionSource,
-  { attemptsMax = attemptsMaxDefault, check, signal }: RetryOptions,
+  { attemptsMax = attemptsMaxDefault, check, signal, noWait, onLockWait }: RetryOptions,
   attempt: (begin: Store['begin'], number: number) => Promise<Result>,
 ): Promise<Result> {
   let priorityLock: PriorityLock | undefined;
@@ -42,7 +45,12 @@ export async function retryOnConflict<Result>(
   let number = 1;
   const begin: Store['begin'] = (options) =>
     (last = store.begin(
-      merge(options, { priorityLock, attempt: number, signal: options?.signal ?? signal }),
+      merge(options, {
+        priorityLock,
+        attempt: number,
+        onLockWait,
+        signal: options?.signal ?? signal,
+      }),
     ));
   try {
     for (; ; number++) {
@@ -54,12 +62,19 @@ export async function retryOnConflict<Result>(
         last?.rollback();
         if (!hasCode(error, 'WRITE_CONFLICT') || number >= attemptsMax || last === undefined)
           throw error;
+        if (noWait === true && lockInTheWay(error) !== undefined) throw error;
         priorityLock = await store.acquirePriority(last, priorityLock, signal);
       }
     }
   } finally {
     priorityLock?.end();
   }
+}
+
+/** Returns the kind of lock that has caused a conflict, if any. */
+export function lockInTheWay(error: unknown): 'row' | 'table' | undefined {
+  if (!hasCode(error, 'WRITE_CONFLICT')) return undefined;
+  return error.details['locked'] as 'row' | 'table' | undefined;
 }
 
 /** The result of a transaction, and its commit timestamp. */

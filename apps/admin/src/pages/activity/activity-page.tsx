@@ -11,6 +11,7 @@ import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
+import { Sessions } from './sessions.tsx';
 
 const words = {
   en: {
@@ -25,6 +26,7 @@ const words = {
     rows: 'Rows',
     memory: 'Memory',
     writes: 'writes',
+    waitsFor: 'waits for session',
     stop: 'Stop',
     stopping: 'stopping',
     stopped: 'The query was stopped',
@@ -43,6 +45,7 @@ const words = {
     rows: 'Zeilen',
     memory: 'Speicher',
     writes: 'schreibt',
+    waitsFor: 'wartet auf Sitzung',
     stop: 'Anhalten',
     stopping: 'hält an',
     stopped: 'Die Abfrage wurde angehalten',
@@ -78,6 +81,7 @@ export function ActivityPage(): ReactElement {
         ['X', text.stop],
       ]}
     >
+      <Sessions />
       {data === undefined &&
         (error === null ? <Loading /> : <Failure error={error} onRetry={refetch} />)}
       {data !== undefined && count === 0 && <Empty title={text.none} why={text.noneWhy} />}
@@ -139,7 +143,12 @@ function QueryRow({ query, isChosen, onStop }: QueryRowProps): ReactElement {
         >
           <AqlText text={query.query} />
         </Link>{' '}
-        {modifies && <span className="tag warn">{text.writes}</span>}
+        {modifies && <span className="tag warn">{text.writes}</span>}{' '}
+        {query.blocked_by !== undefined && (
+          <span className="tag warn">
+            {text.waitsFor} {query.blocked_by.join(', ')}
+          </span>
+        )}
       </td>
       <td>{namespace}</td>
       <td className="r">{format.duration(runtime_ms)}</td>

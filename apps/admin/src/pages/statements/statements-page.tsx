@@ -137,6 +137,7 @@ function Details({ statement: row }: { readonly statement: StatementBody }): Rea
             [text.read, format.number(row.rows_read / row.calls)],
             [text.returned, format.number(row.rows_returned / row.calls)],
             [text.longest, format.duration(row.max_ms)],
+            [text.lockWait, format.duration(row.lock_wait_ms)],
             [text.lastRun, format.dateTime(new Date(row.last_run))],
             [text.lastError, row.last_error],
             [text.fingerprint, row.fingerprint],

@@ -1,4 +1,5 @@
 import type { Route } from '../routing/route.ts';
+import { sessionRoutes } from './admin/sessions.ts';
 import { userRoutes } from './auth/users.ts';
 import { clockRoutes } from './admin/clock.ts';
 import { clusterRoutes } from './admin/cluster.ts';
@@ -54,6 +55,7 @@ export const routes: readonly Route[] = [
   ...queryRoutes,
   ...sqlRoutes,
   ...statementRoutes,
+  ...sessionRoutes,
   ...shardKeyRoutes,
   ...collectionRoutes,
   ...graphRoutes,

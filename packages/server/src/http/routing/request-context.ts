@@ -111,6 +111,8 @@ export class RequestContext implements Caller, ClientRequest {
   principal: Principal = anonymous;
   /** The permission that the route requires. Set once it has been granted. */
   permission: Permission | undefined;
+  /** See `takeTurn`. */
+  endTurn: (() => void) | undefined;
   /** The operator's signed request, once its signature has been verified. */
   signedRequest: AcceptedRequest | undefined;
   /** Set if the principal lost its permission while the request was running. */
@@ -513,6 +515,7 @@ export class RequestContext implements Caller, ClientRequest {
     this.#untilLeft?.end();
     this.#streamSlot?.close();
     this.#memory?.close();
+    this.endTurn?.();
   }
 
   /**

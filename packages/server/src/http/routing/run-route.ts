@@ -10,7 +10,7 @@ import { tokenAhead } from '@themisdb/cluster';
 import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
-import { audited, authorize } from '../../requests/pipeline.ts';
+import { audited, authorize, takeTurn } from '../../requests/pipeline.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { auditedPart } from './audited-fields.ts';
@@ -49,6 +49,10 @@ export async function runRoute(
   const authorizing = authorize(ctx, permission, route.isAlwaysServed);
   if (authorizing !== undefined) await authorizing;
   ctx.permission = permission;
+  const bodyBytes = Number(ctx.header('content-length'));
+  const turn =
+    bodyBytes <= ctx.bodyBytesMax && !ctx.takesStream ? takeTurn(ctx, bodyBytes, ctx) : undefined;
+  if (turn !== undefined) ctx.endTurn = await turn;
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>

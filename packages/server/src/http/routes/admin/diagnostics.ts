@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
-import { fromAllNodes, unreachableSchema } from './node-reports.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 
 const node = z
   .object({

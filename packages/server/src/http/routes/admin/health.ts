@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import { observesAll } from './sizes.ts';
+import { observesAll } from '../../../requests/monitoring.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
 const place = {

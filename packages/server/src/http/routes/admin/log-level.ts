@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
-import { fromAllNodes, logLevels, unreachableSchema } from './node-reports.ts';
+import { fromAllNodes, logLevels, unreachableSchema } from '../../../requests/node-reports.ts';
 
 export const logLevelRoutes: readonly Route[] = [
   defineRoute({

@@ -1,13 +1,9 @@
-import { allNamespaces } from '@themisdb/database';
-import type { CollectionSize, ShardSize, SizesBody } from '@themisdb/protocol';
-import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
-import { addSizes } from '../../../telemetry/storage-sizes.ts';
+import { sizesOf } from '../../../requests/monitoring.ts';
 import { here } from '../../routing/placement.ts';
-import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
-import { fromAllNodes, unreachableSchema } from './node-reports.ts';
+import { unreachableSchema } from '../../../requests/node-reports.ts';
 
 export const diskSchema: z.ZodType = z
   .object({ total_bytes: z.int(), free_bytes: z.int() })
@@ -66,35 +62,3 @@ export const sizeRoutes: readonly Route[] = [
     handle: async (ctx) => json(200, await sizesOf(ctx)),
   }),
 ];
-
-/** Whether the caller may see the names of the collections in all namespaces. */
-export function observesAll({ services, principal }: RequestContext): boolean {
-  return services.isAllowed(principal, { permission: 'server:observe', namespace: allNamespaces });
-}
-
-async function sizesOf(ctx: RequestContext): Promise<SizesBody> {
-  const { services, principal } = ctx;
-  const leaders = [...services.cluster.shards];
-  // This node decides which node measures each shard, so that a change of leader cannot count it twice.
-  const { found, unreachable } = await fromAllNodes(services, 'sizes', (id) => ({
-    shards: leaders.filter(([, { leader }]) => leader === id).map(([shard]) => shard),
-  }));
-  const itemized = new Set(found.flatMap((report) => report.itemized));
-  const shards = new Map<string, ShardSize>();
-  for (const report of found)
-    for (const shard of report.shards)
-      if (report.itemized.includes(shard.shard_id) || !shards.has(shard.shard_id))
-        shards.set(shard.shard_id, shard);
-  const seesAll = observesAll(ctx);
-  const isVisible = ({ namespace, name }: CollectionSize): boolean =>
-    seesAll ||
-    services.isAllowed(principal, { permission: 'collection:read', namespace, collection: name });
-  const names = leaders.map(([shard]) => shardName(shard));
-  return {
-    collections: addSizes(found.flatMap((report) => report.collections).filter(isVisible)),
-    shards: names.flatMap((name) => shards.get(name) ?? []),
-    nodes: found.map((report) => report.node),
-    unreachable,
-    unmeasured: names.filter((name) => !itemized.has(name)),
-  };
-}

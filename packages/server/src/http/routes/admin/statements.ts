@@ -13,7 +13,7 @@ import { here } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
-import { fromAllNodes, unreachableSchema } from './node-reports.ts';
+import { fromAllNodes, unreachableSchema } from '../../../requests/node-reports.ts';
 
 const statement = z
   .object({
@@ -24,6 +24,10 @@ const statement = z
     errors: z.int(),
     retries: z.int().meta({ description: 'Restarts after a write conflict.' }),
     total_ms: z.number(),
+    lock_wait_ms: z.number().meta({
+      description:
+        'The total time spent waiting for locks. The other times omit the waits for rows within SQL transaction blocks.',
+    }),
     mean_ms: z.number(),
     p50_ms: z.number().meta({ description: 'Percentiles are accurate to 9 %.' }),
     p95_ms: z.number(),

@@ -6,7 +6,7 @@ import { here, manager } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import type { Services } from '../../../requests/services.ts';
 import { json } from '../../transport/response.ts';
-import { fromAllNodes } from './node-reports.ts';
+import { fromAllNodes } from '../../../requests/node-reports.ts';
 
 const nodeVersion = z.object({
   id: z.int(),

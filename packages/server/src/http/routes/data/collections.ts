@@ -32,7 +32,7 @@ import {
   schemaResponse,
   schemaSpec,
 } from '../../routing/schemas.ts';
-import { fromAllNodes } from '../admin/node-reports.ts';
+import { fromAllNodes } from '../../../requests/node-reports.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
 
 const change = z

@@ -3,6 +3,7 @@ import { hideLiterals } from '@themisdb/aql';
 import { runQuery } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { normalizeSql } from '@themisdb/sql';
+import { pidsOf } from '@themisdb/sql-session';
 import { hasServerKeys } from '@themisdb/storage';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -171,7 +172,11 @@ export const queryRoutes: readonly Route[] = [
               memory_bytes: z.number(),
               rows: z.number(),
               modifies: z.boolean(),
-              state: z.enum(['running', 'killed']),
+              state: z.enum(['running', 'waiting', 'killed']),
+              blocked_by: z.array(z.int()).optional().meta({
+                description:
+                  'While it is `waiting` for a lock, the process IDs of the SQL sessions in the way.',
+              }),
               progress: z.string().optional(),
             }),
           ),
@@ -265,6 +270,7 @@ function listQueries(ctx: RequestContext): HttpResponse {
       rows: query.rows,
       modifies: query.modifies,
       state: query.state,
+      blocked_by: query.state === 'waiting' ? pidsOf(query.blockers) : undefined,
       progress: query.progress,
     })),
   });

@@ -3,6 +3,7 @@ import { isThemisError, type Value } from '@themisdb/base';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
 import { isSchemaChange, runJsonStatement } from '@themisdb/sql-session';
+import { monitorOf } from '../../../requests/monitoring.ts';
 import { auditErasures } from '../../../requests/sql-requests.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -73,6 +74,7 @@ export async function respondToSql(
     timeZone: body.time_zone,
     searchPath: body.search_path,
     audited: auditErasures(ctx),
+    monitor: monitorOf(ctx),
   });
   return responseToWrite(written, (response) => json(200, bodyOf(response)));
 }

@@ -465,7 +465,7 @@ public enum ErrorCode {
   /** The query was killed. */
   QUERY_KILLED(ErrorKind.CONFLICT, false),
 
-  /** No running query has this id. */
+  /** No running query or SQL session has this id. */
   QUERY_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
   /** The cursor is exhausted, has expired or never existed. */

@@ -1,13 +1,26 @@
-import { isThemisError, Serial, type LogLevel } from '@themisdb/base';
+import { isThemisError, Serial, type Holder, type LogLevel } from '@themisdb/base';
+import { holderOf } from '@themisdb/database';
 import type { CancelKey } from '@themisdb/pgwire';
-import { themisError, version, type NodeSize, type SlowQueryBody } from '@themisdb/protocol';
+import {
+  themisError,
+  version,
+  type NodeSize,
+  type SessionBody,
+  type SlowQueryBody,
+} from '@themisdb/protocol';
 import { z } from 'zod';
-import { redactedSettings } from '../../../config/redact.ts';
-import { cancelStatement, temporarySchemasInUse } from '../../../contract/sql-connections.ts';
-import { sampleMs } from '../../../telemetry/metrics-history.ts';
-import type { StatementTotals } from '../../../telemetry/statement-totals.ts';
-import { measureReplicas, type ReplicaSizes } from '../../../telemetry/storage-sizes.ts';
-import type { Services } from '../../../requests/services.ts';
+import type { SessionSignal } from '@themisdb/sql-session';
+import { redactedSettings } from '../config/redact.ts';
+import {
+  cancelledByUser,
+  cancelStatement,
+  shuttingDown,
+  temporarySchemasInUse,
+} from '../contract/sql-connections.ts';
+import { sampleMs } from '../telemetry/metrics-history.ts';
+import type { StatementTotals } from '../telemetry/statement-totals.ts';
+import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.ts';
+import type { Services } from './services.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
 
@@ -24,7 +37,10 @@ const request = z.object({
     'recoveryStep',
     'cancelStatement',
     'temporarySchemas',
+    'sessions',
+    'signalSession',
   ]),
+  session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
   piece: z.unknown().optional(),
   step: z.unknown().optional(),
@@ -48,6 +64,14 @@ interface ReportArguments {
   readonly step?: unknown;
   /** The PostgreSQL connection whose statement the node is to cancel. */
   readonly key?: CancelKey | undefined;
+  readonly session?: { readonly id: string; readonly signal: SessionSignal } | undefined;
+}
+
+export interface ReportedSession {
+  readonly body: SessionBody;
+  /** Unlike the process ID, it is never used again. */
+  readonly id: string;
+  readonly holder: Holder | undefined;
 }
 
 interface Reports {
@@ -62,6 +86,8 @@ interface Reports {
   readonly requireVersion: true;
   readonly recoveryStep: object;
   readonly cancelStatement: true;
+  readonly sessions: readonly ReportedSession[];
+  readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
 }
 
@@ -103,6 +129,18 @@ const reports: {
     return true;
   },
   temporarySchemas: ({ sqlConnections }) => temporarySchemasInUse(sqlConnections),
+  sessions: ({ sql }) =>
+    Array.from(sql.sessions, (each) => ({
+      body: each.describe(),
+      id: each.lockSession,
+      holder: holderOf(each.session.caller.principal),
+    })),
+  signalSession({ sql }, { session: asked }) {
+    const session = [...sql.sessions].find(({ lockSession }) => lockSession === asked?.id);
+    if (asked?.signal === 'cancel') session?.cancel(cancelledByUser());
+    else session?.terminate(shuttingDown());
+    return session !== undefined;
+  },
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;
@@ -142,9 +180,9 @@ export async function fromAllNodes<Name extends keyof Reports>(
   services: Services,
   report: Name,
   argumentsFor: (node: number) => Partial<ReportArguments> = () => ({}),
+  ids: readonly number[] = services.cluster.nodes.memberIds,
 ): Promise<{ readonly found: Reports[Name][]; readonly unreachable: number[] }> {
   const { nodes } = services.cluster;
-  const ids = nodes.memberIds;
   const responses = await Promise.all(
     ids.map(async (id) => {
       const asked = { report, ...argumentsFor(id) };

@@ -1,0 +1,28 @@
+/** A connection of a PostgreSQL client. Times are in ISO 8601. */
+export interface SessionBody {
+  /** Unique in the cluster. */
+  readonly pid: number;
+  readonly node: number;
+  readonly namespace: string;
+  readonly user: string;
+  readonly application: string;
+  readonly address?: string | undefined;
+  readonly state: 'active' | 'idle' | 'idle in transaction' | 'idle in transaction (aborted)';
+  readonly started: string;
+  readonly state_changed: string;
+  readonly transaction_started?: string | undefined;
+  readonly transaction_ms?: number | undefined;
+  readonly query_started?: string | undefined;
+  /** The beginning of the running statement, or else of the last one. */
+  readonly query: string;
+  readonly waiting_for?: 'row lock' | 'table lock' | 'advisory lock' | undefined;
+  /** The process IDs of the sessions in the way. A request without a session has the ID 0. */
+  readonly blocked_by: readonly number[];
+}
+
+/** The response of `GET /api/admin/sessions`. */
+export interface SessionsBody {
+  readonly sessions: readonly SessionBody[];
+  /** The nodes that did not respond. */
+  readonly unreachable: readonly number[];
+}

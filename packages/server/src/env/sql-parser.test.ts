@@ -1,0 +1,12 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { ThreadedSqlParser } from './sql-parser.ts';
+
+test('a text is refused before its parsing would exceed the memory', async () => {
+  const parser = new ThreadedSqlParser(2 ** 20);
+  onTestFinished(() => parser.close());
+  const terms = 'a=a or '.repeat(3000);
+  await expect(parser.parse(`SELECT ${terms} true`)).rejects.toMatchObject({
+    details: { sqlstate: '53200' },
+  });
+  expect((await parser.parse(`SELECT '${terms}'`))[0]!.treeBytes).toBeGreaterThan(terms.length);
+});

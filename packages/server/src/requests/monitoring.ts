@@ -1,0 +1,150 @@
+// The sessions, statement statistics and sizes of the whole cluster, for the HTTP API and for SQL's system views.
+
+import { allNamespaces, denial, holderOf, mustBeAllowed } from '@themisdb/database';
+import {
+  themisError,
+  type CollectionSize,
+  type SessionsBody,
+  type ShardSize,
+  type SizesBody,
+} from '@themisdb/protocol';
+import { shardName } from '@themisdb/sharding';
+import type { Monitor, SessionSignal } from '@themisdb/sql-session';
+import { nodesOfConnection } from '../contract/sql-connections.ts';
+import { mergeTotals, statementBody } from '../telemetry/statement-totals.ts';
+import { addSizes } from '../telemetry/storage-sizes.ts';
+import { fromAllNodes, type ReportedSession } from './node-reports.ts';
+import { audited, type ClientRequest } from './pipeline.ts';
+
+export function monitorOf(request: ClientRequest): Monitor {
+  return {
+    signal: (pid, signal) => signalSession(request, pid, signal),
+    async collect(kind) {
+      const { services, principal, namespace } = request;
+      if (kind === 'sessions') return await sessionsOf(request);
+      if (kind === 'sizes') {
+        if (!services.isAllowed(principal, { permission: 'server:observe', namespace }))
+          return { unreachable: [] };
+        const { collections, unreachable } = await sizesOf(request);
+        return { sizes: collections, unreachable };
+      }
+      mustBeAllowed(request, 'query:manage', services.isAllowed);
+      const { found, unreachable } = await fromAllNodes(services, 'statements', () => ({
+        namespace,
+      }));
+      const catalog = services.database.store.catalog();
+      return {
+        statements: mergeTotals(found.flat()).map((totals) => statementBody(totals, catalog)),
+        unreachable,
+      };
+    },
+  };
+}
+
+/** A caller may see and end the sessions of its own credential, and all those in namespaces whose queries it manages. */
+function mayManage(
+  { services, principal }: ClientRequest,
+  { body: { namespace }, holder }: ReportedSession,
+): boolean {
+  const own = holderOf(principal);
+  const isOwn =
+    own !== undefined && own.user === holder?.user && own.credential === holder.credential;
+  return services.isAllowed(principal, {
+    permission: isOwn ? 'query:run' : 'query:manage',
+    namespace,
+  });
+}
+
+/** Lists the sessions that block others first, and then those with the oldest transactions. */
+export async function sessionsOf(request: ClientRequest): Promise<SessionsBody> {
+  const { found, unreachable } = await fromAllNodes(request.services, 'sessions');
+  const sessions = found
+    .flat()
+    .filter((each) => mayManage(request, each))
+    .map(({ body }) => body);
+  const blockers = new Set(sessions.flatMap(({ blocked_by }) => blocked_by));
+  sessions.sort(
+    (a, b) =>
+      Number(blockers.has(b.pid)) - Number(blockers.has(a.pid)) ||
+      (b.transaction_ms ?? -1) - (a.transaction_ms ?? -1) ||
+      a.pid - b.pid,
+  );
+  return { sessions, unreachable };
+}
+
+/**
+ * Cancels the statement of a session, or closes its connection. Returns false if there is no such session.
+ * @throws PERMISSION_DENIED; CONNECTION_FAILED if its node does not respond.
+ */
+export async function signalSession(
+  request: ClientRequest,
+  pid: number,
+  signal: SessionSignal,
+): Promise<boolean> {
+  const { services, principal } = request;
+  const nodes = nodesOfConnection(pid, services.cluster.nodes.memberIds);
+  const mustRespond = <Report>({
+    found,
+    unreachable,
+  }: {
+    found: Report[];
+    unreachable: number[];
+  }): Report[] => {
+    if (unreachable.length === 0) return found;
+    throw themisError('CONNECTION_FAILED', {
+      message: `node ${unreachable[0]}, which would have session ${pid}, did not respond; the locks of a failed node are released after eight seconds`,
+    });
+  };
+  const session = mustRespond(await fromAllNodes(services, 'sessions', undefined, nodes))
+    .flat()
+    .find(({ body }) => body.pid === pid);
+  if (session === undefined) return false;
+  // The error must not name the namespace of another tenant.
+  if (!mayManage(request, session))
+    throw denial(principal, { permission: 'query:manage', namespace: `of session ${pid}` });
+  const {
+    id,
+    body: { namespace, user },
+  } = session;
+  return await audited(
+    request,
+    'SESSION_INTERRUPTED',
+    [{ pid, namespace, user, operation: signal }],
+    async () =>
+      mustRespond(
+        await fromAllNodes(services, 'signalSession', () => ({ session: { id, signal } }), nodes),
+      ).includes(true),
+  );
+}
+
+/** Whether the caller may see the names of the collections in all namespaces. */
+export function observesAll({ services, principal }: ClientRequest): boolean {
+  return services.isAllowed(principal, { permission: 'server:observe', namespace: allNamespaces });
+}
+
+export async function sizesOf(request: ClientRequest): Promise<SizesBody> {
+  const { services, principal } = request;
+  const leaders = [...services.cluster.shards];
+  // This node decides which node measures each shard, so that a change of leader cannot count it twice.
+  const { found, unreachable } = await fromAllNodes(services, 'sizes', (id) => ({
+    shards: leaders.filter(([, { leader }]) => leader === id).map(([shard]) => shard),
+  }));
+  const itemized = new Set(found.flatMap((report) => report.itemized));
+  const shards = new Map<string, ShardSize>();
+  for (const report of found)
+    for (const shard of report.shards)
+      if (report.itemized.includes(shard.shard_id) || !shards.has(shard.shard_id))
+        shards.set(shard.shard_id, shard);
+  const seesAll = observesAll(request);
+  const isVisible = ({ namespace, name }: CollectionSize): boolean =>
+    seesAll ||
+    services.isAllowed(principal, { permission: 'collection:read', namespace, collection: name });
+  const names = leaders.map(([shard]) => shardName(shard));
+  return {
+    collections: addSizes(found.flatMap((report) => report.collections).filter(isVisible)),
+    shards: names.flatMap((name) => shards.get(name) ?? []),
+    nodes: found.map((report) => report.node),
+    unreachable,
+    unmeasured: names.filter((name) => !itemized.has(name)),
+  };
+}

@@ -1,0 +1,165 @@
+// Each step of the request pipeline, through each protocol.
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { AuditLog, AuthState } from '@themisdb/auth';
+import { errorFromProblem, themisError } from '@themisdb/protocol';
+import { sqlstateOf } from '@themisdb/sql';
+import { StoreTransaction } from '@themisdb/storage/internal';
+import { makeConfig } from '../config/config.ts';
+import { startServer, type RunningServer } from '../server.ts';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { testClient } from '../testing/test-server.ts';
+import { startCollector, valueOf } from '../testing/trace-collector.ts';
+import { LargeRequests } from './large-requests.ts';
+
+const password = 'correct horse battery';
+const login = (user: string) => ({ authorization: `Basic ${btoa(`${user}:${password}`)}` });
+
+/** Resolves with `ok` or a SQLSTATE. */
+type Run = (text: string) => Promise<string>;
+
+const protocols: readonly {
+  readonly name: string;
+  connect(this: void, server: RunningServer, user: string): Promise<Run>;
+}[] = [
+  {
+    name: 'POST /query/sql',
+    connect: ({ url }, user) =>
+      Promise.resolve(async (query) => {
+        const { status, json } = await testClient(url).send('POST', '/query/sql', {
+          json: { query },
+          headers: login(user),
+        });
+        return status === 200 ? 'ok' : sqlstateOf(errorFromProblem(json, status));
+      }),
+  },
+  ...['simple', 'extended'].map((queryMode) => ({
+    name: 'SQL postgres',
+    async connect({ port }: RunningServer, user: string): Promise<Run> {
+      const client = await connectSql(port, { user, password });
+      return (text) => outcomeOf(client.query({ text, queryMode } as { text: string }));
+    },
+  })),
+];
+
+afterEach(() => void vi.restoreAllMocks());
+
+describe.each(protocols)('%# $name', ({ name, connect }) => {
+  async function start(flags: Readonly<Record<string, string | number>> = {}) {
+    const lines: Record<string, unknown>[] = [];
+    const server = await startServer(
+      makeConfig({ port: 0, engine: 'memory', 'limits-password-cost': 10, ...flags }),
+      { log: { write: (_, message, fields) => void lines.push({ message, ...fields }) } },
+    );
+    onTestFinished(() => server.stop({ graceMs: 0 }));
+    const { send } = testClient(server.url);
+    await send('POST', '/query/sql', { json: { query: 'CREATE TABLE t (id int)' } });
+    for (const role of ['admin', 'viewer'])
+      await send('POST', '/api/admin/users', {
+        json: { name: role, password, grants: [{ role, namespaces: ['*'] }] },
+        headers: role === 'admin' ? {} : login('admin'),
+      });
+    const get = (path: string) => send('GET', path, { headers: login('admin') });
+    const audit = async (event: string): Promise<Record<string, unknown>[]> =>
+      ((await get('/api/admin/audit')).json.lines as string[])
+        .map((line) => JSON.parse(line) as Record<string, unknown>)
+        .filter((entry) => entry['event'] === event);
+    return {
+      server,
+      lines,
+      get,
+      audit,
+      admin: await connect(server, 'admin'),
+      viewer: await connect(server, 'viewer'),
+    };
+  }
+
+  test('admit: a user has a rate limit', async () => {
+    const count = vi.spyOn(AuditLog.prototype, 'count');
+    const { viewer } = await start({ 'limits-user-requests-per-second': 1 });
+    await expect.poll(() => viewer('SELECT 1'), { interval: 1, timeout: 60_000 }).toBe('53000');
+    expect(count).toHaveBeenCalledWith(
+      'RATE_LIMITED',
+      expect.objectContaining({ who: 'user viewer' }),
+    );
+  });
+
+  test('authorize: a denial is audited, and outdated permissions are not used', async () => {
+    const count = vi.spyOn(AuditLog.prototype, 'count');
+    const { viewer, audit } = await start();
+    expect(await viewer('DROP TABLE t')).toBe('42501');
+    expect(count).toHaveBeenCalledWith(
+      'ACCESS_DENIED',
+      expect.objectContaining({ who: 'user viewer' }),
+    );
+    expect(await audit('COLLECTION_DROPPED')).toEqual([]);
+    const cutOff = themisError('NO_LEADER', { message: 'cut off' });
+    vi.spyOn(AuthState.prototype, 'mustBeCurrent').mockImplementation(() => {
+      throw cutOff;
+    });
+    expect(await viewer('SELECT 1')).toBe(sqlstateOf(cutOff));
+  });
+
+  test('take a turn: a large request waits for one, and gives it back', async () => {
+    const { viewer } = await start();
+    const leave = vi.fn();
+    const enter = vi.spyOn(LargeRequests.prototype, 'enter').mockResolvedValue(leave);
+    for (const length of [200_000, 10])
+      expect(await viewer(`SELECT length('${'x'.repeat(length)}')`)).toBe('ok');
+    expect([enter.mock.calls.map(([holder]) => holder?.user), leave.mock.calls.length]).toEqual([
+      ['viewer'],
+      1,
+    ]);
+  });
+
+  test('audit: each erased object has an entry, and so has a failed commit', async () => {
+    const { admin, audit } = await start();
+    for (const text of [
+      'CREATE VIEW v AS TABLE t',
+      'DROP TABLE IF EXISTS missing',
+      'TRUNCATE t',
+      'DROP DATABASE other',
+    ])
+      expect(await admin(text)).toBe('ok');
+    expect(await admin('DROP TABLE t')).toBe('2BP01');
+    const { commit } = StoreTransaction.prototype;
+    vi.spyOn(StoreTransaction.prototype, 'commit').mockImplementation(function (
+      this: StoreTransaction,
+    ) {
+      return this.schema === undefined
+        ? commit.call(this)
+        : Promise.reject(themisError('WRITE_CONFLICT', { message: 'lost' }));
+    });
+    expect(await admin('DROP TABLE t CASCADE')).toBe('40001');
+    const entries = await audit('COLLECTION_DROPPED');
+    expect(entries).toMatchObject(
+      [
+        { collection: 't', operation: 'truncate' },
+        { collection: 'v', operation: 'drop' },
+        { collection: 't', operation: 'drop' },
+      ].map((change) => ({ who: 'user admin', request: name, change })),
+    );
+    expect(await audit('REQUEST_FAILED')).toMatchObject([
+      { request_id: entries[2]!['request_id'], code: 'WRITE_CONFLICT' },
+    ]);
+  });
+
+  test('record: a request is counted, logged and traced', async () => {
+    const collector = await startCollector();
+    const { server, viewer, lines, get } = await start({
+      'log-level': 'debug',
+      'tracing-url': collector.url,
+      'tracing-sample-one-in': 1,
+    });
+    expect([await viewer('SELECT 1'), await viewer('SELECT 1 / 0')]).toEqual(['ok', '22012']);
+    const { text } = await get('/metrics');
+    expect(text).toMatch(/code="SQL_INVALID_DATA".* 1\n/);
+    expect(text).toMatch(new RegExp(`route="${name.split(' ')[1]}".*status="4.* 1\n`));
+    const logged = lines.filter(({ route }) => route === name).slice(-2);
+    expect(logged).toMatchObject([{ status: 200 }, { status: 400 }]);
+    await server.stop();
+    const traced = collector.spans.filter((span) => span.name === name).slice(-2);
+    expect(traced.map(({ attributes }) => valueOf(attributes, 'themisdb.request_id'))).toEqual(
+      logged.map(({ requestId }) => requestId),
+    );
+  });
+});

@@ -409,7 +409,15 @@ export class ActiveQuery implements QueryRun {
 
   #autocommit(): Promise<readonly Value[]> {
     const { settings, store } = this.#deps;
-    const options = { attemptsMax: settings.conflictRetriesMax + 1, signal: () => this.#timeout() };
+    const options = {
+      onLockWait: (blockers: readonly string[], waitedMs: number) => {
+        this.#blockers = blockers;
+        this.#lockWaitMs += waitedMs;
+        this.#deps.request.onLockWait?.(blockers, waitedMs);
+      },
+      attemptsMax: settings.conflictRetriesMax + 1,
+      signal: () => this.#timeout(),
+    };
     return retryOnConflict(store, options, (begin, attempt) => {
       if (attempt > 1) {
         this.#conflictRetries = attempt - 1;

@@ -280,3 +280,15 @@ test('only its session can reach a temporary table, whatever the permissions', (
     ).toEqual([]);
     expect([await own.must('TABLE mine'), await own.must(aql)]).toEqual(['1', '1']);
   }));
+
+test('statements wait for the memory that others hold, within their timeouts', () =>
+  withAccounts({ queryLimits: { memoryBytesTotalMax: 2 ** 22 } }, async ({ a, b, open, env }) => {
+    const text = "UPDATE t SET n = n + length(repeat('x', 200000 + id)) WHERE id = 1 RETURNING n";
+    const others = open.queries.memory.lease();
+    others.add(open.queries.memory.max - 100_000);
+    const waiting = a.query(text);
+    expect(await b.query(`SET statement_timeout = 500; ${text}`)).toBe('ERROR 57014');
+    await env.timers.sleep(5000);
+    others.close();
+    expect(await waiting).toBe('200001');
+  }));

@@ -12,6 +12,10 @@ export class SessionMemory {
     this.#lease = lease;
   }
 
+  get used(): number {
+    return this.#lease.used;
+  }
+
   /**
    * @param bytes Negative if the thing has shrunk.
    * @param what The plural name of the thing, for the message.

@@ -34,7 +34,9 @@ export interface ExecutorOwner extends BlockOwner {
 
 /** The errors that an outdated definition can cause before any shard has checked it. */
 const definitionErrors = /^(22|42|23502|23514)/;
-const attemptsMax = 20;
+const attemptsMax = 40;
+/** With `attemptsMax`, a statement waits for memory for about a minute. */
+const backOffMs = { first: 20, max: 4000 };
 
 /**
  * Starts portals, each in the transaction that it needs. Outside a transaction block, a batch is atomic:
@@ -89,23 +91,47 @@ export class Executor {
     this.#hasQueried = this.#hasWritten = false;
   }
 
-  /** Starts a portal and computes its first rows. It starts again if it has failed because of an outdated definition. */
+  /** Starts a portal and computes its first rows. It starts again after an outdated definition or an overload. */
   open(portal: Portal, attempt: number = 1): Awaitable<void> {
     const { version } = this.#owner.session.database.store.catalog();
     return orElse(
       () => andThen(this.start(portal), () => this.fill(portal)),
       async (error) => {
-        if (attempt === attemptsMax || !(await this.#refresh(portal, error, version))) throw error;
+        const { kind } = portal.statement.prepared;
+        if (attempt === attemptsMax || kind === 'utility' || kind === 'ddl') throw error;
+        portal.discardRows();
+        if (this.#isOverload(error)) await this.#backOff(attempt);
+        else if (!(await this.#refresh(portal, error, version))) throw error;
         return await this.open(portal, attempt + 1);
       },
     );
   }
 
-  /** Returns whether a statement should run again after an error. */
+  /** Whether others hold the memory that a statement has lacked. PostgreSQL's clients do not retry, unlike the SDKs. */
+  #isOverload(error: unknown): boolean {
+    const { isConnection, memory, session } = this.#owner;
+    if (
+      !isConnection ||
+      !hasCode(error, 'TOO_MANY_REQUESTS') ||
+      error.details['limit'] !== 'memory'
+    )
+      return false;
+    const { queries } = session.database;
+    return queries.memory.used - memory.used > Math.max(memory.used, queries.memory.max / 8);
+  }
+
+  #backOff(attempt: number): Promise<void> {
+    const { caller, database } = this.#owner.session;
+    const { timers, random } = database.env;
+    return caller.wait(
+      timers.sleep(random.float() * Math.min(backOffMs.max, backOffMs.first * 2 ** attempt)),
+    );
+  }
+
+  /** Returns whether an outdated definition may have caused an error. */
   async #refresh(portal: Portal, error: unknown, catalogVersion: number): Promise<boolean> {
     const owner = this.#owner;
     const { source, parsed, prepared } = portal.statement;
-    if (prepared.kind === 'utility' || prepared.kind === 'ddl') return false;
     if (hasChangedResultType(error) && portal.mayChangeColumns) {
       portal.statement = await owner.prepareParsed(source, parsed, prepared.parameterTypes);
       return true;

@@ -52,6 +52,8 @@ export class Portal {
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
   #memory: Lease | undefined;
+  /** The part of the lease that is not for rows. */
+  #keptBytes = 0;
 
   constructor(statement: SessionStatement, params: readonly Value[]) {
     this.statement = statement;
@@ -79,12 +81,12 @@ export class Portal {
   keep(memory: Lease, extraBytes: number): void {
     this.#memory = memory;
     if (!memory.tryAdd(extraBytes + valueBytes(this.params))) throw memoryExhausted(memory);
+    this.#keptBytes = memory.used;
   }
 
   /** A statement that is repeated starts its portal again, which discards the rows so far. */
   start(source: StatementResult): void {
-    this.#source?.close();
-    if (this.#batches.length > 0) this.#batches = [];
+    this.discardRows();
     this.#hasStarted = true;
     this.#source = source;
     this.#hasCommitted = source.commitTimestamp !== undefined;
@@ -133,10 +135,15 @@ export class Portal {
     );
   }
 
-  close(): void {
+  discardRows(): void {
     this.#source?.close();
     this.#source = undefined;
-    this.#batches = [];
+    if (this.#batches.length > 0) this.#batches = [];
+    this.#memory?.add(this.#keptBytes - this.#memory.used);
+  }
+
+  close(): void {
+    this.discardRows();
     this.#memory?.close();
   }
 }

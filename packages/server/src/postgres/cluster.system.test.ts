@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { SqlSession } from '@themisdb/sql-session';
 import {
   connectSql,
   execute,
@@ -30,9 +31,10 @@ let ports: [first: number, second: number, router: number];
 beforeAll(async () => {
   cluster = await TestCluster.start(2, { 'cluster-shards': 2 });
   const [first, second] = cluster.nodes as [TestNode, TestNode];
-  // A node that stops leaves the temporary tables of its sessions behind.
+  // These sessions leave their temporary tables behind, as after a crash.
+  const drop = vi.spyOn(SqlSession.prototype, 'dropTemporaryObjects').mockResolvedValue();
   for (const node of [first, second]) {
-    const lost = (await connectSql(portOf(node))).on('error', () => undefined);
+    const lost = await connectSql(portOf(node));
     await lost.query('create temp table lost (id serial)');
     const { rows } = await lost.query<{ name: string }>(
       "select pg_my_temp_schema()::regnamespace || '-lost' as name",
@@ -41,10 +43,10 @@ beforeAll(async () => {
     expect((await testClient(node.url).send('GET', `/collections/${rows[0]!.name}`)).status).toBe(
       200,
     );
-    await cluster.stopNode(node);
-    await cluster.startNode(node);
-    await cluster.untilReady(node);
+    await lost.end();
   }
+  await vi.waitFor(() => expect(drop).toHaveBeenCalledTimes(2), { timeout: 60_000 });
+  drop.mockRestore();
   const router = await cluster.startUnlisted({
     roles: 'router',
     'cluster-peers': `1=${cluster.addressOf(first)}=${first.url}`,

@@ -87,7 +87,7 @@ import { envOf, openData, type OpenDataOptions } from './storage/open.ts';
 
 export interface NodeOptions extends Pick<
   OpenDataOptions,
-  'env' | 'log' | 'rules' | 'openEngine' | 'openLog' | 'drainOperations'
+  'env' | 'log' | 'rules' | 'openEngine' | 'openLog' | 'replicaOptions' | 'drainOperations'
 > {
   /**
    * Called after a broken invariant was logged and its request has received an error. The node must not

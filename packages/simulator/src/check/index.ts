@@ -47,3 +47,4 @@ export {
 } from './history-events.ts';
 export { formatEvents, parseHistory } from './history-file.ts';
 export { HistoryRecorder } from './history-recorder.ts';
+export { findMissedAppend } from './list-append/recency.ts';

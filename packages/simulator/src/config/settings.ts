@@ -75,6 +75,13 @@ const described = {
   lockingPercent:
     'share of the serializable list transactions that use READ COMMITTED with row locks instead',
   migrations: 'sessions that change the schema within transactions, by weight',
+
+  sqlLists: 'SQL sessions that use lists at one of the three isolation levels',
+  sqlLocks: 'SQL sessions that protect lists with row locks or table locks',
+  sqlAdvisoryLocks: 'SQL sessions that protect lists with advisory locks',
+  sqlSequences: 'SQL sessions that use, alter and restart sequences',
+  sqlLoads: 'SQL sessions that COPY into a table to which a foreign key refers',
+  sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
 } as const;
 
 export type SettingName = keyof typeof described;
@@ -102,6 +109,7 @@ export const canBeOff: readonly SettingName[] = [
   'lockingPercent',
   'migrations',
   'registers',
+  ...settingNames.filter((name) => name.startsWith('sql')),
 ];
 
 /** Draws the settings of a seed: which faults are enabled, and how strong they are (swarm testing). */
@@ -179,6 +187,12 @@ export function drawSettings(
     servers: prng.chance(0.25) ? 1 : 0,
     lockingPercent: sometimes(0.5, 20, 100),
     migrations: sometimes(0.15, 1, 1),
+    sqlLists: Math.round(sometimes(0.6, 2, 4)),
+    sqlLocks: Math.round(sometimes(0.4, 2, 3)),
+    sqlAdvisoryLocks: Math.round(sometimes(0.4, 2, 3)),
+    sqlSequences: Math.round(sometimes(0.4, 2, 3)),
+    sqlLoads: Math.round(sometimes(0.4, 2, 3)),
+    sqlMigrations: Math.round(sometimes(0.6, 1, 2)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -86,7 +86,7 @@ function onServers(settings: Settings): Run {
   return {
     world: run.cluster,
     live: () => run.cluster.run(() => run.live()),
-    count: () => ({ operations: run.clients.size, commands: 0 }),
+    count: () => ({ operations: run.clients.size + run.sql.size, commands: 0 }),
   };
 }
 

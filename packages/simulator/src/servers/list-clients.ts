@@ -1,6 +1,11 @@
 import { hasCode, isThemisError, type Prng } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import { checkTransactions, type Step, type Transaction } from '../check/index.ts';
+import {
+  checkTransactions,
+  findMissedAppend,
+  type Step,
+  type Transaction,
+} from '../check/index.ts';
 import type { ServerCluster } from './server-cluster.ts';
 
 interface List {
@@ -80,7 +85,8 @@ export class ListClients {
       const { type, text } = checkTransactions(history, level);
       violations.check(type === 'valid', `${level} transactions`, () => text);
     }
-    this.#checkRecency();
+    const missed = findMissedAppend([...this.#strict, ...this.#snapshots]);
+    if (missed !== undefined) violations.report('a strong read sees acknowledged writes', missed);
     await this.#checkFeed(client, lists);
   }
 
@@ -145,22 +151,6 @@ export class ListClients {
       // An earlier attempt of the SDK may have taken effect.
       if (writes.length > 0)
         history.push({ process, call, returned: Infinity, outcome: 'unknown', steps: writes });
-    }
-  }
-
-  #checkRecency(): void {
-    const writes = this.#strict.filter(({ outcome }) => outcome === 'committed');
-    for (const { call, steps } of this.#snapshots) {
-      const seen = new Map(steps.map((step) => [step.key, step.type === 'read' && step.values]));
-      for (const { returned, steps: written } of writes)
-        for (const step of returned < call ? written : []) {
-          const values = seen.get(step.key);
-          if (step.type === 'append' && values && !values.includes(step.value))
-            this.#cluster.violations.report(
-              'a strong read sees acknowledged writes',
-              `a read that began at ${call} lacks ${step.value} in ${step.key}, acknowledged at ${returned}`,
-            );
-        }
     }
   }
 

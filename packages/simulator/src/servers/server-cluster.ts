@@ -5,13 +5,14 @@ import {
   type TransportRequest,
   type TransportResponse,
 } from '@themisdb/client';
-import type { ConfigInput } from '@themisdb/server/node';
+import type { ConfigInput, NodeOptions } from '@themisdb/server/node';
 import { SimNetwork, SimScheduler, Trace, type LatencyMs } from '@themisdb/testing';
 import { CoverageCounters } from '../coverage/marks.ts';
-import { makeNodeEnv, type OnLogLine } from '../world/node-env.ts';
+import { makeNodeEnv, tailLines, type OnLogLine } from '../world/node-env.ts';
 import { Violations } from '../world/violation.ts';
 import { addressOf, SimServer, urlOf } from './sim-server.ts';
 import { withVirtualGlobals } from './virtual-globals.ts';
+import { SimSocket, type SocketListener } from './sim-socket.ts';
 
 export interface ServerClusterOptions {
   readonly seed: number;
@@ -25,6 +26,7 @@ export interface ServerClusterOptions {
   readonly engineMs?: number;
   /** Further server settings. */
   readonly settings?: ConfigInput['flags'];
+  readonly replicaOptions?: NodeOptions['replicaOptions'];
 }
 
 const epochMs = Date.UTC(2026, 0, 1);
@@ -42,7 +44,7 @@ const epochMs = Date.UTC(2026, 0, 1);
  */
 export class ServerCluster {
   readonly scheduler: SimScheduler = new SimScheduler();
-  readonly trace: Trace = new Trace();
+  readonly trace: Trace = new Trace(tailLines);
   readonly violations: Violations = new Violations();
   readonly marks: CoverageCounters = new CoverageCounters();
   readonly network: SimNetwork;
@@ -103,6 +105,19 @@ export class ServerCluster {
     });
   }
 
+  /** Opens a connection for PostgreSQL's protocol. */
+  connect(server: SimServer, listener: SocketListener): SimSocket {
+    const [minMs, maxMs] = this.#latencyMs;
+    const socket = new SimSocket({
+      listener,
+      clientScheduler: this.scheduler,
+      serverScheduler: server.env.scheduler,
+      latencyMs: minMs + (maxMs - minMs) * this.#globals.float(),
+    });
+    server.env.scheduler.at(0, () => server.accept(socket));
+    return socket;
+  }
+
   async isReady(server: SimServer): Promise<boolean> {
     try {
       return (await server.serve({ method: 'GET', path: '/readyz', headers: {} })).status === 200;
@@ -149,6 +164,7 @@ export class ServerCluster {
       engineMs,
       syncMs,
       settings: all,
+      replicaOptions: this.#options.replicaOptions,
     });
     this.servers.push(server);
     server.start();

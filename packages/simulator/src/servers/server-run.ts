@@ -1,6 +1,8 @@
 import type { Prng } from '@themisdb/base';
 import type { Settings } from '../config/settings.ts';
-import { ListClients } from './list-clients.ts';
+import { transactionWritesMax } from '../sql/loads.ts';
+import { SqlClients } from '../sql/sql-clients.ts';
+import { ignoreUnavailable, ListClients } from './list-clients.ts';
 import { Operator } from './operator.ts';
 import { ServerCluster } from './server-cluster.ts';
 import type { SimServer } from './sim-server.ts';
@@ -18,6 +20,7 @@ const thinkMsMin = 100;
 export class ServerRun {
   readonly cluster: ServerCluster;
   readonly clients: ListClients;
+  readonly sql: SqlClients;
   readonly #settings: Settings;
   readonly #operator: Operator;
   #isCalm = false;
@@ -31,24 +34,29 @@ export class ServerRun {
       shards,
       latencyMs: [0.05, Math.min(10, 2 * delayMs)],
       engineMs: Math.min(5, engineMs),
+      replicaOptions: { limits: { transactionWritesMax } },
     });
     this.clients = new ListClients(this.cluster);
+    this.sql = new SqlClients(this.cluster, settings);
     this.#operator = new Operator(this.cluster, shards);
   }
 
   async live(): Promise<void> {
-    const { cluster, clients } = this;
+    const { cluster, clients, sql } = this;
     const { seconds, thinkMs, clients: count } = this.#settings;
     await cluster.start();
     await clients.prepare(cluster.client());
+    await sql.prepare();
     const isRunning = (): boolean => !this.#isCalm;
     const work = Array.from({ length: count }, (_, n) =>
       clients.run(`c${n}`, Math.max(thinkMsMin, thinkMs), isRunning),
     );
+    work.push(sql.run(Math.max(thinkMsMin, thinkMs), isRunning));
     const calm = cluster.sleep(seconds * 1000).then(() => (this.#isCalm = true));
-    await Promise.all([...work, ...this.#faults(), this.#operate(), calm]);
+    await Promise.all([...work, ...this.#faults(), this.#operate(), this.#transfer(), calm]);
     await this.#operator.checkPlacement();
     await clients.check(cluster.client());
+    await sql.check();
   }
 
   async #operate(): Promise<void> {
@@ -57,6 +65,17 @@ export class ServerRun {
     await this.#repeat(10 + churn + moveRange, (prng) => {
       if (prng.chance(0.5)) return this.#operator.changeNodes();
       return prng.chance(0.5) ? this.#operator.addShard() : this.#operator.split();
+    });
+  }
+
+  #transfer(): Promise<void> {
+    const { transfer, shards } = this.#settings;
+    // The leaders of several shards cannot be transferred by hand.
+    return this.#repeat(shards === 1 ? transfer : 0, async () => {
+      await this.cluster
+        .client({ timeoutMs: 5000 })
+        .request('POST', '/api/admin/transfer')
+        .catch(ignoreUnavailable);
     });
   }
 

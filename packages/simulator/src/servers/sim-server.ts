@@ -1,7 +1,13 @@
+import type { Socket } from 'node:net';
 import type { Prng } from '@themisdb/base';
 import type { TransportRequest } from '@themisdb/client';
 import type { DiskSpace } from '@themisdb/protocol';
-import { DatabaseNode, makeConfig, type ConfigInput } from '@themisdb/server/node';
+import {
+  DatabaseNode,
+  makeConfig,
+  type ConfigInput,
+  type NodeOptions,
+} from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { NodeEnv } from '../world/node-env.ts';
@@ -9,6 +15,7 @@ import { overriding } from '../world/shard-calls.ts';
 import { SlowEngine } from '../world/slow-engine.ts';
 import { stackOf, type Violations } from '../world/violation.ts';
 import { connectionFailed, SimRequest, type SimResponse } from './sim-request.ts';
+import type { SimSocket } from './sim-socket.ts';
 
 export interface SimServerDeps {
   readonly id: number;
@@ -21,6 +28,7 @@ export interface SimServerDeps {
   readonly engineMs: number;
   /** The time that is added to every write to the log. Concurrent writes do not wait for each other. */
   readonly syncMs: number;
+  readonly replicaOptions: NodeOptions['replicaOptions'];
 }
 
 /**
@@ -40,6 +48,7 @@ export class SimServer {
   freeBytes: number | undefined;
   readonly #deps: SimServerDeps;
   readonly #inFlight = new Set<SimRequest>();
+  readonly #sockets = new Set<SimSocket>();
   #engine: SlowEngine;
   #node: DatabaseNode | undefined;
   #life = 0;
@@ -78,6 +87,7 @@ export class SimServer {
       openEngine: () => Promise.resolve(this.#engine),
       diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
       drainOperations: [1000, 4, 60][this.id % 3],
+      replicaOptions: this.#deps.replicaOptions,
       openLog: () => this.#openLog(),
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
       onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),
@@ -120,6 +130,8 @@ export class SimServer {
     env.scheduler.resume();
     for (const request of this.#inFlight) request.abort();
     this.#inFlight.clear();
+    for (const socket of this.#sockets) socket.reset();
+    this.#sockets.clear();
   }
 
   /** Serves a request at once. @throws CONNECTION_FAILED if the server is down, or ends meanwhile. */
@@ -136,6 +148,15 @@ export class SimServer {
       if (!request.isSent) request.abort();
     });
     return request.response;
+  }
+
+  /** Serves a PostgreSQL client. */
+  accept(socket: SimSocket): void {
+    if (this.#node === undefined) return socket.reset();
+    this.#sockets.add(socket);
+    socket.serverEnd.on('close', () => this.#sockets.delete(socket));
+    // Without TLS, the server uses a socket only as a stream.
+    this.#node.accept({ socket: socket.serverEnd as Socket });
   }
 
   #diskSpace(): DiskSpace | undefined {

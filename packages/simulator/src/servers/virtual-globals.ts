@@ -1,4 +1,5 @@
 import type { Prng } from '@themisdb/base';
+import { loadPrecompiledParser } from '@themisdb/server/node';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { SimEvent, SimScheduler } from '@themisdb/testing';
 
@@ -12,7 +13,7 @@ export async function withVirtualGlobals<Result>(
   task: () => Promise<Result>,
 ): Promise<Result> {
   // Compiling WebAssembly takes real time, which would make the order of events vary.
-  await loadTokenHash();
+  await Promise.all([loadTokenHash(), loadPrecompiledParser()]);
   const events = new WeakSet<SimEvent>();
   const clearRealTimeout = clearTimeout;
   const after = (run: () => void, delayMs = 0): SimEvent => {

@@ -9,6 +9,9 @@ import {
 } from '@themisdb/testing';
 import { NodeScheduler } from './node-scheduler.ts';
 
+/** The number of trace lines to keep for debugging. */
+export const tailLines: number = Number(process.env['THEMIS_SIM_TAIL'] ?? 400);
+
 export type OnLogLine = (
   level: LogLevel,
   message: string,

@@ -8,7 +8,7 @@ import { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
 import { CommitFaults } from './commit-faults.ts';
 import { stateOf } from './engine-state.ts';
-import { makeNodeEnv } from './node-env.ts';
+import { makeNodeEnv, tailLines } from './node-env.ts';
 import { SimNode } from './node.ts';
 import { Requests } from './requests.ts';
 import { ShardInvariants } from './shard-invariants.ts';
@@ -19,8 +19,6 @@ import { Network } from './network.ts';
 // Compile the WebAssembly first: simulated time would not wait for it.
 await loadTokenHash();
 
-/** The number of trace lines to keep for debugging. */
-const tailLines = Number(process.env['THEMIS_SIM_TAIL'] ?? 400);
 /**
  * The maximum number of ReadIndex rounds that one node may retry within an election timeout. Normal
  * client sessions need far fewer.

@@ -106,6 +106,8 @@ export interface OpenDataOptions extends OpenOptions {
   readonly memoryPlan?: Partial<MemoryPlan> | undefined;
   readonly segmentLimits?: ReplicaOptions['segmentLimits'];
   readonly drainOperations?: number | undefined;
+  /** Overrides options of every replica, so that a simulation reaches their limits with little data. */
+  readonly replicaOptions?: ReplicaOptions | undefined;
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
   readonly onFinish?: QueryEngineOptions['onFinish'];
@@ -316,7 +318,7 @@ async function openReplicasOn(
       }),
     };
     const shared = { rules, indexKinds, rebuild, retention, indexMemoryBytes, segmentLimits };
-    await held.open(replicas, shared, env.log);
+    await held.open(replicas, { ...shared, ...options.replicaOptions }, env.log);
     return { wal, held };
   } catch (error) {
     await wal.close();

@@ -35,15 +35,18 @@ export interface Anomaly {
 }
 
 /**
+ * - `read-committed`: no dirty writes and no dirty reads. A transaction must not read a list twice.
  * - `snapshot`: snapshot isolation (generalized: a snapshot may be old). Write skew is allowed.
  * - `serializable`: equivalent to some serial order.
  * - `strict-serializable`: equivalent to a serial order that agrees with real time.
  */
-export type IsolationLevel = 'snapshot' | 'serializable' | 'strict-serializable';
+export type IsolationLevel = 'read-committed' | 'snapshot' | 'serializable' | 'strict-serializable';
 
 /** Whether a system that promises `level` may show the anomaly. */
 export function isAllowed(name: AnomalyName, level: IsolationLevel): boolean {
   if (level === 'strict-serializable') return false;
   if (name.endsWith('-realtime')) return true;
+  if (level === 'read-committed')
+    return ['lost-update', 'G-single', 'G-nonadjacent', 'G2'].includes(name);
   return level === 'snapshot' && name === 'G2';
 }

@@ -394,7 +394,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       return outcome;
     };
     const fail = (thrown: unknown): Promise<Outcome<Result>> =>
-      validatedError(this, thrown).then((error) => end({ error }));
+      validatedError(this, this.#isStaleCollision(thrown) ? schemaChanged() : thrown).then((error) => end({ error }));
     return settle(
       () => andThen(isPinned ? this.pin() : undefined, work),
       (result) =>
@@ -405,6 +405,13 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         ),
       fail,
     );
+  }
+
+  /** After TRUNCATE … RESTART IDENTITY, a new key can collide with a row that only the snapshot still has. */
+  #isStaleCollision(error: unknown): boolean {
+    if (!hasCode(error, 'UNIQUE_VIOLATION', 'KEY_EXISTS')) return false;
+    const catalog = this.#deps.catalog();
+    return [...this.#view.schema.keys()].some((id) => catalog.entry(id)?.isDropped === true);
   }
 
   #markWrites(): Savepoint {

@@ -7,6 +7,7 @@ export type Outcome = Transaction['outcome'];
 
 /** Operations and checks over some tables. Methods may throw the errors that faults and other sessions explain. */
 export interface SqlWorkload {
+  /** Each has a positive key `id`, and a column `n` for `Migrations` to rewrite. */
   readonly tables: readonly string[];
   /** The statements that create and fill the tables. */
   readonly schema: string;

@@ -69,7 +69,7 @@ export class Lists implements SqlWorkload {
   constructor(discipline: Discipline) {
     const { table } = (this.#discipline = discipline);
     this.tables = [table];
-    this.schema = `CREATE TABLE ${table} (id int PRIMARY KEY, list text NOT NULL DEFAULT '');
+    this.schema = `CREATE TABLE ${table} (id int PRIMARY KEY, list text NOT NULL DEFAULT '', n int);
       INSERT INTO ${table} SELECT generate_series(1, ${ids.length})`;
   }
 

@@ -21,8 +21,8 @@ interface Load {
  */
 export class Loads implements SqlWorkload {
   readonly tables: readonly string[] = ['parents', 'children'];
-  readonly schema = `CREATE TABLE parents (id int PRIMARY KEY, load int);
-    CREATE TABLE children (id int PRIMARY KEY, parent int REFERENCES parents ON DELETE CASCADE)`;
+  readonly schema = `CREATE TABLE parents (id int PRIMARY KEY, load int, n int);
+    CREATE TABLE children (id int PRIMARY KEY, parent int REFERENCES parents ON DELETE CASCADE, n int)`;
   readonly #loads: Load[] = [];
   #children = 0;
 

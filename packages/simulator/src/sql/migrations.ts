@@ -2,7 +2,7 @@ import { SqlClient } from './client.ts';
 
 /** Changes after which a table has the same name and rows. `name` is unused so far. */
 const neutralChanges: readonly ((table: string, name: string) => readonly string[])[] = [
-  (table) => [`ALTER TABLE ${table} ALTER id TYPE int USING id + 0`],
+  (table) => [`ALTER TABLE ${table} ALTER n TYPE int USING n + 0`],
   (table, name) => [
     `ALTER TABLE ${table} RENAME TO ${name}`,
     `ALTER TABLE ${name} RENAME TO ${table}`,

@@ -232,6 +232,9 @@ function rowsOf(
     get commandTag() {
       return tag(count);
     },
+    get isFinal() {
+ return portal.isFinal;
+},
     close: () => close?.(),
   };
 }

@@ -47,7 +47,7 @@ export class Portal {
   #source: StatementResult | undefined;
   #hasStarted = false;
   /** Once the statement has committed, it is too late to cancel it. */
-  #hasCommitted = false;
+  #isFinal = false;
   #batches: (readonly SqlRow[])[] = [];
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
@@ -77,6 +77,11 @@ export class Portal {
     return this.#batches.length > 0;
   }
 
+  /** Whether the statement's effect can no longer be undone, so that neither a cancellation nor a limit may fail it. */
+  get isFinal(): boolean {
+    return this.#isFinal;
+  }
+
   /** Charges the parameters of a portal that outlives its message. */
   keep(memory: Lease, extraBytes: number): void {
     this.#memory = memory;
@@ -89,12 +94,12 @@ export class Portal {
     this.discardRows();
     this.#hasStarted = true;
     this.#source = source;
-    this.#hasCommitted = source.commitTimestamp !== undefined;
+    this.#isFinal = source.isFinal === true && !this.usesTransaction;
   }
 
   /** Computes the next batch of a live portal. */
   fill(): Awaitable<void> {
-    if (!this.#hasCommitted) throwIfAborted(this.cancellation);
+    if (!this.#isFinal) throwIfAborted(this.cancellation);
     const source = this.#source!;
     return andThen(source.next(), (batch) => this.#add(source, batch));
   }
@@ -109,7 +114,7 @@ export class Portal {
 
   /** Removes at most `rowsMax` buffered rows. */
   take(rowsMax: number): readonly SqlRow[] {
-    if (!this.#hasCommitted) throwIfAborted(this.cancellation);
+    if (!this.#isFinal) throwIfAborted(this.cancellation);
     const [batch, start] = [this.#batches[0]!, this.#offset];
     this.#offset += rowsMax;
     if (this.#offset >= batch.length) {
@@ -126,7 +131,7 @@ export class Portal {
       if (this.#batches.length === charged) return;
       const memory = (this.#memory ??= lease());
       const bytes = valueBytes(this.#batches[charged++]!);
-      if (this.#hasCommitted) memory.add(bytes);
+      if (this.#isFinal) memory.add(bytes);
       else if (!memory.tryAdd(bytes)) throw memoryExhausted(memory);
     };
     return repeatWhile(

@@ -23,7 +23,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { hasServerKeys, type Catalog, type Timestamp, type Transaction } from '@themisdb/storage';
+import { hasServerKeys, type Catalog, type Transaction } from '@themisdb/storage';
 import { checkedOptions } from '../ddl/options.ts';
 import {
   bindingSchema,
@@ -61,8 +61,8 @@ export interface StatementResult {
   close(): void;
   /** Valid at the end. */
   readonly commandTag: string;
-  /** Set if the statement has committed a transaction of its own. */
-  readonly commitTimestamp?: Timestamp | undefined;
+  /** Whether the statement has done all its work, which can include a commit. */
+  readonly isFinal?: boolean;
 }
 
 export interface PreparedStatement {
@@ -127,7 +127,7 @@ function withoutRows(
 /** Rows that are known in advance. */
 export function fixedRows(commandTag: string, rows: readonly SqlRow[] = []): StatementResult {
   const batches = rows.length === 0 ? [] : [rows];
-  return { commandTag, next: () => batches.pop(), close() {} };
+  return { commandTag, isFinal: true, next: () => batches.pop(), close() {} };
 }
 
 function ddlOf(
@@ -421,8 +421,8 @@ class QueryResult implements StatementResult {
     return `${this.#verb} ${this.#verb === 'SELECT' ? stats.rowsReturned : stats.writesExecuted}`;
   }
 
-  get commitTimestamp(): Timestamp | undefined {
-    return this.#run.commitTimestamp;
+  get isFinal(): boolean {
+    return this.#run.commitTimestamp !== undefined;
   }
 }
 

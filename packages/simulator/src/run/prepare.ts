@@ -23,7 +23,7 @@ export async function prepare(world: World, collections: readonly string[]): Pro
     }
   }
   // Nodes that join later learn the ownership from the shards.
-  for (let areOwnersKnown = world.shards.length === 1; !areOwnersKnown;) {
+  for (let areOwnersKnown = false; !areOwnersKnown;) {
     const result = await session.write(async ({ store }) => {
       await store.recordOwners();
       return { isLeadershipConfirmed: true };

@@ -9,13 +9,13 @@ import {
   type NodeOptions,
 } from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
-import { openWal, type Wal } from '@themisdb/wal';
+import type { Wal } from '@themisdb/wal';
 import type { NodeEnv } from '../world/node-env.ts';
 import { overriding } from '../world/shard-calls.ts';
-import { SlowEngine } from '../world/slow-engine.ts';
 import { stackOf, type Violations } from '../world/violation.ts';
 import { connectionFailed, SimRequest, type SimResponse } from './sim-request.ts';
 import type { SimSocket } from './sim-socket.ts';
+import { Machine } from '../world/machine.ts';
 
 export interface SimServerDeps {
   readonly id: number;
@@ -40,32 +40,19 @@ export const addressOf = (id: number): string => `${hostOf(id)}:7000`;
 export const urlOf = (id: number): string => `http://${hostOf(id)}:8080`;
 
 /** A machine that runs the complete server, with its manager and its HTTP routes, on simulated devices. */
-export class SimServer {
-  readonly id: number;
+export class SimServer extends Machine {
   readonly host: string;
-  readonly env: NodeEnv;
   /** The free disk space that the server sees. By default it cannot measure any. */
   freeBytes: number | undefined;
   readonly #deps: SimServerDeps;
   readonly #inFlight = new Set<SimRequest>();
   readonly #sockets = new Set<SimSocket>();
-  #engine: SlowEngine;
   #node: DatabaseNode | undefined;
-  #life = 0;
-  #isRunning = false;
 
   constructor(deps: SimServerDeps) {
-    const { id, env, prng, engineMs: writeMs } = deps;
+    super({ ...deps, isEngineOnDisk: false, segmentBytes: 256 * 1024 });
     this.#deps = deps;
-    this.id = id;
-    this.host = hostOf(id);
-    this.env = env;
-    const { scheduler } = env;
-    this.#engine = new SlowEngine({ scheduler, prng, writeMs, isFull: () => false, onChange() {} });
-  }
-
-  get isRunning(): boolean {
-    return this.#isRunning;
+    this.host = hostOf(deps.id);
   }
 
   get isListening(): boolean {
@@ -74,31 +61,27 @@ export class SimServer {
 
   /** The `overrides` apply to this start only. */
   start(overrides: ConfigInput['flags'] = {}): void {
-    if (this.#isRunning) return;
-    this.#isRunning = true;
-    const { id, env, network, violations, settings } = this.#deps;
-    const life = ++this.#life;
+    if (this.isRunning) return;
+    const { id, network, violations, settings } = this.#deps;
+    const devices = this.boot();
+const { life } = this;
     const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
     network.restart(this.host);
     DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
-      env,
-      log: env.log,
+...devices,
       network: network.host(this.host),
-      openEngine: () => Promise.resolve(this.#engine),
       diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
-      drainOperations: [1000, 4, 60][this.id % 3],
       replicaOptions: this.#deps.replicaOptions,
-      openLog: () => this.#openLog(),
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
       onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),
     }).then(
       (node) => {
-        if (life !== this.#life) return;
+        if (life !== this.life) return;
         node.serveAt(urlOf(id));
         this.#node = node;
       },
       (error: unknown) => {
-        if (life === this.#life) violations.report('a node can reopen its data', stackOf(error));
+        if (life === this.life) violations.report('a node can reopen its data', stackOf(error));
       },
     );
   }
@@ -115,19 +98,10 @@ export class SimServer {
     this.stop('kill');
   }
 
-  /** Ends the process. After a power failure unsynced data is lost, and peers notice only by timeout. */
-  stop(how: 'kill' | 'power failure'): void {
-    if (!this.#isRunning) return;
-    const { env, network, prng } = this.#deps;
-    this.#life++;
-    this.#isRunning = false;
+  /** Peers notice a power failure only by timeout. */
+  protected disconnect(how: 'kill' | 'power failure'): void {
     this.#node = undefined;
-    env.timers.crash();
-    network.crash(this.host, how === 'kill' ? 'reset' : 'silent');
-    if (how === 'kill') env.disk.kill();
-    else env.disk.crash(prng);
-    this.#engine = this.#engine.crash(prng);
-    env.scheduler.resume();
+    this.#deps.network.crash(this.host, how === 'kill' ? 'reset' : 'silent');
     for (const request of this.#inFlight) request.abort();
     this.#inFlight.clear();
     for (const socket of this.#sockets) socket.reset();
@@ -164,10 +138,8 @@ export class SimServer {
     return freeBytes === undefined ? undefined : { free_bytes: freeBytes, total_bytes: 1e12 };
   }
 
-  async #openLog(): Promise<Wal> {
+  protected wrapLog(wal: Wal): Wal {
     const { env, syncMs } = this.#deps;
-    const sizes = { segmentBytes: 256 * 1024, firstSegmentBytes: 16 * 1024 };
-    const wal = await openWal(env, { directory: 'log', ...sizes });
     if (syncMs === 0) return wal;
     const append: Wal['append'] = (records) =>
       wal.append(records).then(() => env.timers.sleep(syncMs));

@@ -89,7 +89,7 @@ export async function killVoter(world: World, prng: Prng): Promise<void> {
   if (world.isCalm || node?.isRunning !== true) return;
   const side = [...waiting, node.id];
   const rest = cutBetween(world, side, without(world, side));
-  node.kill();
+  node.stop('kill');
   node.start();
   world.marks.hit('a voter restarted immediately');
   await world.sleep(2000 * prng.float());

@@ -24,8 +24,8 @@ export class Faults {
 
   start(): void {
     const kinds: Partial<Record<SettingName, Strike>> = {
-      crash: (prng) => this.#down(prng, (node) => node.crash()),
-      kill: (prng) => this.#down(prng, (node) => node.kill()),
+      crash: (prng) => this.#down(prng, (node) => node.stop('power failure')),
+      kill: (prng) => this.#down(prng, (node) => node.stop('kill')),
       pause: (prng) => this.#pause(prng),
       cutNode: (prng) => this.#cut(prng, 'node'),
       cutHalf: (prng) => this.#cut(prng, 'half'),
@@ -112,7 +112,7 @@ export class Faults {
     const ms = this.#ms(prng);
     await this.#world.sleep((prng.chance(0.7) ? 0.3 : 3) * prng.float());
     if (life !== node.life || !node.isRunning) return;
-    node.crash();
+    node.stop('power failure');
     await this.#world.sleep(ms);
     if (!node.isDamaged) node.start();
   }
@@ -196,7 +196,7 @@ export class Faults {
     const nth = prng.between(1, 5);
     if (node === undefined || !node.isRunning || node.mayFail) return;
     node.mayFail = true;
-    node.env.disk.fail({ operation: 'datasync', nth, path: 'wal' });
+    node.env.disk.fail({ operation: 'datasync', nth, path: 'log' });
   }
 
   /**
@@ -208,7 +208,7 @@ export class Faults {
     const { disk } = node.env;
     const used = disk
       .files()
-      .filter(({ path }) => path.startsWith('wal/'))
+      .filter(({ path }) => path.startsWith('log/'))
       .filter(({ path }) =>
         disk
           .peek(path)
@@ -220,7 +220,7 @@ export class Faults {
     if (older.length === 0) return;
     const { path, size } = prng.pick(older);
     node.isDamaged = true;
-    node.kill();
+    node.stop('kill');
     disk.flipBit(path, prng.below(size), prng.below(8));
     await this.#world.sleep(this.#ms(prng));
     // Another fault may occur while the node opens its data.

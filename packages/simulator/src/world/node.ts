@@ -1,23 +1,21 @@
-import { withApplyBuffer, type KvEngine } from '@themisdb/kv';
 import { hasCode, InvariantError, type Prng } from '@themisdb/base';
-import { firstReplicaOf, ShardAccess } from '@themisdb/cluster';
-import { NodeReplicas, type Replica } from '@themisdb/replication';
-import { equalArcs } from '@themisdb/sharding';
-import { Coordinator } from '@themisdb/coordinator';
+import { ShardAccess } from '@themisdb/cluster';
+import type { Replica } from '@themisdb/replication';
+import { embedded, openData, writeShardList, type OpenDataOptions } from '@themisdb/server/node';
 import { type Shard } from '@themisdb/storage';
-import { openWal, type WalRecord } from '@themisdb/wal';
+import type { Wal, WalRecord } from '@themisdb/wal';
 import type { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
 import { indexKinds, segmentLimits } from './index-kinds.ts';
 import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
-import { SlowEngine } from './slow-engine.ts';
-import { leaderWaitMs, NodeService, type ShardedNode } from './service.ts';
+import { leaderWaitMs, NodeService } from './service.ts';
 import { shardCallsOver } from './shard-calls.ts';
 import { stackOf, type Violations } from './violation.ts';
 import type { Watches } from './watches.ts';
 import { entriesIn, hardStateIn, WatchedWal } from './watched-wal.ts';
 import type { Endpoint, Network } from './network.ts';
+import { Machine } from './machine.ts';
 
 const reopenMs = 300;
 
@@ -41,20 +39,15 @@ export interface NodeDeps {
   readonly onDamaged: (node: SimNode) => void;
 }
 
-/** A machine with a node process that can crash in various ways and be restarted. */
-export class SimNode {
-  readonly id: number;
-  readonly env: NodeEnv;
+/**
+ * A server whose data is opened by the server's own code, and whose replicas are watched. Unlike `SimServer` it has
+ * no manager, channels or listeners, so that a run can lose, repeat and reorder messages and change members itself.
+ */
+export class SimNode extends Machine {
   readonly #parts: NodeDeps;
-  /** The engine as the running process sees it. */
-  buffered: KvEngine | undefined;
-  #engine: SlowEngine;
-  readonly #engineFactor: number;
   #replicas: ReadonlyMap<number, Replica> = new Map();
   #service: NodeService | undefined;
   #end: Endpoint | undefined;
-  #life = 0;
-  #isRunning = false;
   /**
    * Identifies the process in which the WAL last failed. The node's processes are numbered from one restart
    * to the next.
@@ -67,12 +60,11 @@ export class SimNode {
   #isQuarantined = false;
 
   constructor(parts: NodeDeps) {
-    this.#parts = parts;
-    this.id = parts.id;
-    this.env = parts.env;
+    const { id, env, settings, enginePrng: prng } = parts;
     // Some machines are faster than others.
-    this.#engineFactor = parts.enginePrng.chance(0.4) ? 0.05 : 1;
-    this.#engine = this.#makeEngine();
+    const engineMs = settings.engineMs * (prng.chance(0.4) ? 0.05 : 1);
+    super({ id, env, prng, engineMs, isEngineOnDisk: settings.fullEngine > 0, segmentBytes: settings.segmentKb * 1024 });
+    this.#parts = parts;
   }
 
   /** The replica of each shard; none while the node is down or has not opened its data. */
@@ -90,52 +82,24 @@ export class SimNode {
     return this.#service;
   }
 
-  get engine(): SlowEngine {
-    return this.#engine;
-  }
-
-  get isRunning(): boolean {
-    return this.#isRunning;
-  }
-
-  get life(): number {
-    return this.#life;
-  }
-
   start(): void {
-    if (this.#isRunning || this.isGone) return;
-    this.#isRunning = true;
-    const life = ++this.#life;
-    this.#open(life).catch((error: unknown) => {
-      if (life === this.#life) this.#openFailed(error);
+    if (this.isRunning || this.isGone) return;
+    const devices = this.boot();
+    const { life } = this;
+    this.#open(devices).catch((error: unknown) => {
+      if (life === this.life) this.#openFailed(error);
     });
   }
 
   /** Calls the replica once its process is running. Never settles if the process dies meanwhile. */
   ask<T>(work: (replica: Replica) => Promise<T>, shard: number = 1): Promise<T> {
-    const life = this.#life;
+    const life = this.life;
     return new Promise((resolve, reject) => {
       this.env.scheduler.at(0, () => {
         const replica = this.#replicas.get(shard);
-        if (life === this.#life && replica !== undefined) work(replica).then(resolve, reject);
+        if (life === this.life && replica !== undefined) work(replica).then(resolve, reject);
       });
     });
-  }
-
-  /** Simulates a power failure. */
-  crash(): void {
-    this.#cease();
-    this.env.disk.crash(this.env.prng);
-    this.#engine = this.#engine.crash(this.env.prng);
-  }
-
-  /** Kills the process. Files that it wrote survive, but the engine may lose what it kept in memory. */
-  kill(): void {
-    this.#cease();
-    this.env.disk.kill();
-    const isFlushed = this.#parts.prng.chance(0.5);
-    const { prng } = this.env;
-    this.#engine = isFlushed ? this.#engine.crashFlushed(prng) : this.#engine.crash(prng);
   }
 
   /** Stops the replicas permanently, while the process keeps running. */
@@ -144,131 +108,100 @@ export class SimNode {
     for (const replica of this.#replicas.values()) replica.quarantine(new Error('quarantined'));
   }
 
-  wipe(): void {
-    this.crash();
-    this.env.disk = this.env.makeDisk();
-    this.#engine = this.#makeEngine();
+  override wipe(): void {
+    super.wipe();
     this.mayFail = false;
     this.#parts.watches.forget(this.id);
   }
 
-  #makeEngine(): SlowEngine {
-    const { settings, enginePrng: prng } = this.#parts;
-    const { scheduler } = this.env;
-    return new SlowEngine({
-      scheduler,
-      prng,
-      writeMs: settings.engineMs * this.#engineFactor,
-      isFull: () => settings.fullEngine > 0 && this.env.disk.freeBytes() <= 0,
-      onChange: (what) => this.env.note(`engine ${what}`),
-    });
-  }
-
-  #cease(): void {
-    this.#life++;
-    this.#isRunning = false;
+  protected disconnect(): void {
     this.#parts.watches.down(this.id);
     this.#replicas = new Map();
     this.#service = undefined;
     if (this.#end !== undefined) this.#parts.network.disconnect(this.#end);
     this.#end = undefined;
-    this.env.timers.crash();
-    this.env.scheduler.resume();
   }
 
-  async #open(life: number): Promise<void> {
-    const { id, settings, network, watches, members, marks, refusesAppend } = this.#parts;
-    const env = this.env;
-    const inner = await openWal(env, {
-      directory: 'wal',
-      segmentBytes: settings.segmentKb * 1024,
-      firstSegmentBytes: 16 * 1024,
-    });
+  protected async wrapLog(wal: Wal): Promise<Wal> {
+    const { id, watches, marks, refusesAppend } = this.#parts;
     for (const [shard, watch] of watches.byShard) {
-      watch.logOpened(id, await entriesIn(inner, shard), await hardStateIn(inner, shard));
-      watch.stateTaken(id, (await stateOf(this.#engine, shard)).index);
+      watch.logOpened(id, await entriesIn(wal, shard), await hardStateIn(wal, shard));
+      watch.stateTaken(id, (await stateOf(this.engine, shard)).index);
     }
     const watched = [...watches.byShard.values()];
     const ledgers = watched.map((watch) => watch.node(id).ledger);
-    const wal = new WatchedWal(inner, ledgers, {
+    return new WatchedWal(wal, ledgers, {
       append: () => watched.forEach((watch) => watch.written(id)),
       replaced: () => marks.hit('entries replaced in a log'),
       refuses: (records) => refusesAppend(this, records),
     });
-    const end = network.connect(id, env.scheduler);
-    this.#end = end;
-    const drainOperations = this.#parts.enginePrng.pick([1, 8, 60, 1000]);
-    this.buffered = withApplyBuffer(this.#engine, { timers: env.timers, drainOperations });
-    const opening = new NodeReplicas({
-      env,
-      engine: this.buffered,
-      wal,
-      nodeId: id,
-      transport: end.transport,
-      snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
-      snapshotChunkBytes: settings.snapshotKbPerSecond < 1000 ? 16 * 1024 : undefined,
-      logCacheBytes: settings.logCacheKb * 1024,
-      // Limit the message size, so that the parts of a split command are sent and applied separately.
-      messageBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
-      applyingBytesMax: settings.partBytes === 0 ? undefined : 4 * settings.partBytes,
-      timing: { leaseMs: settings.leaseMs },
-      pageCacheBytes: 1024 * 1024,
-    });
-    const shards = [...watches.byShard.keys()];
-    const opened = await Promise.all(
-      shards.map((shard) =>
-        opening.open({
-          shard,
-          members,
-          checkpointBytes: settings.checkpointKb * 1024,
-          partBytesMax: settings.partBytes === 0 ? undefined : settings.partBytes,
-          indexKinds,
-          segmentLimits,
-          initialRanges:
-            members.length > 0 || shards.length === 1
-              ? equalArcs(shards.length).rangesOf(shard)
-              : [],
-        }),
-      ),
-    );
-    if (life !== this.#life) return;
-    const replicas = new Map(shards.map((shard, i) => [shard, opened[i]!]));
-    for (const [shard, replica] of replicas) {
-      const watch = watches.of(shard);
-      watch.replicaOpened(id, replica);
-      replica.onRoleChange((status) => {
-        if (life === this.#life) watch.role(id, status.role, status.term, status.commitIndex);
-      });
-    }
-    this.#replicas = replicas;
-    this.#service = new NodeService(replicas.get(1)!, env, {
-      passOn: (node, ask) => network.call(end, node, ask),
-      ...this.#coordinate(end, replicas),
-    });
-    end.service = this.#service;
   }
 
-  /** Opens the coordinator over all shards, as the server does. */
-  #coordinate(end: Endpoint, replicas: ReadonlyMap<number, Replica>): ShardedNode {
-    const { env } = this;
-    const { network, intercept } = this.#parts;
-    const nodes = shardCallsOver(network, end, env);
-    const access = new ShardAccess({ env, nodes, replicas, leaderWaitMs });
-    const store = new Coordinator({
-      env,
-      map: equalArcs(replicas.size),
-      shards: new Map([...access.shards].map(([id, shard]) => [id, intercept(shard, this)])),
-      stores: new Map([...replicas].map(([shard, replica]) => [shard, replica.store])),
-      firstReplica: firstReplicaOf(replicas.get(1)!, leaderWaitMs),
+  async #open(devices: OpenDataOptions): Promise<void> {
+    const { id, env, settings, network, members, intercept } = this.#parts;
+    const { life } = this;
+    const end = (this.#end = network.connect(id, env.scheduler));
+    if (members.length === 0) await this.#joinAllShards();
+    // Limit the message size too, so that the parts of a split command are sent and applied separately.
+    const partBytes = settings.partBytes || undefined;
+    let access!: ShardAccess;
+    const data = await openData(`/node${id}`, {
+      ...devices,
+      shards: settings.shards,
+      member: { nodeId: id, members, peers: [] },
+      leaderWaitMs,
+      memoryBytes: 2 ** 32,
+      memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, pageCacheBytes: 1024 * 1024 },
+      segmentLimits,
+      replicaOptions: { checkpointBytes: settings.checkpointKb * 1024, partBytesMax: partBytes, indexKinds },
+      replication: {
+        transport: end.transport,
+        snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
+        snapshotChunkBytes: settings.snapshotKbPerSecond < 1000 ? 16 * 1024 : undefined,
+        messageBytesMax: partBytes,
+        applyingBytesMax: partBytes && 4 * partBytes,
+        timing: { leaseMs: settings.leaseMs },
+      },
+      connectShards: (replicas) => {
+        this.#watch(replicas, life);
+        access = new ShardAccess({ env, nodes: shardCallsOver(network, end, env), replicas, leaderWaitMs });
+        return new Map([...access.shards].map(([number, shard]) => [number, intercept(shard, this)]));
+      },
     });
-    return { store, access };
+    if (life !== this.life) return;
+    this.#replicas = data.shards;
+    this.#service = end.service = new NodeService(data.replica, env, {
+      passOn: (node, ask) => network.call(end, node, ask),
+      store: data.coordinator,
+      database: embedded(data),
+      access,
+    });
+  }
+
+  /** Prepares the folder of a new node, which would otherwise learn the shards from the manager. */
+  async #joinAllShards(): Promise<void> {
+    const { disk } = this.env;
+    if (await disk.exists('log')) return;
+    const shards = [...this.#parts.watches.byShard.keys()];
+    await writeShardList(disk, { first: 0, initialVoters: shards.map(() => []), joined: shards.slice(1) });
+    await disk.makeDirectory('log');
+  }
+
+  #watch(replicas: ReadonlyMap<number, Replica>, life: number): void {
+    for (const [shard, replica] of replicas) {
+      const watch = this.#parts.watches.of(shard);
+      watch.replicaOpened(this.id, replica);
+      replica.onRoleChange(({ role, term, commitIndex }) => {
+        if (life === this.life) watch.role(this.id, role, term, commitIndex);
+      });
+    }
   }
 
   #openFailed(error: unknown): void {
     const { violations, marks, onDamaged } = this.#parts;
     if (hasCode(error, 'LOG_CORRUPT', 'DATA_CORRUPT') && this.isDamaged) {
       marks.hit('damaged log refused');
-      this.kill();
+      this.stop('kill');
       onDamaged(this);
       return;
     }
@@ -280,10 +213,10 @@ export class SimNode {
       return;
     }
     marks.hit('opened only at the second try');
-    this.kill();
-    const life = this.#life;
+    this.stop('kill');
+    const life = this.life;
     this.env.scheduler.at(reopenMs, () => {
-      if (life === this.#life) this.start();
+      if (life === this.life) this.start();
     });
   }
 
@@ -316,19 +249,19 @@ export class SimNode {
       }
       marks.hit('a replica stopped after a failed sync');
       // A failed sync stops all replicas of the node, but the node must be restarted only once.
-      if (this.#failedLife === this.#life) return;
-      this.#failedLife = this.#life;
+      if (this.#failedLife === this.life) return;
+      this.#failedLife = this.life;
       this.#restartSoon();
     } else if (markedLines.has(message)) marks.hit(message);
   }
 
   #restartSoon(): void {
-    const life = this.#life;
+    const life = this.life;
     this.env.scheduler.at(reopenMs, () => {
-      if (life !== this.#life) return;
+      if (life !== this.life) return;
       this.mayFail = false;
-      if (this.#parts.prng.chance(0.5)) this.crash();
-      else this.kill();
+      if (this.#parts.prng.chance(0.5)) this.stop('power failure');
+      else this.stop('kill');
       this.start();
     });
   }

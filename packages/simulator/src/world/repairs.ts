@@ -120,7 +120,7 @@ export class Repairs {
   /** A removed node keeps running for a while, and must not disturb the others. */
   async #retire(node: SimNode): Promise<void> {
     await this.#world.sleep(1000);
-    node.kill();
+    node.stop('kill');
     node.isGone = true;
     node.isDamaged = false;
   }

@@ -1,4 +1,4 @@
-import { Cancellation, isThemisError, Quota } from '@themisdb/base';
+import { Cancellation, isThemisError } from '@themisdb/base';
 import {
   OwnedIds,
   RequestRouter,
@@ -7,7 +7,7 @@ import {
   type Forwarded,
   type ShardAccess,
 } from '@themisdb/cluster';
-import { OpenDatabase, type DatabaseDeps } from '@themisdb/database';
+import type { OpenDatabase } from '@themisdb/database';
 import { errorSpec, isErrorCode, themisError } from '@themisdb/protocol';
 import type { ReadMode, Replica } from '@themisdb/replication';
 import type { Coordinator } from '@themisdb/coordinator';
@@ -15,7 +15,6 @@ import type { TransactionOptions } from '@themisdb/storage';
 import type { NodeEnv } from './node-env.ts';
 
 export const leaderWaitMs = 5000;
-const none = { cursorsMax: 0, cursorIdleMs: 0, transactionsMax: 0, transactionIdleMs: 0 };
 const nobodyLeaves = new AbortController().signal;
 
 /** A request of a client to a node, which may run on another node. Its result may set `isLeadershipConfirmed`. */
@@ -40,9 +39,10 @@ export interface Data {
   readonly consistency: TransactionOptions;
 }
 
-export interface ShardedNode {
+interface ShardedNode {
   readonly store: Coordinator;
   readonly access: ShardAccess;
+  readonly database: OpenDatabase;
 }
 
 /** Forwards a request to another node. @throws CONNECTION_FAILED if the connection breaks. */
@@ -69,7 +69,7 @@ export class NodeService {
   constructor(
     replica: Replica,
     env: NodeEnv,
-    { passOn, store, access }: ShardedNode & { readonly passOn: Forward },
+    { passOn, store, access, database }: ShardedNode & { readonly passOn: Forward },
   ) {
     this.replica = replica;
     this.store = store;
@@ -82,16 +82,7 @@ export class NodeService {
       ids: new OwnedIds(replica.nodeId, 'AAAA'),
       leaderWaitMs,
     });
-    const parts = {
-      env,
-      store: this.store,
-      queries: { memory: new Quota(2 ** 30) },
-    } as unknown as DatabaseDeps;
-    this.database = new OpenDatabase(parts, {
-      limits: { ...none, transactionLifeMs: 0 },
-      makeId: () => '',
-      onFailure: () => undefined,
-    });
+    this.database = database;
   }
 
   /** Runs a request; resolves with its result or rejects with its error. */

@@ -105,9 +105,9 @@ export class SlowEngine implements KvEngine {
     return this.#inner.stats();
   }
 
+  /** The contents stay, as the files of a real engine do. */
   async close(): Promise<void> {
     await this.#last;
-    return this.#inner.close();
   }
 
   /** Holds back all changes until `resume`. */

@@ -163,7 +163,7 @@ export class World {
   async compareStates(): Promise<void> {
     for (const node of this.running())
       for (const [shard, watch] of this.watches.byShard) {
-        const { index, hash } = await stateOf(node.buffered!, shard);
+        const { index, hash } = await stateOf(node.replica!.store.context.engine, shard);
         // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
         // log index.
         const isWhole = index > 0 && node.replicas.get(shard)?.status().appliedIndex === index;

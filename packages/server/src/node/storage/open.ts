@@ -86,7 +86,7 @@ export interface OpenDataOptions extends OpenOptions {
   readonly member?: ShardMember | undefined;
   /** The connection to other nodes. A standalone server has one too, because nodes can be added to it. */
   readonly replication?:
-    Pick<NodeReplicasOptions, 'transport' | 'timing' | 'snapshotBytesPerSecond'> | undefined;
+    Omit<NodeReplicasOptions, 'env' | 'engine' | 'wal'> | undefined;
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
   /** Only a restore may open a folder that is marked as half restored. */

@@ -64,11 +64,11 @@ export class SimServer extends Machine {
     if (this.isRunning) return;
     const { id, network, violations, settings } = this.#deps;
     const devices = this.boot();
-const { life } = this;
+    const { life } = this;
     const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
     network.restart(this.host);
     DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
-...devices,
+      ...devices,
       network: network.host(this.host),
       diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
       replicaOptions: this.#deps.replicaOptions,

@@ -66,7 +66,10 @@ export abstract class Machine {
   }
 
   /** Begins a process, and returns the devices on which the server opens its data. */
-  protected boot(): Pick<OpenDataOptions, 'env' | 'log' | 'openEngine' | 'openLog' | 'drainOperations'> {
+  protected boot(): Pick<
+    OpenDataOptions,
+    'env' | 'log' | 'openEngine' | 'openLog' | 'drainOperations'
+  > {
     const { env, prng, segmentBytes } = this.#options;
     this.#isRunning = true;
     this.#life++;
@@ -75,7 +78,10 @@ export abstract class Machine {
       log: env.log,
       drainOperations: prng.pick([1, 8, 60, 1000]),
       openEngine: () => Promise.resolve(this.#engine),
-      openLog: async () => this.wrapLog(await openWal(env, { directory: 'log', segmentBytes, firstSegmentBytes: 16 * 1024 })),
+      openLog: async () =>
+        this.wrapLog(
+          await openWal(env, { directory: 'log', segmentBytes, firstSegmentBytes: 16 * 1024 }),
+        ),
     };
   }
 

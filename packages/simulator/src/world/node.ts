@@ -63,7 +63,14 @@ export class SimNode extends Machine {
     const { id, env, settings, enginePrng: prng } = parts;
     // Some machines are faster than others.
     const engineMs = settings.engineMs * (prng.chance(0.4) ? 0.05 : 1);
-    super({ id, env, prng, engineMs, isEngineOnDisk: settings.fullEngine > 0, segmentBytes: settings.segmentKb * 1024 });
+    super({
+      id,
+      env,
+      prng,
+      engineMs,
+      isEngineOnDisk: settings.fullEngine > 0,
+      segmentBytes: settings.segmentKb * 1024,
+    });
     this.#parts = parts;
   }
 
@@ -153,7 +160,11 @@ export class SimNode extends Machine {
       memoryBytes: 2 ** 32,
       memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, pageCacheBytes: 1024 * 1024 },
       segmentLimits,
-      replicaOptions: { checkpointBytes: settings.checkpointKb * 1024, partBytesMax: partBytes, indexKinds },
+      replicaOptions: {
+        checkpointBytes: settings.checkpointKb * 1024,
+        partBytesMax: partBytes,
+        indexKinds,
+      },
       replication: {
         transport: end.transport,
         snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
@@ -164,8 +175,15 @@ export class SimNode extends Machine {
       },
       connectShards: (replicas) => {
         this.#watch(replicas, life);
-        access = new ShardAccess({ env, nodes: shardCallsOver(network, end, env), replicas, leaderWaitMs });
-        return new Map([...access.shards].map(([number, shard]) => [number, intercept(shard, this)]));
+        access = new ShardAccess({
+          env,
+          nodes: shardCallsOver(network, end, env),
+          replicas,
+          leaderWaitMs,
+        });
+        return new Map(
+          [...access.shards].map(([number, shard]) => [number, intercept(shard, this)]),
+        );
       },
     });
     if (life !== this.life) return;
@@ -183,7 +201,11 @@ export class SimNode extends Machine {
     const { disk } = this.env;
     if (await disk.exists('log')) return;
     const shards = [...this.#parts.watches.byShard.keys()];
-    await writeShardList(disk, { first: 0, initialVoters: shards.map(() => []), joined: shards.slice(1) });
+    await writeShardList(disk, {
+      first: 0,
+      initialVoters: shards.map(() => []),
+      joined: shards.slice(1),
+    });
     await disk.makeDirectory('log');
   }
 

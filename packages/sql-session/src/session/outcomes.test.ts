@@ -8,20 +8,22 @@ test.each([
   [`PREPARE p AS ${bump(1)}`, 'EXECUTE p'],
   [`PREPARE p AS ${bump(1)} RETURNING n`, 'EXECUTE p'],
   ['SELECT', `EXPLAIN ANALYZE ${bump(1)}`],
-])('after "%s", a cancellation of "%s" is reported only if it has prevented the commit', (before, text) =>
-  withAccounts({}, async ({ a, b, stores, env }) => {
-    await a.must(before);
-    const { pipeline } = stores.get(1)!.context;
-    const submit = pipeline.submit.bind(pipeline);
-    const spy = vi.spyOn(pipeline, 'submit').mockImplementation((...given) => {
-      env.timers.after(0, () => a.session.cancel(sqlError('57014', 'canceling statement')));
-      return submit(...given);
-    });
-    const isCancelled = (await a.query(text)) === 'ERROR 57014';
-    await env.timers.sleep(1000);
-    expect(spy).toHaveBeenCalled();
-    expect(await b.must('SELECT sum(n) FROM t')).toBe(isCancelled ? '0' : '1');
-  }),
+])(
+  'after "%s", a cancellation of "%s" is reported only if it has prevented the commit',
+  (before, text) =>
+    withAccounts({}, async ({ a, b, stores, env }) => {
+      await a.must(before);
+      const { pipeline } = stores.get(1)!.context;
+      const submit = pipeline.submit.bind(pipeline);
+      const spy = vi.spyOn(pipeline, 'submit').mockImplementation((...given) => {
+        env.timers.after(0, () => a.session.cancel(sqlError('57014', 'canceling statement')));
+        return submit(...given);
+      });
+      const isCancelled = (await a.query(text)) === 'ERROR 57014';
+      await env.timers.sleep(1000);
+      expect(spy).toHaveBeenCalled();
+      expect(await b.must('SELECT sum(n) FROM t')).toBe(isCancelled ? '0' : '1');
+    }),
 );
 
 test('a key that collides only with a truncated row is a serialization failure', () =>

@@ -233,8 +233,8 @@ function rowsOf(
       return tag(count);
     },
     get isFinal() {
- return portal.isFinal;
-},
+      return portal.isFinal;
+    },
     close: () => close?.(),
   };
 }

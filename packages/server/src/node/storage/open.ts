@@ -85,8 +85,7 @@ export interface OpenDataOptions extends OpenOptions {
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
   readonly member?: ShardMember | undefined;
   /** The connection to other nodes. A standalone server has one too, because nodes can be added to it. */
-  readonly replication?:
-    Omit<NodeReplicasOptions, 'env' | 'engine' | 'wal'> | undefined;
+  readonly replication?: Omit<NodeReplicasOptions, 'env' | 'engine' | 'wal'> | undefined;
   /** The longest time that the catalog may take to catch up. Default 5000. */
   readonly leaderWaitMs?: number | undefined;
   /** Only a restore may open a folder that is marked as half restored. */

@@ -394,7 +394,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       return outcome;
     };
     const fail = (thrown: unknown): Promise<Outcome<Result>> =>
-      validatedError(this, this.#isStaleCollision(thrown) ? schemaChanged() : thrown).then((error) => end({ error }));
+      validatedError(this, this.#isStaleCollision(thrown) ? schemaChanged() : thrown).then(
+        (error) => end({ error }),
+      );
     return settle(
       () => andThen(isPinned ? this.pin() : undefined, work),
       (result) =>

@@ -9,7 +9,7 @@ import { parseHistory } from '../check/history-file.ts';
 import { STEPS_MAX_DEFAULT } from '../check/linearizability.ts';
 import type { IsolationLevel } from '../check/list-append/anomaly.ts';
 
-const levels = ['snapshot', 'serializable', 'strict-serializable'];
+const levels = ['read-committed', 'snapshot', 'serializable', 'strict-serializable'];
 const exitCodes = { good: 0, violation: 1, unknown: 3 } as const;
 
 function main(): number {

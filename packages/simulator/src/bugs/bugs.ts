@@ -1,5 +1,6 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 import { shardBugs } from './shard-bugs.ts';
+import { sqlBugs } from './sql-bugs.ts';
 
 const replica = 'replication/src/replica.ts';
 const loop = 'replication/src/core-loop.ts';
@@ -441,4 +442,4 @@ const groupBugs: readonly PlantedBug[] = [
 ];
 
 /** The simulator must detect every one of these bugs. */
-export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs];
+export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs, ...sqlBugs];

@@ -4,7 +4,7 @@ import { Faults } from '../world/faults.ts';
 import { Repairs } from '../world/repairs.ts';
 import { stackOf, Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
-import { ServerRun } from '../servers/server-run.ts';
+import { ServerRun } from './server-run.ts';
 
 import { prepare } from './prepare.ts';
 import { settleDown } from './settle-down.ts';

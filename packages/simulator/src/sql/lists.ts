@@ -50,7 +50,7 @@ export const advisoryLocks: readonly Discipline[] = [
   },
 ];
 
-const ids = [1, 2, 3, 4];
+const ids = [1, 2, 3];
 
 /**
  * Transactions that read lists and append to them, for the history checker. Besides the promised isolation:
@@ -76,7 +76,7 @@ export class Lists implements SqlWorkload {
   async operate(client: SqlClient): Promise<void> {
     const { table, level, lock, unlock, promises } = this.#discipline;
     const { prng } = client;
-    const chosen = prng.shuffle([...ids]).slice(0, prng.between(1, 3));
+    const chosen = prng.shuffle([...ids]).slice(0, prng.pick([1, 1, 2, 3]));
     // Locks in any other order can deadlock, which takes seconds to resolve.
     if (prng.chance(0.8)) chosen.sort();
     const outcome = await this.#record(client, (steps) => {
@@ -152,7 +152,9 @@ export class Lists implements SqlWorkload {
     if (prng.chance(0.35)) return this.#append(client, id, steps);
     const list = await this.#read(client, id, steps);
     await client.hesitate();
-    if (promises === 'read-committed' || prng.chance(0.5)) return;
+    // A lock that is lost here is noticed only by the commit.
+    if (lock !== undefined) await client.cluster.sleep(300 * prng.float());
+    if (promises === 'read-committed' || prng.chance(0.35)) return;
     // This would lose an update, unless the level or the lock prevents it.
     const value = this.#next++;
     steps.push({ type: 'append', key: String(id), value });

@@ -2,10 +2,10 @@ import type { Prng } from '@themisdb/base';
 import type { Settings } from '../config/settings.ts';
 import { transactionWritesMax } from '../sql/loads.ts';
 import { SqlClients } from '../sql/sql-clients.ts';
-import { ignoreUnavailable, ListClients } from './list-clients.ts';
-import { Operator } from './operator.ts';
-import { ServerCluster } from './server-cluster.ts';
-import type { SimServer } from './sim-server.ts';
+import { ignoreUnavailable, ListClients } from '../servers/list-clients.ts';
+import { Operator } from '../servers/operator.ts';
+import { ServerCluster } from '../servers/server-cluster.ts';
+import type { SimServer } from '../servers/sim-server.ts';
 
 /**
  * The minimum pause between two operations of a client. It is long because complete servers are slow to

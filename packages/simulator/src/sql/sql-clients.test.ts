@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { drawSettings } from '../config/settings.ts';
+import { runSeed } from '../run/run-seed.ts';
+import { advisoryLocks, explicitLocks, isolationLevels } from './lists.ts';
+
+const seeds = seedsByEffort(1, 6, 60);
+const sessions = {
+  sqlLists: 3,
+  sqlLocks: 2,
+  sqlAdvisoryLocks: 2,
+  sqlSequences: 2,
+  sqlLoads: 2,
+  sqlMigrations: 1,
+};
+const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 10, 20) };
+
+/** Without these, the checks would pass because nothing has happened. */
+const important = [
+  ...[...isolationLevels, ...explicitLocks, ...advisoryLocks].map(
+    ({ table }) => `committed on ${table}`,
+  ),
+  'a COPY ended as committed',
+  'a schema change ended as committed',
+  'a sequence restarted',
+  'error 40001',
+  'error 57014',
+];
+
+test('all kinds of SQL session keep their guarantees under faults', async () => {
+  const reached = new Set<string>();
+  for (const seed of seeds) {
+    const { failure, marks } = await runSeed(drawSettings(seed, fixed));
+    expect(failure?.text, `seed ${seed} with ${JSON.stringify(fixed)}`).toBeUndefined();
+    for (const mark of marks) reached.add(mark);
+  }
+  if (seeds.length > 1)
+    expect(important.filter((mark) => !reached.has(`SQL: ${mark}`))).toEqual([]);
+});

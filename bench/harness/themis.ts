@@ -32,6 +32,8 @@ export async function startThemis(
   const client = new ThemisClient({ url: server.url, connectionsMax: 64, timeoutMs: 600_000 });
   const stop = async (): Promise<void> => {
     await client.close();
+    // The log is removed with the folder.
+    if (!server.isRunning && !server.wasKilled) console.error(server.log);
     await server.stop();
   };
   return { server, url: server.url, client, pid: server.pid!, stop };

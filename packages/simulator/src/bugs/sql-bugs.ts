@@ -27,8 +27,8 @@ function under(
 export const sqlBugs: readonly PlantedBug[] = [
   under({ sqlLists: 4, sqlMigrations: 2 }, 'a plan runs after a schema change has overtaken it', [
     'query/src/engine.ts',
-    '!this.#planner.isCurrent(prepared, request)',
-    'false',
+    'this.#planner.isCurrent(prepared, request)',
+    'true',
   ]),
   under(
     { sqlLists: 3, sqlMigrations: 2 },

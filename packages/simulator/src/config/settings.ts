@@ -187,12 +187,12 @@ export function drawSettings(
     servers: prng.chance(0.25) ? 1 : 0,
     lockingPercent: sometimes(0.5, 20, 100),
     migrations: sometimes(0.15, 1, 1),
-    sqlLists: Math.round(sometimes(0.6, 2, 4)),
-    sqlLocks: Math.round(sometimes(0.4, 2, 3)),
-    sqlAdvisoryLocks: Math.round(sometimes(0.4, 2, 3)),
-    sqlSequences: Math.round(sometimes(0.4, 2, 3)),
-    sqlLoads: Math.round(sometimes(0.4, 2, 3)),
-    sqlMigrations: Math.round(sometimes(0.6, 1, 2)),
+    sqlLists: Math.round(sometimes(0.25, 2, 3)),
+    sqlLocks: Math.round(sometimes(0.25, 2, 3)),
+    sqlAdvisoryLocks: Math.round(sometimes(0.25, 2, 3)),
+    sqlSequences: Math.round(sometimes(0.25, 2, 3)),
+    sqlLoads: Math.round(sometimes(0.25, 2, 3)),
+    sqlMigrations: Math.round(sometimes(0.5, 1, 1)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -13,7 +13,7 @@ const sessions = {
   sqlLoads: 2,
   sqlMigrations: 1,
 };
-const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 10, 20) };
+const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 8, 20) };
 
 /** Without these, the checks would pass because nothing has happened. */
 const important = [

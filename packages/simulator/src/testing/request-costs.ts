@@ -325,10 +325,12 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
         ));
 
     if (isWhole)
-      test('a new collection is one log entry', () =>
-        expectCost({ calls: 0, rpcs: 0, entries: 1, syncs: 1 }, (n) =>
+      test('a new collection is one log entry', async () => {
+        await cluster.run(untilIdle);
+        await expectCost({ calls: 0, rpcs: 0, entries: 1, syncs: 1 }, (n) =>
           client.createCollection({ name: `c${n}` }),
-        ));
+        );
+      });
 
     if (isWhole && shards < 100)
       test('a traversal costs one RPC for each node and depth', async () => {

@@ -40,12 +40,7 @@ export class Keyed implements Workload {
         const result = await session.write(
           (_, env, { database }) =>
             session.inTime(
-              append(
-                database,
-                session.id,
-                n,
-                (prefix ??= `timed-${formatTimestamp(database.store.lastCommit)}-`),
-              ),
+              append(database, session.id, n, (prefix ??= timedPrefix(database))),
               env,
             ),
           { isKeyed: true },
@@ -84,6 +79,11 @@ export class Keyed implements Workload {
       );
     }
   }
+}
+
+/** A node that has yet to receive its data knows no commit token. */
+function timedPrefix({ store: { lastCommit } }: OpenDatabase): string {
+  return lastCommit === 0n ? '' : `timed-${formatTimestamp(lastCommit)}-`;
 }
 
 /** Appends `n` to the list `id` with an idempotency key, so that a retry only returns the stored result. */

@@ -10,6 +10,7 @@ import { wasNeverStarted, type RetryPolicy } from './retry.ts';
 import { ShardRoutes } from './shard-routes.ts';
 import { traced, type Tracer } from './tracing.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
+import type { TransactionHandle } from './transaction-handle.ts';
 
 /** Options every call takes. */
 export interface CallOptions {
@@ -28,7 +29,7 @@ export interface Call extends CallOptions {
   readonly method: string;
   readonly path: string;
   readonly namespace?: string | undefined;
-  readonly transaction?: string | undefined;
+  readonly transaction?: TransactionHandle | undefined;
   /**
    * Whether the transaction has retry priority after a conflict, so that conflicting transactions wait
    * for it.
@@ -107,6 +108,16 @@ export class Caller {
   }
 
   call(call: Call): Promise<CallResponse> {
+    const { transaction } = call;
+    if (transaction === undefined) return this.#start(call);
+    return transaction.run(() =>
+      this.#start(
+        transaction.id === undefined ? merge(call, { opens: 'transaction' as const }) : call,
+      ),
+    );
+  }
+
+  #start(call: Call): Promise<CallResponse> {
     const mayOpen = call.opens !== undefined && call.signal?.aborted !== true;
     return mayOpen ? this.#open(call) : this.#call(call);
   }
@@ -159,7 +170,8 @@ export class Caller {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     let response: TransportResponse;
     try {
-      ({ response } = await this.#traced(call, deadline, readNothing));
+      const send = (): Promise<Received> => this.#traced(call, deadline, readNothing);
+      ({ response } = await (call.transaction?.run(send) ?? send()));
     } finally {
       deadline.end();
     }
@@ -224,9 +236,9 @@ export class Caller {
       try {
         const shardLeader = this.routes.routeOf(placement)?.leaderUrl;
         const origin = endpoints.pick({
-          isWrite: call.isWrite === true,
+          isWrite: call.isWrite === true || call.opens === 'transaction',
           shardLeader,
-          heldId: call.transaction ?? call.path.split('/cursor/')[1],
+          heldId: call.transaction?.id ?? call.path.split('/cursor/')[1],
           isSharded: this.routes.isSharded,
         });
         const received = await this.#once(call, deadline, { origin, read });
@@ -304,6 +316,8 @@ export class Caller {
       throw error;
     }
     this.#observe(response, origin);
+    if (call.transaction !== undefined)
+      call.transaction.id ??= response.header('x-themis-transaction');
     const learning = this.routes.recordRule(
       response.header('x-themis-placement'),
       response.header('x-themis-shard-key'),
@@ -335,11 +349,16 @@ export class Caller {
     const headers: Record<string, string> = merge(this.#options.headers, call.headers);
     if (call.json !== undefined) headers['content-type'] ??= 'application/json';
     if (call.namespace !== undefined) headers['x-themis-namespace'] = call.namespace;
-    if (call.transaction !== undefined) headers['x-themis-transaction'] = call.transaction;
+    if (call.transaction !== undefined)
+      headers['x-themis-transaction'] = call.transaction.id ?? 'begin';
     if (call.hasMovableKey === true) headers['x-themis-first-attempt'] = 'true';
     // Each shard takes commit timestamps from its own clock. Sending the newest commit token ensures that
     // this write gets a later timestamp than the client's earlier writes to other shards.
-    if (call.isWrite === true && this.routes.isSharded && this.#token !== '')
+    if (
+      (call.isWrite === true || call.opens === 'transaction') &&
+      this.routes.isSharded &&
+      this.#token !== ''
+    )
       headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);
     if (consistency !== undefined) headers['x-themis-consistency'] ??= consistency;

@@ -19,15 +19,15 @@ import { Commit } from './commit.ts';
 import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { Scope } from './scope.ts';
 import { Session } from './session.ts';
+import { TransactionHandle } from './transaction-handle.ts';
 
 /** An open transaction, with the same read and write operations as a client. */
 export class Transaction extends Scope {
-  readonly id: string;
   #commit: Commit | undefined;
 
-  constructor(session: Session, id: string) {
-    super(session);
-    this.id = id;
+  /** Inside `ThemisClient.transaction`, the id is empty until the first operation has returned. */
+  get id(): string {
+    return this.session.transaction!.id ?? '';
   }
 
   /**
@@ -39,12 +39,14 @@ export class Transaction extends Scope {
    * @throws UNKNOWN_OUTCOME if no node reports the outcome before the timeout. Call `commit` again
    *   to find out.
    */
-  commit(): Promise<TransactionResponse> {
+  async commit(): Promise<TransactionResponse> {
+    await this.#begin();
     return (this.#commit ??= new Commit(this.session)).send();
   }
 
   /** Rolls back the transaction and discards its writes. */
   async rollback(): Promise<TransactionResponse> {
+    await this.#begin();
     const response = await this.session.call({
       method: 'POST',
       path: '/transaction/rollback',
@@ -52,6 +54,14 @@ export class Transaction extends Scope {
       isRepeatable: false,
     });
     return response.body as TransactionResponse;
+  }
+
+  /** Begins the transaction if no operation has done so. */
+  async #begin(): Promise<void> {
+    const handle = this.session.transaction!;
+    if (await handle.hasBegun()) return;
+    const id = await sendBegin(this.session.with({ transaction: undefined }), {});
+    handle.id ??= id;
   }
 }
 
@@ -224,23 +234,14 @@ export class ThemisClient extends Scope {
     const { shardKey, ...fields } = options;
     const findHome = async (): Promise<string | undefined> =>
       shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
-    const response = await this.session.call({
-      method: 'POST',
-      path: '/transaction/begin',
-      json: { ...fields, shard_key: shardKey },
-      placement: await findHome(),
-      isWrite: true,
-      // This request is safe to retry. If its response is lost, the transaction that it began is never used
-      // and expires.
-      isRepeatable: true,
-      opens: 'transaction',
-    });
-    const { id } = response.body as TransactionResponse;
+    const id = await sendBegin(this.session, { ...fields, shard_key: shardKey }, await findHome());
     const hasPriority = options.retry_of !== undefined;
     // Look up the shard again. If this was the client's first request, it has only now learned that the
     // database is sharded.
     const home = await findHome();
-    return new Transaction(this.session.with({ transaction: id, hasPriority, home }), id);
+    return new Transaction(
+      this.session.with({ transaction: new TransactionHandle(id), hasPriority, home }),
+    );
   }
 
   /**
@@ -270,13 +271,19 @@ export class ThemisClient extends Scope {
     let conflicted: string | undefined;
     for (let attempt = 1; ; attempt++) {
       const again = conflicted === undefined ? {} : { retry_of: conflicted };
-      const transaction = await this.begin({ ...begin, ...again });
+      const handle =
+        attempt === 1 && Object.keys(begin).length === 0 ? new TransactionHandle() : undefined;
+      const transaction =
+        handle === undefined
+          ? await this.begin({ ...begin, ...again })
+          : new Transaction(this.session.with({ transaction: handle }));
       try {
         const result = await body(transaction);
         await transaction.commit();
         return result;
       } catch (error) {
-        await this.#rollbackAfterError(transaction, error);
+        if ((await handle?.hasBegun()) !== false)
+          await this.#rollbackAfterError(transaction, error);
         const hadNoEffect = hasCode(
           error,
           'WRITE_CONFLICT',
@@ -286,7 +293,7 @@ export class ThemisClient extends Scope {
         );
         if (!hadNoEffect || attempt >= attemptsMax) throw error;
         // No backoff is needed after a conflict, because the server makes the retry wait for its turn.
-        conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id : undefined;
+        conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id || undefined : undefined;
         if (conflicted !== undefined) continue;
         const ceilingMs = Math.min(1_000, 10 * 2 ** attempt);
         await new Promise((resolve) => setTimeout(resolve, this.#random() * ceilingMs));
@@ -354,4 +361,19 @@ export class ThemisClient extends Scope {
         throw new AggregateError([cause, error], 'rollback failed', { cause: error });
     }
   }
+}
+
+/** Opens a transaction, and returns its id. */
+async function sendBegin(session: Session, json: object, placement?: string): Promise<string> {
+  const response = await session.call({
+    method: 'POST',
+    path: '/transaction/begin',
+    json,
+    placement,
+    isWrite: true,
+    // This request is safe to retry. If its response is lost, the transaction that it began is never used and expires.
+    isRepeatable: true,
+    opens: 'transaction',
+  });
+  return (response.body as TransactionResponse).id;
 }

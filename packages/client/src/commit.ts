@@ -18,7 +18,7 @@ export class Commit {
     // The suffix of the idempotency key tells the server on which shard to store the key's record. Choose a
     // shard that the transaction already uses, so that the commit does not involve an additional one.
     const routingSuffix = session.lastPlacement === undefined ? '' : `@${session.lastPlacement}`;
-    this.#key = `${session.caller.keyPrefix()}commit-${session.transaction}${routingSuffix}`;
+    this.#key = `${session.caller.keyPrefix()}commit-${session.transaction!.id}${routingSuffix}`;
   }
 
   async send(timeoutMs: number = this.#session.caller.timeoutMs): Promise<TransactionResponse> {

@@ -4,12 +4,13 @@ import { hasStreamedBody, type CallResponse, type Call, type Caller } from './ca
 import { makeRequestSigner, type OperatorKey, type RequestSigner } from './request-signer.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
 import { WriteCoalescer } from './write-coalescer.ts';
+import type { TransactionHandle } from './transaction-handle.ts';
 
 /** The namespace and optional transaction that calls run in. */
 export interface SessionOptions {
   readonly caller: Caller;
   readonly namespace: string;
-  readonly transaction?: string | undefined;
+  readonly transaction?: TransactionHandle | undefined;
   /**
    * Whether the transaction has retry priority after a conflict, so that conflicting transactions wait
    * for it.
@@ -32,7 +33,7 @@ const signaturesMax = 4;
 export class Session {
   readonly caller: Caller;
   readonly namespace: string;
-  readonly transaction: string | undefined;
+  readonly transaction: TransactionHandle | undefined;
   readonly reads: ReadCoalescer | undefined;
   readonly writes: WriteCoalescer | undefined;
   /**
@@ -135,7 +136,7 @@ export class Session {
     const placement = this.caller.routes.placementOf(this.namespace, reference);
     if (this.transaction === undefined) return placement;
     this.lastPlacement = this.#options.home ?? placement;
-    return undefined;
+    return this.transaction.id === undefined ? placement : undefined;
   }
 
   scoped(call: Omit<Call, 'namespace' | 'transaction'>): Call {

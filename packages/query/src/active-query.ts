@@ -314,7 +314,7 @@ export class ActiveQuery implements QueryRun {
     const transaction = this.#deps.begin(prepared, begin);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
-    if (!prepared.program.isBlind) transaction.mustSeeCommitted();
+    if (prepared.program.write?.isBlind !== true) transaction.mustSeeCommitted();
     this.#execution?.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;

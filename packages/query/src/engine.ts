@@ -322,7 +322,7 @@ class Engine implements QueryEngine {
 
   #begin(
     request: QueryRequest,
-    { plan }: Prepared,
+    { plan, program }: Prepared,
     begin: Store['begin'] | undefined,
   ): Transaction {
     if (request.transaction !== undefined) return request.transaction;
@@ -338,7 +338,12 @@ class Engine implements QueryEngine {
         message: 'A query that reads a past snapshot (asOf) cannot modify data.',
       });
     }
-    const options = merge(request.consistency, { isolation, asOf, readOnly: !plan.modifies });
+    const options = merge(request.consistency, {
+      isolation,
+      asOf,
+      readOnly: !plan.modifies,
+      isSpeculative: program.write !== undefined && isolation === undefined,
+    });
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
     return request.authorize === undefined ? begun : request.authorize(begun);
   }

@@ -20,22 +20,7 @@ export type MessageDraft = { -readonly [Key in keyof Message]: Message[Key] };
  * class. Hot paths then set the fields directly.
  */
 export function blankMessage(type: MessageType, to: number): MessageDraft {
-  return {
-    type,
-    to,
-    from: NONE,
-    term: 0,
-    logTerm: 0,
-    index: 0,
-    entries: NO_ENTRIES,
-    commit: 0,
-    vote: NONE,
-    snapshot: undefined,
-    reject: false,
-    rejectHint: 0,
-    context: undefined,
-    responses: NO_MESSAGES,
-  };
+  return makeMessage(type, { to });
 }
 
 /** A message with everything not named left at its default. */
@@ -43,7 +28,22 @@ export function makeMessage(
   type: MessageType,
   fields: Partial<Omit<Message, 'type'>> = {},
 ): MessageDraft {
-  return Object.assign(blankMessage(type, NONE), fields);
+  return {
+    type,
+    to: fields.to ?? NONE,
+    from: fields.from ?? NONE,
+    term: fields.term ?? 0,
+    logTerm: fields.logTerm ?? 0,
+    index: fields.index ?? 0,
+    entries: fields.entries ?? NO_ENTRIES,
+    commit: fields.commit ?? 0,
+    vote: fields.vote ?? NONE,
+    snapshot: fields.snapshot,
+    reject: fields.reject ?? false,
+    rejectHint: fields.rejectHint ?? 0,
+    context: fields.context,
+    responses: fields.responses ?? NO_MESSAGES,
+  };
 }
 
 /** Tells a leader that our log agrees with its own up to `index`. */

@@ -268,9 +268,12 @@ export class RawNode {
     const { term, vote } = this.#hardState;
     return {
       softState: this.#isSoftStateNew() ? raft.softState : undefined,
-      ...work,
+      entries: work.entries,
+      hardState: work.hardState,
+      snapshot: work.snapshot,
+      committedEntries: work.committedEntries,
       readStates: raft.readStates,
-      messages: [...raft.messages, ...this.#messagesAfter(work)],
+      messages: raft.messages.concat(this.#messagesAfter(work)),
       // Entries, term and vote must survive a crash (paper, figure 2). A new commit index alone needs
       // no sync.
       mustSync: work.entries.length > 0 || hardState.vote !== vote || hardState.term !== term,
@@ -287,7 +290,7 @@ export class RawNode {
     if (!raft.settings.asyncStorageWrites) {
       return raft.messagesAfterAppend.filter(({ to }) => to !== raft.id);
     }
-    return [...storageAppend(raft, work), ...storageApply(raft, work)];
+    return storageAppend(raft, work).concat(storageApply(raft, work));
   }
 
   #accept(ready: Ready): void {

@@ -97,11 +97,13 @@ export function storageAppend(raft: RaftState, work: StorageWork): Message[] {
       from: raft.id,
       entries,
       // Set all three hard state fields or none, because the host detects a change by their presence.
-      ...hardState,
+      term: hardState?.term ?? 0,
+      vote: hardState?.vote ?? 0,
+      commit: hardState?.commit ?? 0,
       snapshot,
       // Our own acknowledgements precede the completion that removes the entries from the unstable log,
       // where their terms are fastest to look up.
-      responses: [...raft.messagesAfterAppend, ...appendResponse(raft, work)],
+      responses: raft.messagesAfterAppend.concat(appendResponse(raft, work)),
     }),
   ];
 }

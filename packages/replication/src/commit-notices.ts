@@ -67,6 +67,10 @@ export class CommitNotices {
     return held;
   }
 
+  isHeldFor(to: number): boolean {
+    return this.#streams.get(to)?.held !== undefined;
+  }
+
   clear(): void {
     this.#streams.clear();
   }

@@ -136,6 +136,8 @@ export interface Replica {
    * const transaction = replica.store.begin({ readOnly: true });
    */
   awaitReadable(mode: ReadMode, options: ReadOptions): Awaitable<void>;
+  /** Tells the follower on a node the commit index now, instead of with the next message. */
+  announceCommit(nodeId: number): void;
   /**
    * Changes the group's membership and resolves when the change has taken effect.
    *

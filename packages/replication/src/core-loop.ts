@@ -146,6 +146,11 @@ export class CoreLoop implements LoopMember {
     for (const id of replicas) this.send(id, []);
   }
 
+  /** Sends a replica the commit index, if it is being held back. */
+  announceCommit(to: number): void {
+    if (this.#notices.isHeldFor(to)) this.send(to, []);
+  }
+
   /** Sends one batch to a replica. */
   send(to: number, given: readonly Message[]): void {
     const notice = this.#notices.take(to);
@@ -238,8 +243,9 @@ export class CoreLoop implements LoopMember {
   #sendAll(): void {
     while (this.#outbox.length > 0) {
       const { to } = this.#outbox[0]!;
-      const messages = this.#outbox.filter((message) => message.to === to);
-      this.#outbox = this.#outbox.filter((message) => message.to !== to);
+      let messages = this.#outbox;
+      this.#outbox = messages.length === 1 ? [] : messages.filter((message) => message.to !== to);
+      if (this.#outbox.length > 0) messages = messages.filter((message) => message.to === to);
       this.send(to, messages);
       for (const { type, snapshot } of messages) {
         if (type !== MessageType.Snap) continue;

@@ -72,16 +72,22 @@ function sizeHint({ messages }: RaftBatch): number {
 }
 
 function writeBatch(out: ByteWriter, batch: RaftBatch): void {
-  for (const value of [batch.shard, batch.from, batch.to, batch.incarnation, batch.toIncarnation])
-    out.varint(value);
+  out.varint(batch.shard);
+  out.varint(batch.from);
+  out.varint(batch.to);
+  out.varint(batch.incarnation);
+  out.varint(batch.toIncarnation);
   out.u8(batch.isQuiesced ? 1 : 0);
   out.varint(batch.messages.length);
   for (const message of batch.messages) writeMessage(out, message);
 }
 
 function readBatch(reader: ByteReader): RaftBatch {
-  const [shard, from, to] = [reader.varint(), reader.varint(), reader.varint()];
-  const [incarnation, toIncarnation] = [reader.varint(), reader.varint()];
+  const shard = reader.varint();
+  const from = reader.varint();
+  const to = reader.varint();
+  const incarnation = reader.varint();
+  const toIncarnation = reader.varint();
   const isQuiesced = reader.u8() !== 0;
   const messages: Message[] = [];
   for (let left = reader.varint(); left > 0; left--) messages.push(readMessage(reader, from, to));
@@ -108,8 +114,12 @@ function readHeartbeat(reader: ByteReader): NodeHeartbeat {
 function writeMessage(out: ByteWriter, m: Message): void {
   const { snapshot, entries } = m;
   out.u8(m.type);
-  for (const value of [m.term, m.logTerm, m.index, m.commit, m.vote, m.rejectHint])
-    out.varint(value);
+  out.varint(m.term);
+  out.varint(m.logTerm);
+  out.varint(m.index);
+  out.varint(m.commit);
+  out.varint(m.vote);
+  out.varint(m.rejectHint);
   out.u8((m.reject ? flag.reject : 0) | (snapshot === undefined ? 0 : flag.snapshot));
   out.optional(m.context);
   out.varint(entries.length);
@@ -124,12 +134,16 @@ function writeMessage(out: ByteWriter, m: Message): void {
 
 function readMessage(reader: ByteReader, from: number, to: number): Message {
   const type = reader.u8() as MessageType;
-  const [term, logTerm, index] = [varint(), varint(), varint()];
-  const [commit, vote, rejectHint] = [varint(), varint(), varint()];
+  const term = reader.varint();
+  const logTerm = reader.varint();
+  const index = reader.varint();
+  const commit = reader.varint();
+  const vote = reader.varint();
+  const rejectHint = reader.varint();
   const flags = reader.u8();
   const context = reader.optional();
   const entries: Entry[] = [];
-  for (let left = varint(); left > 0; left--) entries.push(readEntry(reader));
+  for (let left = reader.varint(); left > 0; left--) entries.push(readEntry(reader));
   const snapshot = (flags & flag.snapshot) === 0 ? undefined : readSnapshot(reader);
   const reject = (flags & flag.reject) !== 0;
   return makeMessage(type, {
@@ -146,14 +160,12 @@ function readMessage(reader: ByteReader, from: number, to: number): Message {
     entries,
     snapshot,
   });
-
-  function varint(): number {
-    return reader.varint();
-  }
 }
 
 function readEntry(reader: ByteReader): Entry {
-  const [term, index, type] = [reader.varint(), reader.varint(), reader.varint()];
+  const term = reader.varint();
+  const index = reader.varint();
+  const type = reader.varint();
   if (type > 3) throw malformed('with an entry of unknown type');
   const data = reader.optional();
   return { term, index, type: type === 0 ? undefined : ((type - 1) as Entry['type']), data };

@@ -216,6 +216,11 @@ export class RaftReplica implements Replica {
     return statusOf(this.#context, this.#quiescence.isQuiesced, this.#deps.ticker.heartbeats);
   }
 
+  announceCommit(nodeId: number): void {
+    const id = this.#context.group.replicaOn(nodeId);
+    if (id !== undefined) this.#loop.announceCommit(id);
+  }
+
   awaitReadable(mode: ReadMode, options: ReadOptions): Awaitable<void> {
     this.#mustRun();
     // A sole member needs no leadership check, because no other replica can commit.

@@ -1,7 +1,9 @@
-import { andThen, hasCode, orElse, rejecting, type Awaitable } from '@themisdb/base';
+import { keyText } from '@themisdb/storage/internal';
+import { andThen, hasCode, merge, orElse, rejecting, type Awaitable } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
 import {
   advisoryGraceMs,
+  emptyWriteSet,
   type BackfillRequest,
   type DecideRequest,
   type Freshness,
@@ -9,12 +11,12 @@ import {
   type LockRequest,
   type LockResult,
   type Outcome,
-  type ShardStore,
   type ReadRequest,
   type ReadResult,
   type SchemaVersions,
   type Shard,
   type ShardSnapshot,
+  type ShardStore,
   type ShardWriteSet,
   type SnapshotHead,
   type Timestamp,
@@ -72,9 +74,24 @@ export class LeaderShard implements Shard {
     this.calls++;
     if (request.freshness !== undefined)
       return andThen(this.#awaitFresh(request.freshness), () => this.#participant.read(request));
-    return andThen(this.#begin(), (term) =>
+    const reading = andThen(this.#begin(), (term) =>
       this.#participant.read(request, () => this.#confirmPin(term)),
     );
+    const { keys, schema, validatesAt } = request;
+    if (validatesAt === undefined) return reading;
+    return andThen(reading, ({ state, values }) => {
+      const after = state.timestamp > validatesAt ? state.timestamp : validatesAt;
+      const reads = { keys: keys.map(keyText), ranges: [] };
+      // After a failure, the caller validates as usual, and gets the error then.
+      return this.validate(merge(emptyWriteSet, { since: state.index, reads, schema, after })).then(
+        () => ({ state, values, isValidated: true }),
+        () => ({ state, values }),
+      );
+    });
+  }
+
+  announceCommit(nodeId: number): void {
+    this.#leadership.replica.announceCommit(nodeId);
   }
 
   #confirmPin(term: number): Awaitable<void> {

@@ -74,7 +74,8 @@ export class ShardClient implements Shard {
         'read',
         request,
         (shard) => shard.read(request),
-        ({ handle, values, prefetched: chunk }, node) => ({
+        ({ handle, values, prefetched: chunk, isValidated }, node) => ({
+          isValidated,
           state: this.#remote(node, handle, {
             prefetched: chunk && { ...request.prefetch!, chunk },
           }),

@@ -80,6 +80,7 @@ export interface ShardMethods {
       readonly handle: StateHandle;
       readonly values: Values;
       readonly prefetched: Uint8Array | undefined;
+      readonly isValidated: boolean;
     },
   ];
   validate: [ShardWriteSet, void];
@@ -210,8 +211,9 @@ export const methods: {
       freshness: c.optional(freshness),
       isInteractive: c.optional(c.flag),
       prefetch: c.optional(c.struct({ gte: c.bytes, lt: c.bytes })),
+      validatesAt: c.optional(c.u64),
     }),
-    c.struct({ handle, values, prefetched: c.optional(c.bytes) }),
+    c.struct({ handle, values, prefetched: c.optional(c.bytes), isValidated: c.flag }),
   ],
   validate: [writeSet, c.nothing],
   latest: [c.nothing, c.u64],

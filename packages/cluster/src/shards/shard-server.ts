@@ -182,16 +182,23 @@ export class ShardServer implements ShardService, SnapshotLender {
 
   readonly #handlers: Handlers = {
     read: async (request, { node, shard }) => {
-      const { state, values } = await this.#shard(shard).read(request);
+      const { state, values, isValidated = false } = await this.#shard(shard).read(request);
       const prefetched = request.prefetch && (await prefetchEntries(state, request.prefetch));
-      return { handle: this.#handleOf(state, node), values, prefetched };
+      return { handle: this.#handleOf(state, node), values, prefetched, isValidated };
     },
     open: async ({ readTimestamp, absent }, { node, shard }) =>
       this.#handleOf(await this.#shard(shard).open(readTimestamp, absent), node),
     validate: (reads, { shard }) => this.#shard(shard).validate(reads),
     latest: (_, { shard }) => this.#shard(shard).latest(),
     changed: (after, { shard }) => this.#shard(shard).changed(after),
-    commit: (writeSet, { shard }) => this.#shard(shard).commit(writeSet),
+    commit: (writeSet, { node, shard }) =>
+      this.#shard(shard)
+        .commit(writeSet)
+        .then((timestamp) => {
+          // The caller's next write by key reads its own follower.
+          this.#shard(shard).announceCommit?.(node);
+          return timestamp;
+        }),
     expect: (_, { shard }) => this.#shard(shard).expect(),
     prepare: ({ id, primaryShard, writeSet }, { shard }) =>
       this.#shard(shard).prepare(id, primaryShard, writeSet),

@@ -98,7 +98,7 @@ interface JoinedShard {
  *   first read of a read-only transaction includes that check, and a follower may serve it.
  * - Several shards: after the last read, each leader checks that the read set is unchanged and unlocked,
  *   promises to commit nothing more at or below T, and confirms its leadership. A commit performs the same
- *   checks, so it needs no separate validation.
+ *   checks, so it needs no separate validation. If the last read is the only remote one, it validates its own shard.
  *
  * If one shard owns all data and can be pinned without waiting, it is pinned when the transaction begins.
  *
@@ -136,6 +136,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #timestamp: Timestamp = 0n;
   #hasUnvalidatedReads = false;
   #hasUncheckedDefinitions = false;
+  /** Whether a follower has served a read that only a commit can validate. */
+  #hasSpeculated = false;
+  /** The shard that is pinned last, while nothing else has been read since it was asked to validate its own read. */
+  #lastRead: number | undefined;
   /**
    * The shard snapshots that serve all further reads. They are either a snapshot of the whole cluster, or the
    * snapshot of a shard that owns all data.
@@ -336,6 +340,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (this.#conflict !== undefined) return Promise.reject(this.#conflict as Error);
     if (this.#hasUncheckedDefinitions && this.#fixed === undefined && this.#joined.size === 0)
       return this.#checkDefinitions();
+    if (this.#hasSpeculated)
+      return Promise.reject(
+        themisError('WRITE_CONFLICT', { message: 'a read has to be repeated at the leader' }),
+      );
     if (!this.#hasUnvalidatedReads) return undefined;
     if (this.#snapshot === undefined && this.#joined.size <= 1) {
       const [sole] = this.#joined.values();
@@ -434,30 +442,39 @@ export class DistributedView implements TransactionView, KvSnapshot {
       group.positions.push(position);
     });
     const out: Values = keys.map(() => undefined);
-    const reads = [...groups].map(([shard, { keys, positions }]) =>
-      rejecting(() =>
-        andThen(this.#getFrom(shard, keys, groups.size === 1), (values) =>
+    const read = (shard: number, isFinal: boolean): Awaitable<void> => {
+      const { keys, positions } = groups.get(shard)!;
+      return rejecting(() =>
+        andThen(this.#getFrom(shard, keys, isFinal), (values) =>
           values.forEach((value, i) => (out[positions[i]!] = value)),
         ),
-      ),
-    );
+      );
+    };
+    const all = [...groups.keys()];
+    const remote = all.filter((shard) => !this.#deps.shards.get(shard)!.isLocal);
+    const last = all.length > 1 && remote.length === 1 ? remote[0] : undefined;
+    const reads = all
+      .filter((shard) => shard !== last)
+      .map((shard) => read(shard, all.length === 1));
+    if (last !== undefined) reads.push(read(last, true));
     return andThen(allOrFirstError(reads), () => out);
   }
 
-  #getFrom(shard: number, keys: readonly Uint8Array[], isAlone: boolean): Awaitable<Values> {
-    if (this.#fixed !== undefined) {
-      if (this.#recordsFixedReads) this.#recordKeys(shard, keys.map(keyText));
-      return this.#fixed.at(shard).get(keys);
-    }
-    const texts = keys.map(keyText);
-    const cache = this.#cache;
+  #getFrom(shard: number, keys: readonly Uint8Array[], isFinal: boolean): Awaitable<Values> {
+    const cache = this.#snapshot === undefined ? this.#cache : undefined;
+    const isRecorded = this.#fixed === undefined || this.#recordsFixedReads;
+    const texts = isRecorded || cache !== undefined ? keys.map(keyText) : [];
     if (cache !== undefined && texts.every((text) => cache.has(text)))
       return texts.map((text) => cache.get(text));
+    if (this.#fixed !== undefined) {
+      if (isRecorded) this.#recordKeys(shard, texts);
+      return this.#fixed.at(shard).get(keys);
+    }
     const joined = this.#joined.get(shard);
     if (joined === undefined) {
       // A lookup in a unique index is followed by a read of the entity that it finds, which is probably on
       // another shard.
-      const isLast = isAlone && spaceOf(keys[0]!) !== space.placed;
+      const isLast = isFinal && spaceOf(keys[0]!) !== space.placed;
       this.#recordKeys(shard, texts);
       return andThen(this.#join(shard, { keys, ringRanges: [] }, isLast), ({ values }) =>
         this.#remember(texts, values),
@@ -517,16 +534,35 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
     if (isOnly && shards.get(shard)!.isRemote === true && this.#leadsToSameShard(keys))
       this.#options.beforeRemoteRead?.(shard);
-    const freshness = isOnly ? this.#freshness() : undefined;
+    const freshness = isOnly ? this.#freshness(shards.get(shard)!) : undefined;
     const isInteractive = this.#options.attempt === undefined;
-    const request = { keys, ringRanges, schema: this.schema, freshness, isInteractive, prefetch };
+    // Other transactions are validated by their commit.
+    const validates =
+      isLast &&
+      keys.length > 0 &&
+      this.#joined.size > 0 &&
+      (isInteractive || this.#options.readOnly === true) &&
+      !shards.get(shard)!.isLocal &&
+      [...this.#joined].every(([id, { state }]) => state !== undefined && shards.get(id)!.isLocal);
+    this.#lastRead = validates ? shard : undefined;
+    const validatesAt = validates ? this.#timestamp : undefined;
+    const request = {
+      keys,
+      ringRanges,
+      schema: this.schema,
+      freshness,
+      isInteractive,
+      prefetch,
+      validatesAt,
+    };
     const joined: JoinedShard = { state: undefined, isConfirmed: freshness !== undefined };
     if (this.#joined === none) this.#joined = new Map();
     this.#joined.set(shard, joined);
     this.#hasUnvalidatedReads = true;
     return (joined.result = settle(
       () => shards.get(shard)!.read(request),
-      ({ state: pinned, values }) => {
+      ({ state: pinned, values, isValidated }) => {
+        if (isValidated !== true) this.#lastRead = undefined;
         if (this.#isReleased) pinned.release();
         const state = (joined.state = pinned.withSchema(this.schema));
         this.#raise(state.timestamp);
@@ -557,9 +593,14 @@ export class DistributedView implements TransactionView, KvSnapshot {
    * Returns the freshness that a read requires. Read-write transactions skip the leadership check on
    * reads, because their commit confirms leadership anyway.
    */
-  #freshness(): Freshness | undefined {
+  #freshness({ isLocal, isRemote }: Shard): Freshness | undefined {
     const { readOnly, maxLagMs, after = 0n, attempt = 1 } = this.#options;
-    if (readOnly !== true) return undefined;
+    if (readOnly !== true) {
+      if (this.#options.isSpeculative !== true || attempt > 1 || isLocal || isRemote !== false)
+        return undefined;
+      this.#hasSpeculated = true;
+      return { maxLagMs: Infinity, after: 0n, prefersLocal: true };
+    }
     const prefersLocal = maxLagMs !== undefined && attempt === 1;
     return { maxLagMs: prefersLocal ? maxLagMs : 0, after, prefersLocal };
   }
@@ -600,7 +641,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#hasUnvalidatedReads = false;
     try {
       if (this.#snapshot !== undefined || this.#joined.size > 1)
-        return await this.#validateAt(this.#timestamp);
+        return await this.#validateAt(
+          this.#timestamp,
+          this.#snapshot === undefined ? this.#lastRead : undefined,
+        );
       for (const joined of this.#joined.values()) {
         if (!joined.isConfirmed) await joined.state!.confirm();
         joined.isConfirmed = true;
@@ -612,18 +656,20 @@ export class DistributedView implements TransactionView, KvSnapshot {
     }
   }
 
-  async #validateAt(timestamp: Timestamp): Promise<void> {
-    const validations = [...this.#reads].map(([shard, reads]) =>
-      rejecting(() =>
-        this.#deps.shards.get(shard)!.validate({
-          ...emptyWriteSet,
-          since: this.since(shard),
-          reads: listsOf(reads),
-          schema: this.schema,
-          after: timestamp,
-        }),
-      ),
-    );
+  async #validateAt(timestamp: Timestamp, except?: number): Promise<void> {
+    const validations = [...this.#reads]
+      .filter(([shard]) => shard !== except)
+      .map(([shard, reads]) =>
+        rejecting(() =>
+          this.#deps.shards.get(shard)!.validate({
+            ...emptyWriteSet,
+            since: this.since(shard),
+            reads: listsOf(reads),
+            schema: this.schema,
+            after: timestamp,
+          }),
+        ),
+      );
     await allOrFirstError(validations);
   }
 
@@ -635,6 +681,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   #readsOf(shard: number): ReadSet {
+    this.#lastRead = undefined;
     this.#hasUnvalidatedReads = true;
     if (this.#reads === none) this.#reads = new Map();
     let reads = this.#reads.get(shard);

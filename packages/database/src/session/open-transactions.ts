@@ -220,12 +220,10 @@ export class OpenTransactions {
     entry.users++;
     entry.timer?.cancel();
     const before = entry.queueTail;
-    const turn = (async () => {
-      await (entry.users === 1 ? before : waitFor(entry, user, before));
-      mustBeOpen(entry);
-      return this.#runStatement(entry, work);
-    })();
-    entry.queueTail = before.then(() => turn).then(ignore, ignore);
+    const run = (): Promise<Result> => (mustBeOpen(entry), this.#runStatement(entry, work));
+    const turn =
+      entry.users === 1 ? run() : waitFor(entry, user, before.then(ignore, ignore)).then(run);
+    entry.queueTail = entry.users === 1 ? turn : Promise.allSettled([before, turn]);
     try {
       return await turn;
     } finally {
@@ -295,7 +293,8 @@ export class OpenTransactions {
     if (!transaction.readOnly) transaction.refreshCatalog();
     try {
       const result = await work(transaction, entry);
-      await transaction.validate();
+      const validating = transaction.validate();
+      if (validating !== undefined) await validating;
       return result;
     } catch (thrown) {
       const error = await validatedError(transaction, thrown);

@@ -1,5 +1,5 @@
 import { assert, type Value } from '@themisdb/base';
-import type { Catalog } from '@themisdb/storage';
+import type { Catalog, WriteIntent } from '@themisdb/storage';
 import type { Expression, FunctionCall } from '../plan/expression.ts';
 import { compileCode } from '../expression/index.ts';
 import { truthy } from '../runtime/convert.ts';
@@ -65,8 +65,8 @@ export interface Program {
   readonly parameters: readonly { readonly name: string; readonly register: number }[];
   /** The ids of the subqueries that can throw `SubqueryTooLarge`. Each runs at most once. */
   readonly joinableSubqueries: readonly number[];
-  /** See `WriteIntent.isBlind`. */
-  readonly isBlind: boolean;
+  /** Set if the plan is a write by key. */
+  readonly write: WriteIntent | undefined;
 }
 
 /**
@@ -83,7 +83,7 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
   }));
   const chain = lowering.chain(plan.root);
   const { layout, joinableSubqueries } = lowering;
-  return { chain, layout, parameters, joinableSubqueries, isBlind: write?.isBlind === true };
+  return { chain, layout, parameters, joinableSubqueries, write };
 }
 
 /** Lowers a fragment to operators, and returns its input and output registers. */

@@ -31,6 +31,11 @@ export interface TransactionOptions {
    * nodes then check its unique values during the commit, which saves reading them.
    */
   readonly assumesUnique?: boolean | undefined;
+  /**
+   * Lets the first attempt of a write by key read a follower on this node, because the commit validates that read.
+   * If the attempt ends without a commit, it fails with WRITE_CONFLICT.
+   */
+  readonly isSpeculative?: boolean | undefined;
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;

@@ -67,6 +67,7 @@ const applyRetryMs = 200;
  * 5. Each entry is applied once, in log order, and the log is truncated only up to the applied index.
  */
 export class CommitPipeline implements Proposer {
+  hasRemoteWriters = false;
   readonly #context: StoreContext;
   readonly #env: Env;
   readonly #log: Log;
@@ -406,15 +407,16 @@ export class CommitPipeline implements Proposer {
   }
 
   /**
-   * Discards the recent writes that validation no longer needs. With several shards, they are kept for at
+   * Discards the recent writes that validation no longer needs. With several shards or remote writers, they are kept for at
    * least a second. The leader also validates transactions that read from a follower, and it cannot tell
    * which of those are still open.
    */
   #forgetOldWrites(index: number): void {
     const { views, recent, env } = this.#context;
     const oldest = views.oldestIndex();
-    if (!this.#isLeading || isWholeRing(ownedIn(this.#context, views.current.catalog)))
-      return recent.forget(oldest);
+    const isSole =
+      !this.hasRemoteWriters && isWholeRing(ownedIn(this.#context, views.current.catalog));
+    if (!this.#isLeading || isSole) return recent.forget(oldest);
     const atMs = env.clock.monotonicMs();
     if (atMs - this.#marks.atMs >= 1000)
       this.#marks = { newer: index, older: this.#marks.newer, atMs };

@@ -48,6 +48,8 @@ export interface CommitPosition {
 
 /** The commit pipeline of a shard, as the layers below the log use it. See `CommitPipeline`. */
 export interface Proposer {
+  /** Whether a transaction that may have read a follower has tried to commit. */
+  hasRemoteWriters: boolean;
   readonly isLeading: boolean;
   /** The catalog after the last command that was built, whether or not it is applied. */
   readonly catalog: CatalogView;

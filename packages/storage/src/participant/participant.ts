@@ -50,22 +50,22 @@ import {
 import { ReadTimestampLimit } from './read-timestamp-limit.ts';
 import { currentState } from './recent-states.ts';
 import { outcomeOf } from './rules.ts';
-import type {
-  DecideRequest,
-  LockRequest,
-  LockResult,
-  Outcome,
-  ReadRequest,
-  ReadResult,
-  SchemaVersions,
-  Shard,
-  ShardSnapshot,
-  SnapshotHead,
-  WaitReport,
+import {
+  type DecideRequest,
+  type LockRequest,
+  type LockResult,
+  type Outcome,
+  type ReadRequest,
+  type ReadResult,
+  type SchemaVersions,
+  type Shard,
+  type ShardSnapshot,
+  type SnapshotHead,
+  type WaitReport,
 } from './shard.ts';
 import { StateReader, type FragmentHost } from './state-reader.ts';
 import { headOfTransfer, rangeGivenBy, rangeSplitOffBy } from './transfer.ts';
-import { writesAnything, type ShardWriteSet } from './write-set.ts';
+import { sinceWithoutReads, writesAnything, type ShardWriteSet } from './write-set.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
 const lockWaitMsMax = 1000;
@@ -306,6 +306,8 @@ export class Participant implements Shard {
   }
 
   commit(writeSet: ShardWriteSet): Promise<Timestamp> {
+    if (writeSet.since !== sinceWithoutReads && writeSet.locking === undefined)
+      this.#context.pipeline.hasRemoteWriters = true;
     return this.#submit(writeSet, (checked) => commitProposal(this.#context, checked)).catch(
       async (error: unknown) => {
         // An immediate retry would hit the same lock. A one-phase commit holds no locks, so waiting

@@ -100,6 +100,8 @@ export interface Shard {
    * @throws WRITE_CONFLICT if the holder's earlier locks are gone, or a key belongs to another shard.
    */
   lock(request: LockRequest): Awaitable<LockResult>;
+  /** Tells the follower on a node at once what has committed. */
+  announceCommit?(nodeId: number): void;
   /** Releases all locks of a holder. */
   unlock(holder: string): Promise<void>;
   /** On shard 1: records a wait for a lock, and returns whether the waiter is the victim of a deadlock. */
@@ -184,6 +186,8 @@ export interface ReadRequest {
    * are sent with the response, which saves a round trip.
    */
   readonly prefetch?: { readonly gte: Uint8Array; readonly lt: Uint8Array } | undefined;
+  /** Asks the leader to `validate` this read too, at this timestamp or that of the state, whichever is later. */
+  readonly validatesAt?: Timestamp | undefined;
 }
 
 export interface Freshness {
@@ -199,6 +203,8 @@ export interface ReadResult {
   readonly state: ShardSnapshot;
   /** In the order of the requested keys. */
   readonly values: (Uint8Array | undefined)[];
+  /** See `ReadRequest.validatesAt`. */
+  readonly isValidated?: boolean | undefined;
 }
 
 export interface DecideRequest {

@@ -19,6 +19,7 @@ import type { Services } from '../../requests/services.ts';
 import { runRoute } from './run-route.ts';
 import { credentialOf } from '../transport/credential.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
+import { headersOfBegun } from './placement.ts';
 
 export interface ListenerOptions {
   readonly services: Services;
@@ -249,7 +250,8 @@ export class Listener {
       ctx.transport.abort();
       return status;
     }
-    const headers: Record<string, string> = {};
+    const headers: Record<string, string> =
+      ctx.begunId === undefined ? {} : headersOfBegun(ctx.begunId);
     if (ctx.readToken !== undefined) headers['x-themis-commit-token'] = ctx.readToken;
     if (problem.retry_after_ms !== undefined) {
       headers['retry-after'] = String(Math.ceil(problem.retry_after_ms / 1000));

@@ -138,3 +138,8 @@ export function withOwner(
     return response;
   return withHeaders(response, { 'x-themis-owner': id.split('-')[0]! });
 }
+
+/** The headers of the response to a statement that has begun a transaction on this node. */
+export function headersOfBegun(id: string): Record<string, string> {
+  return { 'x-themis-transaction': id, 'x-themis-owner': id.split('-')[0]! };
+}

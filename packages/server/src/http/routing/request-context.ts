@@ -127,6 +127,8 @@ export class RequestContext implements Caller, ClientRequest {
    * data the error is based on.
    */
   readToken: string | undefined;
+  /** The transaction that the request has begun with `X-Themis-Transaction: begin`. */
+  begunId: string | undefined;
   /**
    * The ring token of the request's shard key, or of the only entity that a query writes. The request's
    * idempotency record is stored on the shard that owns this token.
@@ -206,7 +208,7 @@ export class RequestContext implements Caller, ClientRequest {
   }
 
   get transactionId(): string | undefined {
-    return this.header('x-themis-transaction');
+    return this.begunId ?? this.header('x-themis-transaction');
   }
 
   get callId(): string | undefined {

@@ -7,7 +7,7 @@ import {
   type ThemisError,
 } from '@themisdb/base';
 import { tokenAhead } from '@themisdb/cluster';
-import { idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
+import { beginTransaction, idempotencyRecordKey, mustBeAllowed } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, idempotencyToken, isFarAhead, revealsState } from '@themisdb/storage';
 import { audited, authorize, takeTurn } from '../../requests/pipeline.ts';
@@ -15,7 +15,13 @@ import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { auditedPart } from './audited-fields.ts';
 import { commitTokenOf, readConsistency } from './consistency.ts';
-import { isColocated, routedByNamespace, type Placement } from './placement.ts';
+import {
+  dataWrite,
+  headersOfBegun,
+  isColocated,
+  routedByNamespace,
+  type Placement,
+} from './placement.ts';
 import { mustReachRecord } from './record-placement.ts';
 import type { RequestContext } from './request-context.ts';
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
@@ -106,7 +112,8 @@ export async function runRoute(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute), route.method !== 'GET'),
       );
     case 'owner':
-      return cluster.requests.atOwner(
+      if (runs !== route.runs && placement.id === 'begin') return await beginWith(ctx, execute);
+      return await cluster.requests.atOwner(
         new RoutedRequest(ctx, () => withReadToken(ctx, execute, isUnknownName), placement.commits),
         {
           of: placement.of,
@@ -334,4 +341,28 @@ function findResponse(ctx: RequestContext, otherwise: Error): Promise<HttpRespon
 function fence(ctx: RequestContext): Promise<HttpResponse> {
   const { idempotency } = ctx.services.database;
   return ctx.wait(idempotency.once<HttpResponse>(ctx, (key) => key!.fence(), replayedResponse));
+}
+
+/** Begins a transaction on this node, and runs its first statement. */
+async function beginWith(
+  ctx: RequestContext,
+  execute: () => Awaitable<HttpResponse>,
+): Promise<HttpResponse> {
+  const { cluster, database, isAllowed } = ctx.services;
+  mustBeAllowed(ctx, 'transaction:use', isAllowed);
+  cluster.mustNotBeRemoved();
+  await setConsistency(ctx, dataWrite);
+  const { id } = await beginTransaction(ctx.session, {});
+  ctx.begunId = id;
+  try {
+    await database.calls.transaction.mustNotBeAbandoned(ctx);
+    return withHeaders(await withReadToken(ctx, execute, isUnknownName), headersOfBegun(id));
+  } catch (error) {
+    // An error such as "not found" is a read of the transaction. After any other, the client begins anew.
+    if (!revealsState(error)) {
+      ctx.begunId = undefined;
+      database.transactions.rollback(ctx, id).catch(() => undefined);
+    }
+    throw error;
+  }
 }

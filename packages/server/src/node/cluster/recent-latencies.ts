@@ -5,6 +5,7 @@ const windowMs = 2000;
 export class RecentLatencies {
   readonly #endsMs = new Float64Array(samplesMax).fill(-Infinity);
   readonly #durationsMs = new Float64Array(samplesMax);
+  readonly #sorted = new Float64Array(samplesMax);
   #next = 0;
 
   note(startMs: number, endMs: number): void {
@@ -18,7 +19,10 @@ export class RecentLatencies {
    * there were none.
    */
   p99Ms(nowMs: number): number {
-    const recent = this.#durationsMs.filter((_, n) => this.#endsMs[n]! > nowMs - windowMs).sort();
+    let count = 0;
+    for (let n = 0; n < samplesMax; n++)
+      if (this.#endsMs[n]! > nowMs - windowMs) this.#sorted[count++] = this.#durationsMs[n]!;
+    const recent = this.#sorted.subarray(0, count).sort();
     return Math.round(recent[Math.floor(recent.length * 0.99)] ?? 0);
   }
 }

@@ -33,7 +33,8 @@ const bodyErrors: readonly ErrorCode[] = [
 const headerTexts: Readonly<Record<string, string>> = {
   'X-Themis-Namespace':
     'Namespace of the request. Default: that of the URN in the path or in `start`, otherwise `default`.',
-  'X-Themis-Transaction': 'Id of the open transaction in which the request runs.',
+  'X-Themis-Transaction':
+    'Id of the open transaction in which the request runs. `begin` opens a transaction with the default options, whose id is returned in the same header.',
   'X-Themis-Consistency': `How fresh the data read must be: ${consistencyLevels}. Default \`strong\`.`,
   'X-Request-Id': 'Returned in the response and written to the log.',
   'X-Request-Timeout': 'Milliseconds the client is willing to wait.',

@@ -4,6 +4,7 @@ export interface FailoverSystem {
   /** Tries one write on one node. Returns false if it fails or times out. */
   put(node: number, key: string, signal: AbortSignal): Promise<boolean>;
   leader(): Promise<number>;
+  /** Kills or freezes a node. `restart` undoes it. */
   kill(node: number): Promise<void>;
   restart(node: number): Promise<void>;
   /** Returns all stored keys. */

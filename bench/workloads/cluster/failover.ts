@@ -11,7 +11,7 @@ const value = 'v'.repeat(256);
 /** Both systems are accessed over HTTP. etcd uses its JSON gateway and its default settings. */
 export const failover: Workload = {
   name: 'failover',
-  title: `time to the next acknowledged write after kill -9 of the leader, ${clients} clients`,
+  title: `time to the next acknowledged write after kill -9 or a freeze of the leader, ${clients} clients`,
   async *run(context) {
     if (context.nodes < 3) {
       console.error('  skipped: failover needs three nodes');
@@ -26,7 +26,14 @@ async function measureThemis(context: Context): Promise<Result[]> {
   const cluster = await startThemisCluster(context, context.nodes);
   try {
     await cluster.createCollection('entries');
-    return await measure('ThemisDB', themisSystem(cluster), context);
+    const killed = themisSystem(cluster);
+    const signal = (name: NodeJS.Signals) => (node: number) =>
+      Promise.resolve(cluster.nodes[node]!.signal(name));
+    const frozen = { ...killed, kill: signal('SIGSTOP'), restart: signal('SIGCONT') };
+    const results = await measure('ThemisDB', killed, context);
+    await post(`${cluster.nodes[0]!.url}/collections/entries/truncate`, {});
+    const [afterFreeze] = await measure('ThemisDB', frozen, context);
+    return [...results, { ...afterFreeze!, what: 'next write after a freeze, p99' }];
   } finally {
     await cluster.stop();
   }
@@ -49,7 +56,7 @@ async function measure(
 ): Promise<Result[]> {
   const options = { rounds, clients, attemptTimeoutMs: 1000, restMs: 2000 };
   const { failoverMs, firstMs, acknowledged, lost } = await measureFailover(under, options);
-  const note = `${rounds} kills, ${acknowledged} acknowledged writes, ${lost} lost`;
+  const note = `${rounds} failures, ${acknowledged} acknowledged writes, ${lost} lost`;
   const result = (what: string, times: readonly number[]): Result => ({
     system,
     what,

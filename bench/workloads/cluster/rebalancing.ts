@@ -56,7 +56,7 @@ function workload(name: string, title: string, operation: Operation): Workload {
         throw new Error('--kill-leaders needs three nodes');
       const cluster = await startThemisCluster(context, context.nodes, {
         shards: 3,
-        settings: { 'cluster.autoSplit': false },
+        settings: { 'cluster.autoReshard': 'off' },
       });
       try {
         yield* await measure(cluster, context, operation);

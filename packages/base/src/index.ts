@@ -23,3 +23,5 @@ export * from './short-lived-map.ts';
 export * from './text-file.ts';
 export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
+
+export { TimeSlice } from './time-slice.ts';

@@ -323,6 +323,17 @@ export class Caller {
       response.header('x-themis-shard-key'),
     );
     if (learning !== undefined) await learning;
+    // A write that the commit would miss must not look successful.
+    if (
+      isSuccess(response) &&
+      call.isWrite === true &&
+      call.transaction &&
+      call.transaction.id === undefined
+    )
+      throw themisError('PROTOCOL_ERROR', {
+        message:
+          'the response has no header X-Themis-Transaction; a proxy must pass it on in both directions',
+      });
     if (isSuccess(response))
       return { response, body: parseResponse(text, response, largeIntegers) };
     if (response.status === 503) endpoints.failed(origin);

@@ -26,7 +26,6 @@ beforeAll(async () => {
           'cluster-node': n + 1,
           'cluster-listen': `127.0.0.1:${ports[3 + n]}`,
           'cluster-peers': peers,
-          'cluster-tick-ms': '20',
           'cluster-heartbeat-ms': '60',
           'cluster-election-ms': '600',
         }),

@@ -97,8 +97,6 @@ export { KeyManager } from './encryption/key-rotation.ts';
 
 export { idempotencyRecordKey } from './idempotency/idempotency.ts';
 
-export { TimeSlice } from './session/time-slice.ts';
-
 export { verifyConstraints } from './collections/verify-constraints.ts';
 export { withoutAuthorization } from './access/authorized-transaction.ts';
 export { sequenceNamesOf } from './collections/dependents.ts';

@@ -1,5 +1,11 @@
 import { themisError } from '@themisdb/protocol';
-import { holdsSnapshot, isForcedVote, type Message, type RawNode } from '@themisdb/raft';
+import {
+  holdsSnapshot,
+  isForcedVote,
+  MessageType,
+  type Message,
+  type RawNode,
+} from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from './contract.ts';
 import type { Peers } from './peers.ts';
@@ -51,11 +57,26 @@ export class Inbox {
   }
 
   #take(core: RawNode, node: number, message: Message): void {
-    const { env } = this.#context;
+    const { env, state } = this.#context;
     const mayVote = env.clock.monotonicMs() >= this.#votesFromMs || isForcedVote(message);
     if (isVoteRequest(message) && !mayVote) return;
+    // A leader that asks for votes has stepped down, so there is no need to wait for the election timeout.
+    const { type, from, term } = message;
+    if (type === MessageType.PreVote && from === state.leader && term > state.term)
+      this.#succeed(core);
     if (holdsSnapshot(message.snapshot)) this.#deps.fetching.take(node, message, message.snapshot);
     else core.step(message);
+  }
+
+  /** Forgets the leader, and campaigns when it is this replica's turn. */
+  #succeed(core: RawNode): void {
+    const { env, timing, state, step } = this.#context;
+    const { term } = state;
+    env.timers.after(this.#deps.quiescence.campaignDelay() * timing.tickMs, () => {
+      if (state.term === term && state.leader === 0 && !this.#context.isStopped)
+        step((current) => current.campaign());
+    });
+    core.forgetLeader();
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Pace } from '@themisdb/storage';
 import type { Env, TimerHandle } from '@themisdb/base';
 import type { RaftTransport } from './contract.ts';
 
@@ -51,9 +52,14 @@ export class NodeLoop {
   }
 
   /** See `CommandLog.schedule`. */
-  propose(proposer: () => void, isLazy: boolean): void {
+  propose(proposer: () => void, pace: Pace): void {
     this.#proposers.push(proposer);
-    if (isLazy) this.#lazyTimer ??= this.#env.timers.after(lazyWaitMs, () => this.#wantRound());
+    if (pace === 'eager') {
+      this.#lastRound = [];
+      this.#schedule();
+    }
+    if (pace === 'lazy')
+      this.#lazyTimer ??= this.#env.timers.after(lazyWaitMs, () => this.#wantRound());
     else this.#wantRound();
   }
 

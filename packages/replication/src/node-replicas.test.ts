@@ -21,11 +21,8 @@ async function withShards(
   const group = new SimGroup(seed, { ...options, shards });
   await group.run(async () => {
     await Promise.all(nodes.map((id) => group.open(id, nodes)));
-    for (const shard of shards) {
-      const leader = await group.leader(nodes, shard);
-      await makeCollection(leader);
-      await put(leader, 'k', shard);
-    }
+    for (const shard of shards) await makeCollection(await group.leader(nodes, shard));
+    for (const shard of shards) await put(await group.leader(nodes, shard), 'k', shard);
     await body(group);
   });
 }

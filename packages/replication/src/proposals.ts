@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { CommandLog, Proposed } from '@themisdb/storage';
+import type { CommandLog, Pace, Proposed } from '@themisdb/storage';
 import type { Wal } from '@themisdb/wal';
 import type { ReplicaContext } from './context.ts';
 import { notLeader } from './errors.ts';
@@ -41,8 +41,8 @@ export class Proposals implements CommandLog {
     return this.#context.state.lastIndex + 1;
   }
 
-  schedule(propose: () => void, isLazy: boolean): void {
-    this.#node.propose(propose, isLazy);
+  schedule(propose: () => void, pace: Pace): void {
+    this.#node.propose(propose, pace);
   }
 
   propose(datas: readonly Uint8Array[], isUrgent: boolean): Proposed {

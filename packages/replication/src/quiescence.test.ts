@@ -110,7 +110,7 @@ const faults: Record<string, [strike: (group: SimGroup) => unknown, withinMs: nu
   ],
   'a leader that cannot receive': [
     (group) => [group.cutOneWay(2, 1), group.cutOneWay(3, 1)],
-    4 * electionMs,
+    2.6 * electionMs,
   ],
   'replicas that stop on a living node': [
     (group) => replicasOn(group, [1]).forEach((replica) => replica.quarantine(new Error('bad'))),

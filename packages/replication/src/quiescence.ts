@@ -258,8 +258,7 @@ export class Quiescence {
     const { election } = this.#ticks;
     const missed = this.#deps.heartbeats.now - Math.max(this.#contactTick, leader.matchedTick);
     this.#deps.step((core) => {
-      if (2 * missed > election)
-        core.setRandomizedElectionTimeout(election + this.#campaignDelay());
+      if (2 * missed > election) core.setRandomizedElectionTimeout(election + this.campaignDelay());
       tickTimes(core, Math.min(missed, election));
     });
   }
@@ -270,7 +269,7 @@ export class Quiescence {
    * the vote in some of them. The followers therefore campaign in a fixed order, which differs from shard to
    * shard.
    */
-  #campaignDelay(): number {
+  campaignDelay(): number {
     const { group, state, shard, log } = this.#context;
     const voters = group.membership.confState.voters.filter((id) => id !== state.leader);
     const rank = voters.filter((id) => id < log.state.replicaId).length;

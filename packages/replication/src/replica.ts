@@ -312,11 +312,15 @@ export class RaftReplica implements Replica {
     if (!this.#isRenewing) this.#quiescence.tick();
     if (this.#quiescence.isQuiesced) return;
     this.#loop.greet(this.#peers.toGreet());
+    const hasLed = this.isElected;
     this.#loop.step((core) => {
       core.tick();
       this.#forgetSilentLeader(core);
       this.#leaveJointMembers(core, nowMs);
     });
+    // The leader has not heard from a majority. If it can still send, its pre-vote tells the followers so.
+    if (hasLed && !this.isElected && !this.#context.isStopped)
+      this.#loop.step((core) => core.campaign());
     this.#roles.enableWrites();
   }
 

@@ -12,12 +12,15 @@ export interface Timing {
   readonly leaseMs: number;
 }
 
-export const defaultTiming: Timing = {
-  tickMs: 100,
-  heartbeatMs: 200,
-  electionMs: 1000,
-  leaseMs: 0,
-};
+/** Derives the tick, and unless it is given the heartbeat interval, from the election timeout. */
+export function timingOf({ electionMs, heartbeatMs, leaseMs }: Omit<Timing, 'tickMs'>): Timing {
+  heartbeatMs ||= electionMs / 5;
+  return { tickMs: Math.min(heartbeatMs / 2, tickMsMax), heartbeatMs, electionMs, leaseMs };
+}
+
+const tickMsMax = 100;
+
+export const defaultTiming: Timing = timingOf({ electionMs: 1000, heartbeatMs: 0, leaseMs: 0 });
 
 /** Returns the heartbeat interval and the election timeout in ticks. */
 export function ticksOf({ tickMs, heartbeatMs, electionMs }: Timing): {

@@ -27,7 +27,7 @@ const reserveBytes = 1_000_000;
 /** Runs `body` on three nodes, whose second shard holds all data: 1,000 items of 4 KB. */
 function withData(body: (scene: Scene) => Promise<void>): Promise<void> {
   const settings = {
-    'cluster.autoSplit': false,
+    'cluster.autoReshard': 'off',
     'cluster.shardBytesMax': 10_000_000,
     'cluster.diskReserveBytes': reserveBytes,
     'cluster.snapshotBytesPerSecond': 1_000_000,

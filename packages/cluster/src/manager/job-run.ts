@@ -130,7 +130,8 @@ export class JobRun {
    */
   async #checkAuthorized(): Promise<void> {
     const { jobAuthorizer, settings } = this.#context;
-    if (!(this.job.isAutomatic && settings.autoReshard)) await jobAuthorizer?.check(this.job);
+    if (!(this.job.isAutomatic && settings.autoReshard === 'all'))
+      await jobAuthorizer?.check(this.job);
   }
 
   #count({ entities, bytes, range }: MoveStep): void {

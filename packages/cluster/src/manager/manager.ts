@@ -261,7 +261,7 @@ export class Manager {
   }
 
   /**
-   * Whether the manager follows a suggestion without an operator. In a secured cluster that needs `autoReshard`,
+   * Whether the manager follows a suggestion without an operator. In a secured cluster that needs `autoReshard: all`,
    * because all nodes then have to accept new shards and range moves that nobody has signed.
    */
   #isAutomatic(suggestion: Suggestion, { responses }: Survey): boolean {
@@ -270,8 +270,12 @@ export class Manager {
     const { type, isAutomatic, endedMs = 0 } = this.state?.jobs.at(-1) ?? {};
     const isShrinking = (type === 'undo' || type === 'merge') && isAutomatic === false;
     if (isShrinking && env.clock.nowMs() - endedMs < shrinkingMs) return false;
-    if (settings.autoReshard) return true;
-    if (!settings.autoSplit || jobAuthorizer !== undefined || suggestion.type !== 'split')
+    if (settings.autoReshard === 'all') return true;
+    if (
+      settings.autoReshard === 'off' ||
+      jobAuthorizer !== undefined ||
+      suggestion.type !== 'split'
+    )
       return false;
     // While every node holds every shard, splitting a hot one adds no capacity.
     const nodes = responses.filter((status) => hasRole(status, 'shard')).length;

@@ -118,7 +118,7 @@ export class Admissions {
     if (shards <= admitted.shards) return;
     const unknownNode = initialVoters.find((id) => !admitted.nodes.includes(id));
     if (unknownNode !== undefined) throw notAdmitted(unknownNode);
-    if (settings.autoReshard) admitted.shards = shards;
+    if (settings.autoReshard === 'all') admitted.shards = shards;
     while (admitted.shards < shards) {
       // Shards are numbered without gaps, so a request for the last shard covers all earlier ones.
       if (faultOf(() => this.#admitShard(admitted, shards, shardOrders[shards])) === undefined)

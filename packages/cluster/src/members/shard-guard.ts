@@ -125,7 +125,7 @@ export class ShardGuard {
     const { copy, settings, read, onVerified } = this.#deps;
     const job = copy.state && runningJob(copy.state);
     if (job === undefined) throw moveRefused('it knows of no running job');
-    if (job.isAutomatic && settings.autoReshard) return job;
+    if (job.isAutomatic && settings.autoReshard === 'all') return job;
     if (job.proof === undefined) throw moveRefused(`no operator has signed job ${job.id}`);
     const operation = read(job.proof);
     const earlier = copy.state!.jobs.slice(0, -1);

@@ -4,7 +4,6 @@ export interface ManagerSettings {
   readonly replaceAfterMs: number;
   readonly moveLatencyMs: number;
   readonly hotRequestsPerSecond: number;
-  readonly autoReshard: boolean;
-  readonly autoSplit: boolean;
+  readonly autoReshard: 'off' | 'growth' | 'all';
   readonly shardBytesMax: number;
 }

@@ -1,4 +1,4 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, type TimeSlice } from '@themisdb/base';
 import {
   atItem,
   itemErrorToBody,
@@ -14,7 +14,6 @@ import { withoutAuthorization } from '../access/authorized-transaction.ts';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { checkKey, resolveReference, targetOfKey, type Target } from '../lookup/reference.ts';
 import type { ResultForRev, Session, Written } from '../session/session.ts';
-import { TimeSlice } from '../session/time-slice.ts';
 import { entityNotFound } from './entities.ts';
 import { versionOf, writeIn } from './write-entity.ts';
 import { metaOfRecord, writtenEntity } from './written-entity.ts';
@@ -31,7 +30,7 @@ export function getEntities(
   onRead: (bytes: number) => void,
 ): Promise<readonly (StoredRecord | FailedItem)[]> {
   return session.read(async (transaction) => {
-    const slice = new TimeSlice(session);
+    const slice = session.timeSlice();
     const results: (StoredRecord | FailedItem)[] = [];
     let bytes = 0;
     let isCatalogChecked = false;
@@ -90,7 +89,7 @@ export function writeEntities(
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
     if (i === 0 || i === readEnd) {
       resolvedIn = transaction.catalog;
-      targets = nextTargets(items, i, new TimeSlice(session), (each) =>
+      targets = nextTargets(items, i, session.timeSlice(), (each) =>
         putTarget(transaction.catalog, session.namespace, each),
       );
       [readStart, readEnd] = [i, i + targets.length];
@@ -233,7 +232,7 @@ function writeBatch<Item>(
       const results: ResultForRev<BatchWriteResult>[] = [];
       let failed = 0;
       let isCatalogChecked = false;
-      const slice = new TimeSlice(session);
+      const slice = session.timeSlice();
       for (const [i, item] of items.entries()) {
         if (slice.isOver) await slice.next();
         try {

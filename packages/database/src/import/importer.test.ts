@@ -22,6 +22,8 @@ function importerOn(commits: readonly (Error | undefined)[], laterInserts?: Erro
     catalog: { find: () => undefined },
   };
   const store = {
+    catalog: () => ({ byId: () => undefined, find: () => undefined }),
+    splitRows: () => undefined,
     rowEncoder: () => undefined,
     begin: () => transaction,
   } as unknown as Store;

@@ -1,11 +1,14 @@
+import type { TimeSlice } from '@themisdb/base';
 import {
   bucketStart,
   nextBucket,
   SeriesAggregate,
   type AggregateColumns,
   type AggregateRequest,
+  type Meter,
   type Neighbours,
   type Point,
+  type Steps,
 } from '@themisdb/models';
 import type { PointRange, PointTotals } from '@themisdb/storage';
 import type { FoundSeries } from './find-series.ts';
@@ -55,7 +58,7 @@ export async function aggregateGroup(
     const start = bucketStart(earliest, size!, zone);
     around.after = await outside(Math.max(to!, start), nextBucket(start, size!, zone));
   }
-  return reader.slicer.run((meter) => aggregate.result(meter, around));
+  return inSlices(reader.slice, (meter) => aggregate.result(meter, around));
 }
 
 async function pointsAround(
@@ -74,4 +77,17 @@ async function pointsAround(
     before: from === undefined ? undefined : await nearest({ to: from - 1, reverse: true }),
     after: to === undefined ? undefined : await nearest({ from: to }),
   };
+}
+
+/** The units of work between two checks of the clock, which take about a millisecond. */
+const stepUnits = 50_000;
+
+async function inSlices<T>(slice: TimeSlice, begin: (meter: Meter) => Steps<T>): Promise<T> {
+  let left = stepUnits;
+  const steps = begin({ work: (units) => (left -= units) <= 0, charge: () => undefined });
+  for (let next = steps.next(); ; next = steps.next()) {
+    await slice.next();
+    if (next.done === true) return next.value;
+    left = stepUnits;
+  }
 }

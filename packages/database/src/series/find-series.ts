@@ -13,7 +13,7 @@ export interface FoundSeries {
 
 /** Returns the series that have all the given tags, sorted by their tags. */
 export async function findSeries(
-  { transaction, collection, slicer }: SeriesReader,
+  { transaction, collection, slice }: SeriesReader,
   wanted: SeriesPlaceBody['tags'] = {},
 ): Promise<readonly FoundSeries[]> {
   const tests = Object.entries(wanted).map(([name, value]) => ({
@@ -30,7 +30,7 @@ export async function findSeries(
       const isWanted = tests.every(({ path, values }) => values.has(record.read(path)));
       if (isWanted) found.push(seriesOf(record));
     }
-    await slicer.step();
+    await slice.next();
   }
   return found.sort((a, b) => (a.key < b.key ? -1 : 1));
 }

@@ -1,4 +1,11 @@
-import { hasCode, isObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
+import {
+  hasCode,
+  isObject,
+  objectFrom,
+  type TimeSlice,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import {
   bucketSizeOf,
   isSeriesFunction,
@@ -18,7 +25,6 @@ import {
   type SeriesPutRequest,
 } from '@themisdb/protocol';
 import { pointTime, type PointRange, type SeriesWrite } from '@themisdb/storage';
-import type { TimeSlicer } from './time-slicer.ts';
 
 /** The position of a point in the request, for error messages. */
 export interface PointPosition {
@@ -37,7 +43,7 @@ export interface Writes {
 /** @throws INVALID_FIELD unless the request has exactly one of `series` and `points`. */
 export async function writesOf(
   { series, points }: SeriesPutRequest,
-  slicer: TimeSlicer,
+  slice: TimeSlice,
 ): Promise<Writes> {
   if ((series === undefined) === (points === undefined))
     throw themisError('INVALID_FIELD', {
@@ -56,12 +62,12 @@ export async function writesOf(
       positionOfSeries: (at) => ({ series: at }),
     };
   }
-  return writesOfPoints(points!, slicer);
+  return writesOfPoints(points!, slice);
 }
 
 async function writesOfPoints(
   points: NonNullable<SeriesPutRequest['points']>,
-  slicer: TimeSlicer,
+  slice: TimeSlice,
 ): Promise<Writes> {
   const groups = new Map<string, { write: SeriesWrite; positions: number[] }>();
   for (const [position, point] of points.entries()) {
@@ -75,7 +81,7 @@ async function writesOfPoints(
     (group.write.times as Value[]).push(time);
     (group.write.values as Value[]).push(value);
     group.positions.push(position);
-    if (position % 1000 === 999) await slicer.step();
+    if (position % 1000 === 999) await slice.next();
   }
   const all = [...groups.values()];
   return {

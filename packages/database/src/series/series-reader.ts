@@ -1,3 +1,4 @@
+import type { TimeSlice } from '@themisdb/base';
 import type {
   CollectionInfo,
   PointRange,
@@ -7,24 +8,23 @@ import type {
   Transaction,
 } from '@themisdb/storage';
 import type { FoundSeries } from './find-series.ts';
-import type { TimeSlicer } from './time-slicer.ts';
 
 /** Reads one time series collection, yielding to the event loop between batches. */
 export class SeriesReader {
   readonly transaction: Transaction;
   readonly collection: CollectionInfo;
-  readonly slicer: TimeSlicer;
+  readonly slice: TimeSlice;
 
-  constructor(transaction: Transaction, collection: CollectionInfo, slicer: TimeSlicer) {
+  constructor(transaction: Transaction, collection: CollectionInfo, slice: TimeSlice) {
     this.transaction = transaction;
     this.collection = collection;
-    this.slicer = slicer;
+    this.slice = slice;
   }
 
   async *read(series: FoundSeries, range: PointRange): AsyncGenerator<Points, void> {
     for await (const points of this.transaction.readPoints(this.collection, series.uuid, range)) {
       yield points;
-      await this.slicer.step();
+      await this.slice.next();
     }
   }
 
@@ -37,10 +37,10 @@ export class SeriesReader {
     range: PointRange,
     suffices: (totals: PointTotals) => boolean,
   ): AsyncGenerator<PointsOrTotals, void> {
-    const { transaction, collection, slicer } = this;
+    const { transaction, collection, slice } = this;
     for await (const piece of transaction.readTotals(collection, series.uuid, range, suffices)) {
       yield piece;
-      await slicer.step();
+      await slice.next();
     }
   }
 }

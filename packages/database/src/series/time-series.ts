@@ -15,7 +15,6 @@ import { mustCollection } from '../lookup/must-collection.ts';
 import type { Session, Written } from '../session/session.ts';
 import { aggregateGroup } from './aggregate-group.ts';
 import { findSeries, type FoundSeries, type Tags } from './find-series.ts';
-import { TimeSlicer } from './time-slicer.ts';
 import { aggregateOf, rangeOf, writesOf, type PointPosition, type Writes } from './requests.ts';
 import { SeriesReader } from './series-reader.ts';
 
@@ -37,7 +36,7 @@ export class TimeSeries {
    * @throws INVALID_POINT, in which case nothing is written.
    */
   async put(request: SeriesPutRequest): Promise<Written<SeriesPutResponse>> {
-    const writes = await writesOf(request, this.#slicer());
+    const writes = await writesOf(request, this.#session.timeSlice());
     return this.#session.write(async (transaction) => {
       const collection = this.#collection(transaction, request.collection);
       const { written, tooOld, merged } = await transaction
@@ -109,12 +108,11 @@ export class TimeSeries {
   }
 
   #reader(transaction: Transaction, name: string): SeriesReader {
-    return new SeriesReader(transaction, this.#collection(transaction, name), this.#slicer());
-  }
-
-  #slicer(): TimeSlicer {
-    const { database, caller } = this.#session;
-    return new TimeSlicer(database.env, caller);
+    return new SeriesReader(
+      transaction,
+      this.#collection(transaction, name),
+      this.#session.timeSlice(),
+    );
   }
 
   #collection({ catalog }: Transaction, name: string): CollectionInfo {

@@ -1,4 +1,4 @@
-import { hasCode, merge, rejecting, type Awaitable, type Value } from '@themisdb/base';
+import { hasCode, merge, rejecting, TimeSlice, type Awaitable, type Value } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
 import {
   attemptsMaxDefault,
@@ -213,6 +213,11 @@ export class Session implements TransactionSource {
     return await database.transactions.use(caller, caller.transactionId!, async (transaction) =>
       uncommitted(transaction, await work(this.authorize(transaction))),
     );
+  }
+
+  /** Begins the time slices of a long loop, which ends with an error once the caller's deadline has passed. */
+  timeSlice(): TimeSlice {
+    return new TimeSlice(this.database.env, (yielding) => this.caller.wait(yielding));
   }
 
   /** Retry options that stop attempts, commits and waiting once the caller's deadline has passed. */

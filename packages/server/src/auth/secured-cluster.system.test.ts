@@ -69,7 +69,6 @@ beforeAll(async () => {
   const flags = {
     engine: 'rocksdb',
     'cluster-shards': 3,
-    'cluster-tick-ms': 200,
     'cluster-heartbeat-ms': 1000,
     'cluster-election-ms': 10_000,
     'cluster-leader-wait-ms': 30_000,

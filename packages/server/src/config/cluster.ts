@@ -30,12 +30,9 @@ export function checkCluster(
     );
   }
   if (cluster.node === 0) return mustBeUnused(sources);
-  const { listen, electionMs, heartbeatMs, tickMs, leaseMs } = cluster;
+  const { listen, electionMs, heartbeatMs, leaseMs } = cluster;
   if (!isAddress(listen)) {
     throw refused('cluster.listen', sources, 'a cluster node needs an address host:port');
-  }
-  if (heartbeatMs < tickMs) {
-    throw refused('cluster.heartbeatMs', sources, 'it must not be below cluster.tickMs');
   }
   if (electionMs < 2 * heartbeatMs) {
     throw refused('cluster.electionMs', sources, 'it must be twice cluster.heartbeatMs or more');
@@ -50,7 +47,7 @@ const usedAlone = [
   'node',
   'shards',
   'manageMs',
-  'autoSplit',
+  'autoReshard',
   'shardBytesMax',
   'moveLatencyMs',
   'diskReserveBytes',

@@ -165,8 +165,7 @@ describe('a cluster', () => {
     [{ ...good, peers: [{ ...peers[1], address: '127.0.0.1' }] }, 'address must be host:port'],
     [{ ...good, peers: [{ ...peers[1], url: 'ftp://x' }] }, 'url must be http://host:port'],
     [{ ...good, peers: [peers[1], { ...peers[1], id: 3 }] }, 'is listed twice'],
-    [{ ...good, heartbeatMs: 10 }, 'must not be below cluster.tickMs'],
-    [{ ...good, electionMs: 300 }, 'must be twice cluster.heartbeatMs'],
+    [{ ...good, electionMs: 300, heartbeatMs: 200 }, 'must be twice cluster.heartbeatMs'],
     [{ ...good, leaseMs: '1s' }, 'must be below cluster.electionMs'],
     [{ ...good, pears: [] }, 'key cluster.pears is not a setting; did you mean cluster.peers?'],
   ])('%j is refused', (cluster, message) => {

@@ -517,16 +517,11 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
       'A split is suggested for a shard that exceeds this request rate and also has twice the load of the other shards.',
   },
   'cluster.autoReshard': {
-    type: 'switch',
-    default: false,
+    type: 'choice',
+    default: 'growth',
+    choices: ['off', 'growth', 'all'],
     summary:
-      'Whether the manager automatically performs the splits and merges that `themisdb rebalance-status` suggests.',
-  },
-  'cluster.autoSplit': {
-    type: 'switch',
-    default: true,
-    summary:
-      'Whether the manager splits shards that are too large, and splits large or hot shards to make use of added nodes. A cluster with certificates also needs `cluster.autoReshard` for this.',
+      'Which suggestions of `themisdb rebalance-status` the manager follows without an operator. `growth` splits shards that are too large, and splits large or hot shards to make use of added nodes. `all` includes the other splits and merges. In a cluster with certificates, `growth` only makes suggestions.',
   },
   'cluster.shardBytesMax': {
     type: 'bytes',
@@ -535,20 +530,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 1024 ** 5,
     summary: 'Size on disk, without local indexes, above which a shard is split.',
   },
-  'cluster.tickMs': {
-    type: 'duration',
-    default: defaultTiming.tickMs,
-    min: 1,
-    max: 10_000,
-    summary:
-      'Interval of the Raft timer tick, which is the resolution of the heartbeat and election timeouts.',
-  },
   'cluster.heartbeatMs': {
     type: 'duration',
-    default: defaultTiming.heartbeatMs,
-    min: 1,
+    default: 0,
+    min: 0,
     max: 60_000,
-    summary: 'Interval between heartbeats of the leader.',
+    summary: 'Interval between heartbeats of the leader. 0 means a fifth of `cluster.electionMs`.',
   },
   'cluster.electionMs': {
     type: 'duration',

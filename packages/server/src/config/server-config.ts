@@ -100,7 +100,6 @@ export interface ClusterConfig extends ManagerSettings {
   readonly metadata: string;
   readonly manageMs: number;
   readonly diskReserveBytes: number;
-  readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly leaseMs: number;

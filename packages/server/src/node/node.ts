@@ -34,7 +34,7 @@ import {
   type Database,
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
-import type { ReplicaStatus } from '@themisdb/replication';
+import { timingOf, type ReplicaStatus } from '@themisdb/replication';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import type { PostgresSocket } from '../contract/sql-connections.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
@@ -525,11 +525,11 @@ function replicationOf(
   { transport }: ClusterNodes,
   { cluster }: ServerConfig,
 ): OpenDataOptions['replication'] {
-  const { tickMs, heartbeatMs, electionMs, leaseMs, snapshotBytesPerSecond } = cluster;
+  const { snapshotBytesPerSecond } = cluster;
   return {
     transport,
     snapshotBytesPerSecond,
-    timing: { tickMs, heartbeatMs, electionMs, leaseMs },
+    timing: timingOf(cluster),
   };
 }
 

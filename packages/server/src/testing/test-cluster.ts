@@ -27,7 +27,6 @@ export interface TestNode extends TestClient {
  * cause constant elections.
  */
 const timing = {
-  'cluster-tick-ms': '20',
   'cluster-heartbeat-ms': '60',
   'cluster-election-ms': '1000',
 };

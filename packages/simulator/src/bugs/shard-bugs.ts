@@ -218,4 +218,10 @@ export const shardBugs: readonly PlantedBug[] = [
     'idempotency records stay behind when their range moves',
     [transfer, '...[idempotencyTag.record, ...slotTags]', '...[]'],
   ),
+  shardBug(
+    { ...moves, keyed: 3, kill: 10 },
+    'the filter of timed idempotency keys is trusted after a move',
+    [transfer, 'keyFilters.add(key);', 'if (spaceOf(key) !== space.dedup) keyFilters.add(key);'],
+    ['storage/src/log/pipeline.ts', 'this.#context.keyFilters.restartPeriods(timestamp);', ';'],
+  ),
 ];

@@ -31,7 +31,12 @@ export function* committingSteps(model: Model, state: State, id: number): Steps 
   // A prepare request may arrive long after its transaction was abandoned.
   for (const shard of preparersOf(run)) {
     if (run.asked.includes(shard)) continue;
-    const part = run.parts[shard]!;
+    const { claims } = model.scene.programs[id] as ClientProgram;
+    const sent = run.parts[shard]!;
+    const part =
+      claims === sent.locks && !model.rules.validatesClaims
+        ? { ...sent, since: state.leaders[shard]!.log.length }
+        : sent;
     const next = withRun(state, id, { asked: including(run.asked, shard) });
     yield !model.rules.validatesPrepare || isValid(model, state, shard, part)
       ? [

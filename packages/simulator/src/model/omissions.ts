@@ -11,6 +11,12 @@ export interface Omission {
 
 export const omissions: readonly Omission[] = [
   {
+    rule: "a claim is validated from its owner's read on",
+    instead: { validatesClaims: false },
+    scene: 'two claims of one value',
+    breaks: 'misses what was committed',
+  },
+  {
     rule: 'a point read waits for a prepared write',
     instead: { pointReadsWaitForLocks: false },
     scene: 'a point read and a commit',

@@ -11,13 +11,14 @@ import {
 import {
   deposedOf,
   including,
+  initialValue,
   withRun,
   type ClientProgram,
   type Leader,
   type Model,
+  type ReadView,
   type State,
   type Steps,
-  type ReadView,
 } from './state.ts';
 
 // How a program obtains its read views. Models `DistributedView` and `SnapshotProvider`, and `read`, `latest` and
@@ -122,7 +123,7 @@ function* open(model: Model, state: State, { id, shard }: Request): Steps {
  */
 function* pin({ scene, rules }: Model, state: State, { id, shard }: Request): Steps {
   const run = state.runs[id]!;
-  const { reads, writes } = scene.programs[id] as ClientProgram;
+  const { reads, writes, claims } = scene.programs[id] as ClientProgram;
   const unread = reads
     .split('')
     .filter((key) => !run.views.some((view) => view?.owned.includes(key)));
@@ -134,10 +135,16 @@ function* pin({ scene, rules }: Model, state: State, { id, shard }: Request): St
     const isWhole = writes === '' && keys === reads;
     if (isWhole && rules.provesPointRead && leader !== state.leaders[shard]) continue;
     const prepared = preparedOf({ ...leader, log: appliedOf(leader) }, 'applied');
-    if (rules.pointReadsWaitForLocks && prepared.some(({ part }) => overlap(part.locks, keys)))
+    const isClaim = keys === claims;
+    if (isClaim && (unread.length > 1 || view.values[keys] !== initialValue)) continue;
+    if (
+      !isClaim &&
+      rules.pointReadsWaitForLocks &&
+      prepared.some(({ part }) => overlap(part.locks, keys))
+    )
       continue;
     const phase = isWhole ? 'validated' : keys.length === unread.length ? 'read' : 'pinning';
-    const readTimestamp = Math.max(run.readTimestamp, lastStamp(leader));
+    const readTimestamp = Math.max(run.readTimestamp, isClaim ? 0 : lastStamp(leader));
     yield [
       `T${id} pins shard ${shard}${leader === state.leaders[shard] ? '' : ' at a deposed leader'}`,
       withRun(state, id, { phase, readTimestamp, views: run.views.with(shard, view) }),

@@ -20,6 +20,7 @@ const restated = [
   'validatesAtVersion',
   'provesLatest',
   'validatesPrepare',
+  'validatesClaims',
   'validatesDecision',
   'observesPrepares',
   'observesVersions',

@@ -14,6 +14,13 @@ const byKey = (reads: string, writes = ''): Program => ({
   writes,
   reading: 'points',
 });
+const claimant = (row: string): Program => ({
+  type: 'client',
+  reads: `${row}z`,
+  writes: `${row}z`,
+  reading: 'points',
+  claims: 'z',
+});
 const schema: Program = { type: 'schema' };
 const writer = (writes: string, reads = writes): Program => ({ type: 'client', reads, writes });
 const move = (entity: string, from: number, to: number): Program => ({
@@ -47,6 +54,12 @@ export const scenes: Readonly<Record<string, BoundedScene>> = {
   'a reader and a commit': { shards: two, programs: [writer('xy'), reader], quick: 0, slow: 2 },
   'two local commits': { shards: two, programs: [writer('x'), writer('y')], quick: 1, slow: 3 },
   'crossing commits': { shards: two, programs: [writer('xy'), writer('yx')], quick: 0, slow: 2 },
+  'two claims of one value': {
+    shards: three,
+    programs: [claimant('x'), claimant('y')],
+    quick: 0,
+    slow: 1,
+  },
   'write skew': {
     shards: two,
     programs: [writer('x', 'xy'), writer('y', 'xy')],

@@ -44,6 +44,8 @@ export interface ClientProgram {
    * search small.
    */
   readonly reading?: 'snapshot' | 'points';
+  /** A written key that is only assumed to be unused. Its owner reads it for the prepare, without any wait. */
+  readonly claims?: string;
   /** The lower bounds that the program may choose for its snapshot's read timestamp. Default 0. */
   readonly atLeast?: readonly number[];
 }

@@ -39,7 +39,7 @@ const syncMs = 20;
  * The time to wait until a two-phase commit has deleted its decision record. That cleanup is not
  * counted.
  */
-const cleanUpMs = 150;
+const cleanUpMs = 300;
 const attemptsMax = 30;
 /** Starting a hundred servers takes minutes on a busy machine. */
 const startMsMax = 1_200_000;
@@ -121,8 +121,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       const startMs = cluster.nowMs;
       const error = await request().then(() => undefined, errorOfLostShard);
       const durationMs = cluster.nowMs - startMs;
-      // Wait for the second phase of a commit, which runs after the response is sent.
-      await cluster.sleep(2 * syncMs);
+      // Wait for the second phase of a commit, which is proposed up to 50 ms after the response.
+      await cluster.sleep(50 + syncMs);
       const cost = costBetween(before, await countersOf(cluster), durationMs);
       if (cost.shards > 1 && cost.entries > 0) await cluster.sleep(cleanUpMs);
 

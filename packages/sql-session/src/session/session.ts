@@ -17,7 +17,7 @@ import {
   type Lease,
   type TimerHandle,
 } from '@themisdb/base';
-import { holderOf, Session, TimeSlice, tryConsistencyLevel } from '@themisdb/database';
+import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
 import { temporarySchemaName } from '@themisdb/models';
 import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
 import {
@@ -375,7 +375,7 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   }
 
   async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
-    const slice = new TimeSlice(this.session);
+    const slice = this.session.timeSlice();
     for (const [i, parsed] of all.entries()) {
       this.#restartTimeout();
       if (slice.isOver) await slice.next();

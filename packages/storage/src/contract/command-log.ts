@@ -21,9 +21,8 @@ export interface CommandLog {
   propose(entries: readonly Uint8Array[], isUrgent: boolean): Proposed;
   /**
    * Calls `propose` when the log is ready for the next round of proposals, and never synchronously.
-   * @param isLazy Whether to wait a little for a round that starts anyway.
    */
-  schedule(propose: () => void, isLazy: boolean): void;
+  schedule(propose: () => void, pace: Pace): void;
   /**
    * Reserves disk space, returning undefined if it is available. Called before commands are built,
    * because a proposed command cannot be withdrawn.
@@ -132,3 +131,9 @@ export interface HeldState {
   packed(after: Uint8Array | undefined, chunkBytes: number): AsyncIterable<PackedEntries>;
   release(): void;
 }
+
+/**
+ * When a proposal is made. `lazy` waits a little for a round that starts anyway, `batched` waits for the end of the
+ * previous round, and `eager` does not wait.
+ */
+export type Pace = 'lazy' | 'batched' | 'eager';

@@ -11,7 +11,7 @@ import type { KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { LastChange } from '../changes/change-log.ts';
-import type { AppliedPosition, CommandLog, LogEntry } from '../contract/command-log.ts';
+import type { AppliedPosition, CommandLog, LogEntry, Pace } from '../contract/command-log.ts';
 import { closingError, notLeading, unknownOutcome } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { isWholeRing } from '../format/owned-ranges.ts';
@@ -38,6 +38,7 @@ const batchBytesMax: number = 48 * 1024 * 1024;
 /** A generous estimate of the bytes that the log adds to an entry. */
 const entryOverheadBytes = 80;
 const applyRetryMs = 200;
+const paces: readonly Pace[] = ['lazy', 'batched', 'eager'];
 
 /**
  * The commit pipeline of a shard: state machine replication with group commit.
@@ -78,7 +79,7 @@ export class CommitPipeline implements Proposer {
   #waiting: Waiting[] = [];
   #idlers: (() => void)[] = [];
   /** How the next batch has been requested from the log, if it has. */
-  #scheduled: 'lazily' | 'now' | undefined;
+  #scheduled: Pace | undefined;
   #isReserving = false;
   #applyStalled: unknown;
   #failure: unknown;
@@ -156,12 +157,12 @@ export class CommitPipeline implements Proposer {
         return;
       }
       this.#waiting.push({ proposal, resolve, reject });
-      this.#schedule(proposal.isLazy === true);
+      this.#schedule(proposal.pace ?? 'batched');
     });
   }
 
   hurry(): void {
-    if (this.#waiting.length > 0) this.#schedule(false);
+    if (this.#waiting.length > 0) this.#schedule('batched');
   }
 
   mustBeAlive(): void {
@@ -304,10 +305,11 @@ export class CommitPipeline implements Proposer {
     });
   }
 
-  #schedule(isLazy: boolean): void {
-    if (this.#scheduled === 'now' || (isLazy && this.#scheduled === 'lazily')) return;
-    this.#scheduled = isLazy ? 'lazily' : 'now';
-    this.#commandLog!.schedule(this.#proposeQueued, isLazy);
+  #schedule(pace: Pace): void {
+    if (this.#scheduled !== undefined && paces.indexOf(pace) <= paces.indexOf(this.#scheduled))
+      return;
+    this.#scheduled = pace;
+    this.#commandLog!.schedule(this.#proposeQueued, pace);
   }
 
   readonly #proposeQueued = (): void => {

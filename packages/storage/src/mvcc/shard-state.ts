@@ -10,6 +10,7 @@ import type { HybridClock } from '../format/timestamp.ts';
 import type { PageCache } from './page-cache.ts';
 import type { ReadViews } from './read-views.ts';
 import type { RecentWrites, Written } from './recent-writes.ts';
+import type { Pace } from '../contract/command-log.ts';
 
 /** A commit that is queued in the pipeline. */
 export interface Proposal {
@@ -20,8 +21,8 @@ export interface Proposal {
   build(timestamp: Timestamp): BuiltCommand;
   /** The approximate size of the command in bytes. */
   readonly sizeHint: number;
-  /** Set if no client waits for the command, so that it need not start a round of replication. */
-  readonly isLazy?: boolean | undefined;
+  /** Default: `batched`. */
+  readonly pace?: Pace | undefined;
 }
 
 export interface BuiltCommand {

@@ -16,6 +16,7 @@ import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import type { Timestamp } from '../contract/transaction.ts';
+import type { Pace } from '../contract/command-log.ts';
 
 /** The locks of a holder expire if it has sent no request for this long, because its node may have crashed. */
 export const lockLeaseMs = 8000;
@@ -333,6 +334,11 @@ export class LockTable {
           if (dependsOn >= timestamp) this.end(id);
       },
     });
+  }
+
+  /** A commit that may hand a row on does not wait to be batched. */
+  paceOf(locking: Effects['locking']): Pace {
+    return locking?.isPessimistic === true && this.#queues.size > 0 ? 'eager' : 'batched';
   }
 
   /** Returns the version of a row whose lock was released early, until it is applied. */

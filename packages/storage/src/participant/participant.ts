@@ -335,7 +335,9 @@ export class Participant implements Shard {
       return context.locks.releaseWith(proposal.build(timestamp), effects, timestamp);
     };
     clock.observe(after);
-    return pipeline.submit({ build, sizeHint: proposal.sizeHint }).then(timestampOf);
+    return pipeline
+      .submit({ build, sizeHint: proposal.sizeHint, pace: context.locks.paceOf(effects.locking) })
+      .then(timestampOf);
   }
 
   expect(): Awaitable<string> {
@@ -430,7 +432,7 @@ export class Participant implements Shard {
       const applied = (): void => known.forEach((id) => prepared.decisions.delete(id));
       return { command: command.finish(), written: [], applied };
     };
-    await pipeline.submit({ build, sizeHint: known.length * 64, isLazy: true });
+    await pipeline.submit({ build, sizeHint: known.length * 64, pace: 'lazy' });
   }
 
   async backfill(request: BackfillRequest): Promise<IndexedBatch | undefined> {

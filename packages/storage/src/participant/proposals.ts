@@ -231,7 +231,7 @@ export function commitProposal(
       ? context.locks.releaseWith(finished, validated.effects, timestamp)
       : finished;
   };
-  return { sizeHint, build };
+  return { sizeHint, build, pace: context.locks.paceOf(writeSet.locking) };
 }
 
 /** Validates a write set, stores it and takes its locks. */
@@ -305,7 +305,7 @@ export function endProposal(
   // The client already has its response, unless this command is the decision.
   const isLazy =
     version !== undefined && deciding === undefined && !entry.changesMetadata && !entry.isAwaited;
-  return { sizeHint, build, isLazy };
+  return { sizeHint, build, pace: isLazy ? 'lazy' : 'batched' };
 }
 
 /** Estimates the bytes of the command that applies a write set. */

@@ -1,4 +1,4 @@
-import type { Timers } from '@themisdb/base';
+import { TimeSlice, type Env } from '@themisdb/base';
 import type { Points } from '../contract/series.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { CommandWriter } from '../format/command.ts';
@@ -6,7 +6,6 @@ import { keyText, rangeOf, type KeyText, type TextRange } from '../format/keys.t
 import type { Written } from '../mvcc/recent-writes.ts';
 import { encodeBlock, pointsIn } from './block.ts';
 import { dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
-import { Pause } from './pause.ts';
 import { mergeAll, positionOf, slice } from './points.ts';
 import type { Sealer } from './sealer.ts';
 
@@ -69,13 +68,13 @@ export class PendingPoints {
   }
 
   /** Encodes the blocks ahead of time, outside the commit pipeline. */
-  async encode(timers: Pick<Timers, 'yield'>): Promise<void> {
-    const pause = new Pause(timers);
+  async encode(env: Pick<Env, 'clock' | 'timers'>): Promise<void> {
+    const slice = new TimeSlice(env);
     for (const series of this.#series.values()) {
       const blocks: Block[] = [];
       for (const { day, points } of partsByDay(series)) {
         blocks.push({ day, bytes: encodeBlock(points) });
-        await pause.after(points.times.length);
+        await slice.next();
       }
       series.blocks = blocks;
     }

@@ -1,7 +1,13 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Wal, WalRecord } from '@themisdb/wal';
-import type { CommandLog, LogEntry, Proposed, StateMachine } from '../contract/command-log.ts';
+import type {
+  CommandLog,
+  LogEntry,
+  Pace,
+  Proposed,
+  StateMachine,
+} from '../contract/command-log.ts';
 import { entryDataOf, entryRecordKind } from '../log/wal-records.ts';
 
 const term = 1;
@@ -19,6 +25,7 @@ export class LocalLog implements CommandLog {
   readonly #wal: Wal;
   readonly #group: number;
   readonly #machine: StateMachine;
+  readonly #unwritten: (LogEntry & { readonly data: Uint8Array })[][] = [];
   #committed: LogEntry[] = [];
   #applying: Promise<void> | undefined;
   #appending: Promise<void> = Promise.resolve();
@@ -48,12 +55,13 @@ export class LocalLog implements CommandLog {
 
   propose(datas: readonly Uint8Array[]): Proposed {
     const entries = datas.map((data) => ({ index: this.nextIndex++, term, data }));
-    this.#appending = this.#appending.then(() => this.#append(entries));
+    if (this.#unwritten.push(entries) === 1)
+      this.#appending = this.#appending.then(() => this.#append(this.#unwritten.splice(0).flat()));
     return { type: 'taken', term };
   }
 
-  schedule(propose: () => void): void {
-    void this.#appending.then(propose);
+  schedule(propose: () => void, pace: Pace): void {
+    void (pace === 'eager' ? Promise.resolve() : this.#appending).then(propose);
   }
 
   reserve(bytes: number): Promise<void> | undefined {

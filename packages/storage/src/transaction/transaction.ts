@@ -357,7 +357,7 @@ export class StoreTransaction implements Transaction {
     }
     state.status = 'committing';
     try {
-      if (state.points !== undefined) await state.points.encode(state.context.env.timers);
+      if (state.points !== undefined) await state.points.encode(state.context.env);
       for (const [key, record] of state.idempotencyRecords) {
         const checking = state.unusedKeys.has(key) ? undefined : mustBeUnused(state, key, record);
         if (checking instanceof Promise) await checking;

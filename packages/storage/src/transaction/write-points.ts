@@ -1,4 +1,11 @@
-import { hasCode, isNumber, isObject, type Value, type ValueObject } from '@themisdb/base';
+import {
+  hasCode,
+  isNumber,
+  isObject,
+  TimeSlice,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { hasSubMilliseconds, themisError, tryFormatIso, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '../contract/catalog.ts';
@@ -9,7 +16,6 @@ import { readRecords } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { between, positionOf } from '../series/points.ts';
 import { inOrder, pointsOf, seriesKeyOf, tagsOf, timeOf, valueOf } from '../series/check-points.ts';
-import { Pause } from '../series/pause.ts';
 import { PendingPoints } from '../series/pending-points.ts';
 import { PointRecord } from '../series/point-record.ts';
 import { peekPoints, readPoints } from './read-points.ts';
@@ -44,7 +50,7 @@ export async function putPoints(
   create: CreateSeries,
 ): Promise<SeriesWritten> {
   const oldest = oldestKept(collection, state.nowMs);
-  const pause = new Pause(state.context.env.timers);
+  const slice = new TimeSlice(state.context.env);
   const tooOld: { readonly series: number; readonly point: number }[] = [];
   const targets: Target[] = [];
   const writes: Points[][] = [];
@@ -68,7 +74,7 @@ export async function putPoints(
         for (let point = from; point < to; point++)
           if (timeOf(write.times[point]!) < oldest) tooOld.push({ series, point });
       if (kept.times.length > 0) pieces.push(kept);
-      await pause.after(to - from);
+      await slice.next();
     }
     written += write.times.length;
     if (pieces.length === 0) continue;
@@ -90,7 +96,7 @@ export async function putPoints(
     if (!mayMerge) continue;
     const merges = new Merges(state, collection, uuid);
     for (const series of all)
-      for (const point of await merges.among(given[series]!.times, pause))
+      for (const point of await merges.among(given[series]!.times, slice))
         merged.push({ series, point });
   }
   targets.forEach((target, i) => {
@@ -118,7 +124,7 @@ class Merges {
    * Returns the positions in `given` of the times that collide with another point. All times must be
    * valid. Stored points are checked only for times that were rounded.
    */
-  async among(given: readonly Value[], pause: Pause): Promise<number[]> {
+  async among(given: readonly Value[], slice: TimeSlice): Promise<number[]> {
     const merged: number[] = [];
     for (const [from, to] of slicesOf({ times: given })) {
       const rounded = Float64Array.from(given.slice(from, to).filter(isRounded), timeOf).sort();
@@ -130,7 +136,7 @@ class Merges {
           merged.push(point);
         this.#seen.add(time);
       }
-      await pause.after(to - from);
+      await slice.next();
     }
     return merged;
   }
@@ -185,12 +191,12 @@ export async function insertPoints(
   });
   state.mustFit(pointBytes * documents.length, groups.targets.length);
   await ensureSeries(state, collection, groups.targets, create);
-  const pause = new Pause(state.context.env.timers);
+  const slice = new TimeSlice(state.context.env);
   for (const { target, points } of groups.all()) {
     const own = rows.get(target)!;
     const times = own.map((row) => documents[row]!['time']!);
     if (points.times.length < own.length || times.some(isRounded))
-      for (const at of await new Merges(state, collection, target.uuid).among(times, pause))
+      for (const at of await new Merges(state, collection, target.uuid).among(times, slice))
         results[own[at]!] = { ...(results[own[at]!] as WriteResult), isMerged: true };
     buffer(state, collection, target, points);
   }

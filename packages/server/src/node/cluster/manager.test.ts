@@ -80,7 +80,10 @@ test('a removed node says so instead of letting clients wait, until it is added 
 test.each([false, true])(
   'a hot shard is split on suggestion, or automatically: %s',
   async (isOn) => {
-    const flags = { 'cluster.hotRequestsPerSecond': 5, 'cluster.autoReshard': isOn };
+    const flags = {
+      'cluster.hotRequestsPerSecond': 5,
+      'cluster.autoReshard': isOn ? 'all' : 'growth',
+    };
     const operator = await Operator.simulate({ 'cluster.shards': 2, ...flags });
     const { node } = operator;
     const { shard_id } = (await node.send('GET', '/v1/shard-for-key?key=items/7')).json;
@@ -105,7 +108,7 @@ test.each([false, true])(
 );
 
 test('two cold shards are merged automatically', async () => {
-  const flags = { 'cluster.hotRequestsPerSecond': 5, 'cluster.autoReshard': true };
+  const flags = { 'cluster.hotRequestsPerSecond': 5, 'cluster.autoReshard': 'all' };
   const operator = await Operator.simulate({ 'cluster.shards': 6, ...flags });
   const { node } = operator;
   const cold = ['shard-005', 'shard-006'];

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { ByteWriter, isObject, pooledBytes, type Value, type ValueObject } from '@themisdb/base';
-import { getEntities, removeEntities, TimeSlice, writeEntities } from '@themisdb/database';
+import { getEntities, removeEntities, writeEntities } from '@themisdb/database';
 import {
   stringifyJson,
   themisError,
@@ -217,7 +217,7 @@ async function batchGet(ctx: RequestContext, items: readonly string[]): Promise<
   const charge = responseCharge(ctx);
   let storedBytes = 0;
   const results = await getEntities(ctx.session, items, (bytes) => charge((storedBytes = bytes)));
-  const slice = new TimeSlice(ctx.session);
+  const slice = ctx.session.timeSlice();
   const out = new ByteWriter(pooledBytes(storedBytes + items.length * itemOverheadBytes));
   let [found, checked] = [0, 0];
   out.text('{"results":[');

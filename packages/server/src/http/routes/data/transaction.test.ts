@@ -204,3 +204,28 @@ describe('bounds', () => {
     }
   });
 });
+
+describe('a transaction that begins with its first statement', () => {
+  const beginning = { 'x-themis-transaction': 'begin' };
+  const begunBy = ({ headers }: TestResponse): Record<string, string> => ({
+    'x-themis-transaction': headers['x-themis-transaction'] as string,
+  });
+
+  test('holds that write back until the commit', async () => {
+    const headers = begunBy(
+      await server.send('PUT', '/entity/acc%2Ffirst', { headers: beginning, json: { n: 1 } }),
+    );
+    expect([await get('first'), await get('first', headers)]).toEqual([undefined, 1]);
+    await commit(headers);
+    expect(await get('first')).toBe(1);
+  });
+
+  test('validates a first read that found nothing', async () => {
+    const headers = begunBy(
+      await server.send('GET', '/entity/acc%2Fmissing', { headers: beginning }),
+    );
+    await server.send('PUT', '/entity/acc%2Fmissing', { json: {} });
+    await server.send('PUT', '/entity/acc%2Fsecond', { headers, json: {} });
+    expect((await commit(headers)).code).toBe('WRITE_CONFLICT');
+  });
+});

@@ -86,7 +86,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several replicas',
-    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` kills the leader; a partition takes two to four seconds.',
+    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` kills or freezes the leader; see also the [times after a partition](internals/replication.md#failover).',
     isPlotted: true,
     workloads: {
       'replicated-write': {

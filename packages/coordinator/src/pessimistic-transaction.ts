@@ -109,6 +109,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   readonly #essential = new Set<number>();
   /** The version of the definition of each table whose rows are locked. */
   #written: ReadonlyMap<number, number> = new Map();
+  /** The catalog with which those versions were last compared. */
+  #checkedCatalog: unknown;
   #wait: LockWait = {};
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
   #unlocked: WriteBufferMark | undefined;
@@ -597,7 +599,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   #advance(): void {
     const next = this.#openView();
     this.#adopt(next);
-    if (this.#written.size === 0 && !this.schema.hasChanges) return;
+    const isChecked = this.#written.size === 0 || next.committedCatalog === this.#checkedCatalog;
+    if (isChecked && !this.schema.hasChanges) return;
     for (const [id, version] of this.#expectedVersions()) {
       const { info } = next.committedCatalog.entry(id) ?? {};
       if (info === undefined || info.schemaVersion <= version) continue;
@@ -607,6 +610,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         details: { locks: 'lost' },
       });
     }
+    this.#checkedCatalog = next.committedCatalog;
   }
 
   #openView(): DistributedView {

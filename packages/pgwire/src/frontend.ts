@@ -24,7 +24,7 @@ class Fields {
   }
 
   string(): string {
-    const end = this.#body.indexOf(0, this.#at);
+    const end = this.#body[this.#at] === 0 ? this.#at : this.#body.indexOf(0, this.#at);
     if (end < 0) throw protocolViolation('invalid string in message');
     const start = this.#take(end + 1 - this.#at);
     return start === end ? '' : decodeText(this.#body.subarray(start, end));

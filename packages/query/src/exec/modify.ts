@@ -59,7 +59,7 @@ export function makeModify(deps: ModifyDeps): Operator {
     mapRow:
       mapRow &&
       ((row, run) => {
-        const { finish, close } = run.transaction.beginStatement(collection, run.context.session);
+        const { finish, close } = run.transaction.beginStatement(collection, run.pausable.session);
         return andFinally(
           () => andThen(mapRow(row, run), (out) => andThen(finish(), () => out)),
           close,

@@ -11,7 +11,7 @@ import type { QueryIdentity, QueryWarning } from '../contract/query-engine.ts';
 import { Meter } from './memory.ts';
 import type { Counters, Run, ValueSpools } from './operator.ts';
 import type { Profiler } from './profile.ts';
-import { RunContext } from './run-context.ts';
+import { RunContext, type RunServices } from './run-context.ts';
 import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
 import { RunSpools } from './spill/spool.ts';
@@ -56,7 +56,6 @@ export class Execution implements Run {
   readonly memory: Meter;
   readonly profiler: Profiler | undefined;
   readonly batchRows: number;
-  readonly context: EvaluationContext;
   readonly pausable: RunContext;
   readonly warnings: QueryWarning[] = [];
   progress: string | undefined;
@@ -71,8 +70,10 @@ export class Execution implements Run {
     spilledBytes: 0,
   };
   readonly #options: ExecutionOptions;
-  readonly #shared = new Map<number, unknown>();
+  #shared: Map<number, unknown> | undefined;
   #sliceEndMs: number;
+  readonly #services: RunServices;
+  #context: EvaluationContext | undefined;
   #killed = false;
   #files: QueryFiles | undefined;
   #spools: RunSpools | undefined;
@@ -102,7 +103,7 @@ export class Execution implements Run {
       listIndexes: new QueryLocalCache<readonly Value[], KeyTable<number>>(this.memory),
       invariantLists: new QueryLocalCache<object, InvariantList>(this.memory),
     };
-    this.context = new RunContext(services, false);
+    this.#services = services;
     this.pausable = new RunContext(services, true);
   }
 
@@ -114,6 +115,10 @@ export class Execution implements Run {
   close(): void {
     this.memory.close();
     this.#files?.close();
+  }
+
+  get context(): EvaluationContext {
+    return (this.#context ??= new RunContext(this.#services, false));
   }
 
   get spools(): ValueSpools {
@@ -209,13 +214,14 @@ export class Execution implements Run {
   }
 
   shared<T>(nodeId: number, make: () => T): T {
+    this.#shared ??= new Map();
     if (!this.#shared.has(nodeId)) this.#shared.set(nodeId, make());
     return this.#shared.get(nodeId) as T;
   }
 
   /** Whether `shared` has been called for a node. */
   hasShared(nodeId: number): boolean {
-    return this.#shared.has(nodeId);
+    return this.#shared?.has(nodeId) === true;
   }
 
   warn(code: string, message: string): void {

@@ -10,7 +10,7 @@ export interface ChargedMemory {
  */
 export class QueryLocalCache<Key, Result> {
   readonly #memory: ChargedMemory;
-  readonly #entries = new Map<Key, { readonly result: Result; readonly bytes: number }>();
+  #entries: Map<Key, { readonly result: Result; readonly bytes: number }> | undefined;
   #bytes = 0;
 
   constructor(memory: ChargedMemory) {
@@ -18,14 +18,14 @@ export class QueryLocalCache<Key, Result> {
   }
 
   get(key: Key): Result | undefined {
-    return this.#entries.get(key)?.result;
+    return this.#entries?.get(key)?.result;
   }
 
   set(key: Key, result: Result, bytes: number): void {
     this.#evict(key);
     this.#memory.charge(bytes);
     this.#bytes += bytes;
-    this.#entries.set(key, { result, bytes });
+    (this.#entries ??= new Map()).set(key, { result, bytes });
     for (const oldest of this.#entries.keys()) {
       if (this.#bytes <= bytesMax || oldest === key) break;
       this.#evict(oldest);
@@ -33,9 +33,9 @@ export class QueryLocalCache<Key, Result> {
   }
 
   #evict(key: Key): void {
-    const bytes = this.#entries.get(key)?.bytes;
+    const bytes = this.#entries?.get(key)?.bytes;
     if (bytes === undefined) return;
-    this.#entries.delete(key);
+    this.#entries!.delete(key);
     this.#bytes -= bytes;
     this.#memory.release(bytes);
   }

@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache';
 import { normalizeStatement } from '@themisdb/aql';
 import {
   isThemisError,
@@ -81,6 +82,12 @@ export class StatementStatistics {
   readonly #entries = new Map<string, Map<string, Entry>>();
   /** By syntax tree, so that a repeated query is normalized only once. */
   readonly #normalized = new WeakMap<object, string>();
+  /** The normalized texts of the statements that have waited for locks. */
+  readonly #waiting = new LRUCache<string, string>({
+    maxSize: 65_536,
+    sizeCalculation: (_, text) => text.length + 1,
+    memoMethod: (text) => normalizeSql(text),
+  });
   readonly #saves = new Serial();
   #size = 0;
   #slow: SlowQueryBody[] = [];
@@ -143,7 +150,7 @@ export class StatementStatistics {
 
   /** Adds the wait of an SQL session to a statement that has been recorded. */
   readonly recordLockWait = (namespace: string, text: string, waitedMs: number): void => {
-    const entry = this.#entries.get(namespace)?.get(normalizeSql(text));
+    const entry = this.#entries.get(namespace)?.get(this.#waiting.memo(text));
     if (entry !== undefined) entry.totals.lockWaitMs += waitedMs;
     this.lockWaitMs += waitedMs;
   };

@@ -66,7 +66,9 @@ export function mustMatchSchema(catalog: CatalogView, schema: SchemaVersions): v
 }
 
 export function matchesSchema(catalog: CatalogView, schema: SchemaVersions): boolean {
-  return [...schema].every(([id, version]) => hasVersion(catalog.entry(id), version));
+  let matches = true;
+  schema.forEach((version, id) => (matches &&= hasVersion(catalog.entry(id), version)));
+  return matches;
 }
 
 function hasVersion(entry: CatalogEntry | undefined, version: number): boolean {

@@ -231,7 +231,7 @@ export class TransactionState {
 
   savepoint(): Savepoint {
     const { writeBuffer, writes } = this;
-    const counts = new Map(this.counts);
+    const counts = this.#counts?.size ? [...this.#counts] : [];
     let mark = writeBuffer.mark();
     return {
       rollback: () => {

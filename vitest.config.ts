@@ -3,11 +3,13 @@ import { resolve } from 'node:path';
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 import { effort } from './packages/testing/src/effort.ts';
 import { loadBuild } from './tools/vitest/load-build.ts';
+import { plantBug } from './tools/vitest/plant-bug.ts';
 import { SeedsFirst, searchFiles } from './tools/vitest/searches.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 /** The npm scripts have just compiled the packages. `npx vitest` runs the sources, and needs no build. */
 const isBuilt = process.env['TEST_BUILT'] === '1';
+const edits = process.env['TEST_EDITS'];
 // The private `themis-src` export condition makes tests use the packages' sources. `import` and `module` are omitted
 // because Node.js also receives this list, and would then resolve a library's `require` to ES modules.
 const conditions = [...(isBuilt ? [] : ['themis-src']), 'node', 'default'];
@@ -48,7 +50,7 @@ if (effort === 'full')
 const timeoutMs = effort === 'full' ? 1_800_000 : 300_000;
 
 export default defineConfig({
-  plugins: isBuilt ? [loadBuild()] : [],
+  plugins: [isBuilt && loadBuild(), edits !== undefined && plantBug(edits)],
   resolve: { conditions },
   ssr: { resolve: { conditions, externalConditions: ['node', 'import', 'default'] } },
   test: {
@@ -59,7 +61,7 @@ export default defineConfig({
     // Test files in a worker share modules, because reloading them for each file took half of the run time.
     isolate: false,
     // Transformed sources are kept between runs, in node_modules.
-    experimental: { fsModuleCache: !isBuilt },
+    experimental: { fsModuleCache: !isBuilt && edits === undefined },
     // The servers and commands that tests start share their compiled code.
     env: { NODE_COMPILE_CACHE: resolve(import.meta.dirname, 'node_modules/.cache/compiled') },
     execArgv: [

@@ -5,5 +5,5 @@ import { root } from './lib/prepare.mjs';
 
 process.env.PICTURES ??= join(root, 'screenshots');
 console.error(`The pictures go to ${process.env.PICTURES}`);
-process.argv.splice(2, 0, 'browser', '--exclude', '**/tasks.int.test.ts');
+process.argv.splice(2, 0, 'browser', '--effort', 'full', '--exclude', '**/tasks.int.test.ts');
 await import('./test.mjs');

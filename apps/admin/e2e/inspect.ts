@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
+import { effort } from '@themisdb/testing/effort';
 
 const axeSource = readFileSync(
   createRequire(import.meta.url).resolve('axe-core/axe.min.js'),
@@ -29,7 +30,9 @@ export async function inspect(page: Page, name: string): Promise<void> {
   const faults: string[] = [];
   for (const [size, viewport] of Object.entries(sizes)) {
     await page.setViewportSize(viewport);
-    for (const language of ['de', 'en']) {
+    // German has the longer words, so it matters most on the phone.
+    const languages = effort === 'full' ? ['de', 'en'] : [size === 'phone' ? 'de' : 'en'];
+    for (const language of languages) {
       await setLanguage(page, language);
       // The narrow layout has the same colours as the wide one, so one theme per language is enough.
       const themes =

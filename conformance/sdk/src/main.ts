@@ -104,8 +104,10 @@ async function test(language: Language): Promise<boolean> {
 }
 
 const failed: string[] = [];
-try {
-  for (const language of languages) {
+
+/** The variants of a language share its build, so they run one after another. */
+async function testVariants(of: string): Promise<void> {
+  for (const language of languages.filter((each) => means(of, each))) {
     const { name } = language;
     if (positionals.length > 0 && !positionals.some((given) => means(given, language))) continue;
     if (language.overFrames === true && failed.some((other) => means(other, language))) continue;
@@ -113,6 +115,17 @@ try {
     if (missing !== undefined) console.log(`${name}: skipped, it needs ${missing}`);
     else if (!(await test(language))) failed.push(name);
   }
+}
+
+// Two languages run at a time, starting with those that take longest to compile.
+const waiting = languages.map(({ name }) => name).filter((name) => !name.includes(' '));
+async function work(): Promise<void> {
+  while (waiting.length > 0) await testVariants(waiting.pop()!);
+}
+
+try {
+  for (const result of await Promise.allSettled([work(), work()]))
+    if (result.status === 'rejected') throw result.reason;
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

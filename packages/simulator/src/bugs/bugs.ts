@@ -1,4 +1,5 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
+import { sessionBugs } from './session-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
 
@@ -441,5 +442,5 @@ const groupBugs: readonly PlantedBug[] = [
   },
 ];
 
-/** The simulator must detect every one of these bugs. */
-export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs, ...sqlBugs];
+/** The simulator, or the test that a bug names, must detect every one of these bugs. */
+export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs, ...sqlBugs, ...sessionBugs];

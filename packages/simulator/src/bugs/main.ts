@@ -1,5 +1,5 @@
 // `npm run sim:bugs [-- --starts 3 --seeds 300 --workers 2 --only TEXT]`: plants bugs one by one and
-// counts the seeds until each is found, from several starting seeds.
+// counts the seeds until each is found, from several starting seeds. A bug that names a test must fail that test.
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -38,7 +38,27 @@ async function runTrial(bug: PlantedBug, from: number): Promise<Found | undefine
   return (JSON.parse(out) as Found | null) ?? undefined;
 }
 
+/** Returns the titles of the tests that fail with these edits. */
+async function failingTests(file: string, edits: PlantedBug['edits']): Promise<string[]> {
+  const args = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `packages/${file}`];
+  const child = spawn(process.execPath, args, {
+    env: { ...process.env, TEST_EDITS: JSON.stringify(edits) },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const { testResults } = JSON.parse(await text(child.stdout)) as {
+    testResults: { assertionResults: { status: string; title: string }[] }[];
+  };
+  return testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .filter(({ status }) => status === 'failed')
+    .map(({ title }) => title);
+}
+
 async function rowOf(bug: PlantedBug): Promise<Row> {
+  if (bug.test !== undefined) {
+    const [title] = await failingTests(bug.test, bug.edits);
+    return { bug, found: [title === undefined ? undefined : { seeds: 1, invariant: title }] };
+  }
   const found: (Found | undefined)[] = [];
   for (let start = 0; start < Number(values.starts); start++)
     found.push(await runTrial(bug, 1 + 10_000 * start));

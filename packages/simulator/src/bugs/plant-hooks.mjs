@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { removeTypes } from '../../../testing/src/ts-hooks.mjs';
+import { applyEdits } from './planted-bug.ts';
 
 let edits = [];
 
@@ -12,11 +13,6 @@ export function initialize(data) {
 export async function load(url, context, nextLoad) {
   const mine = edits.filter(({ file }) => url.endsWith(`/packages/${file}`));
   if (mine.length === 0) return nextLoad(url, context);
-  let source = await readFile(fileURLToPath(url), 'utf8');
-  for (const { file, find, replace } of mine) {
-    const count = source.split(find).length - 1;
-    if (count !== 1) throw new Error(`${file} holds ${count} times: ${find}`);
-    source = source.replace(find, () => replace);
-  }
+  const source = applyEdits(mine, url, await readFile(fileURLToPath(url), 'utf8'));
   return { format: 'module', source: await removeTypes(url, source), shortCircuit: true };
 }

@@ -1,11 +1,13 @@
 import type { SettingName } from '../config/settings.ts';
 
-/** A deliberate bug, as a patch to the source code of the write path. */
+/** A deliberate bug, as a patch to the source code. */
 export interface PlantedBug {
   readonly name: string;
   readonly edits: readonly Edit[];
   /** Settings fixed for all seeds, for bugs that need a rare combination of faults. */
   readonly fixed?: Partial<Record<SettingName, number>>;
+  /** The test file, relative to `packages`, that must find the bug instead of the simulator's seeds. */
+  readonly test?: string;
 }
 
 export interface Edit {
@@ -23,3 +25,15 @@ export const bug = (
   name,
   edits: edits.map(([file, find, replace]) => ({ file, find, replace })),
 });
+
+/** Returns the source of the file at `path` with those edits that belong to it. */
+export function applyEdits(edits: readonly Edit[], path: string, source: string): string {
+  let text = source;
+  for (const { file, find, replace } of edits) {
+    if (!path.endsWith(`/packages/${file}`)) continue;
+    const count = text.split(find).length - 1;
+    if (count !== 1) throw new Error(`${file} holds ${count} times: ${find}`);
+    text = text.replace(find, () => replace);
+  }
+  return text;
+}

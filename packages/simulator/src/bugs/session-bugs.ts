@@ -1,0 +1,34 @@
+import { bug, type PlantedBug } from './planted-bug.ts';
+
+const connection = 'server/src/postgres/connection.ts';
+const executor = 'sql-session/src/statement/executor.ts';
+const admission = 'server/src/postgres/admission.int.test.ts';
+const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
+
+const sqlBug = (test: string, name: string, edit: Parameters<typeof bug>[1]): PlantedBug => ({
+  ...bug(`SQL: ${name}`, edit),
+  test,
+});
+
+export const sessionBugs: readonly PlantedBug[] = [
+  sqlBug(admission, 'a connection outlives its credential', [
+    connection,
+    'principal.endsMs <=',
+    'Infinity <=',
+  ]),
+  sqlBug(admission, 'statements are not rate-limited', [
+    connection,
+    'if (!isCounted) admit(this);',
+    '',
+  ]),
+  sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
+    executor,
+    'this.materialize(usesTransaction)',
+    'undefined',
+  ]),
+  sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
+    executor,
+    'transaction.pin()',
+    'undefined',
+  ]),
+];

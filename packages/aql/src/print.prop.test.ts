@@ -1,5 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { parse, print } from './index.ts';
 import { RandomQuery } from './testing/random-query.ts';
 
@@ -20,7 +21,7 @@ function reparsed(text: string): unknown {
   }
 }
 
-const rounds = 600;
+const rounds = byEffort(60, 600, 6000);
 for (const seed of [20250701, 7]) {
   test(`parse(print(tree)) is the tree, spans apart: ${rounds} random queries, seed ${seed}`, () => {
     const random = new Prng(seed);

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runKvContract, type KvFixture } from '@themisdb/testing/kv-contract';
 import { describe } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { openRocksDB } from './rocksdb-engine.ts';
 
 // Without a cache, with a tiny one, and with the default.
-describe.each([0, 4_000, undefined])('%s bytes of cache', (cacheBytes) => {
+describe.each(byEffort([4_000], [0, 4_000, undefined]))('%s bytes of cache', (cacheBytes) => {
   runKvContract('RocksDB', () => makeFixture(cacheBytes), { isPersistent: true });
 });
 

@@ -3,6 +3,7 @@ import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { rulesFor } from './optimizer/rules/index.ts';
 import { evaluateNaively } from './testing/naive.ts';
 import { randomDocuments, randomQuery } from './testing/random-query.ts';
@@ -31,7 +32,7 @@ const indexes = [
 ];
 const queriesPerSeed = 60;
 
-for (const seed of [1, 2, 3, 4]) {
+for (const seed of seedsByEffort(1, 4, 40)) {
   test(`rules, indexes and batches do not change results (seed ${seed})`, async () => {
     const prng = new Prng(seed);
     const left = randomDocuments(prng, 40);

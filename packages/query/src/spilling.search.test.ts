@@ -1,12 +1,15 @@
-import { afterAll, beforeAll } from 'vitest';
-import { TestDatabase } from './testing/test-database.ts';
+import { afterAll, beforeAll, vi } from 'vitest';
+
+// A file that this worker has already loaded would not declare its tests again.
+vi.resetModules();
+const { TestDatabase } = await import('./testing/test-database.ts');
 
 // Runs the tests of query results again, with so little memory that every operator spills every row.
-import './engine.test.ts';
-import './exec/analysis/analysis.prop.test.ts';
-import './exec/gather.test.ts';
-import './metamorphic.prop.test.ts';
-import './script.test.ts';
+await import('./engine.test.ts');
+await import('./exec/analysis/analysis.prop.test.ts');
+await import('./exec/gather.test.ts');
+await import('./metamorphic.prop.test.ts');
+await import('./script.test.ts');
 
 beforeAll(() => void (TestDatabase.limits = { spillThresholdBytes: 1 }));
 afterAll(() => void (TestDatabase.limits = {}));

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { verify } from '@themisdb/storage';
 import { KeySpace, keyText, lockModes, sinceWithoutReads } from '@themisdb/storage/internal';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import {
   createCollection,
   makeCollection,
@@ -90,7 +91,7 @@ test('a leader cut off loses no acknowledged write, and its unknown ones end as 
   });
 });
 
-test.each([11, 12, 13])(
+test.each(sampleByEffort([12, 11, 13], 1))(
   'crashes and cuts at random lose nothing acknowledged, seed %i',
   async (seed) => {
     const group = new SimGroup(seed, { checkpointBytes: 20_000 });

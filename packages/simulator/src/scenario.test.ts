@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { runSeed } from './run/run-seed.ts';
 import { formatScenario, parseScenario } from './config/settings.ts';
 
@@ -8,7 +9,7 @@ const folder = join(import.meta.dirname, '..', 'scenario');
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
 // Each scenario is a minimized run that once found a bug.
-test.each(files)('scenario %s', async (file) => {
+test.each(sampleByEffort(files, 1))('scenario %s', async (file) => {
   const settings = parseScenario(readFileSync(join(folder, file), 'utf8'));
   expect((await runSeed(settings)).failure?.text).toBeUndefined();
 });

@@ -1,6 +1,7 @@
 import { Prng, toHex, tryFromHex, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { seedsByEffort } from './effort.ts';
 import { runKvAtomicityCheck } from './kv-atomicity.ts';
 import { runKvModelCheck } from './kv-model.ts';
 
@@ -291,11 +292,13 @@ export function runKvContract(
         expect(text(await again.get(utf8Encode('late')))).toBe('1');
       });
 
-    test.each([1, 2, 3])('readers beside writers see whole batches, seed %i', async (seed) => {
+    const seeds = seedsByEffort(1, 3, 20);
+
+    test.each(seeds)('readers beside writers see whole batches, seed %i', async (seed) => {
       await runKvAtomicityCheck(engine, new Prng(seed), 150);
     });
 
-    test.each([1, 2, 3])('random operations agree with a sorted array, seed %i', async (seed) => {
+    test.each(seeds)('random operations agree with a sorted array, seed %i', async (seed) => {
       await runKvModelCheck(engine, new Prng(seed), 2_000);
     });
   });

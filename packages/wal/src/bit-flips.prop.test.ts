@@ -1,6 +1,7 @@
 import { hasCode, type Prng } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Wal, WalRecord } from './contract.ts';
 import { openWal, type WalOptions } from './index.ts';
 import { collect } from './testing/fixture.ts';
@@ -70,17 +71,19 @@ describe.each([
   ['after an orderly close', true],
   ['after the process died', false],
 ])('%s', (_when, close) => {
-  test('200 seeds', async () => {
+  const seeds = byEffort(50, 200);
+
+  test(`${seeds} seeds`, async () => {
     const counts: Record<string, number> = { refused: 0, unharmed: 0, cut: 0 };
-    for (let seed = 1; seed <= 200; seed++) {
+    for (let seed = 1; seed <= seeds; seed++) {
       const outcome = await flipOne(seed, close).catch((error: unknown) => {
         throw new Error(`seed ${seed}: ${String(error)}`, { cause: error });
       });
       counts[outcome]!++;
     }
-    expect(counts['refused']).toBeGreaterThan(80);
+    expect(counts['refused']).toBeGreaterThan(0.4 * seeds);
     // Harmless flips hit padding, the close marker, or unused bytes of the header block.
-    expect(counts['unharmed']).toBeGreaterThan(3);
+    expect(counts['unharmed']).toBeGreaterThan(0.015 * seeds);
     expect(counts['cut'] === 0).toBe(close);
   });
 });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import type { Prng } from '@themisdb/base';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Wal, WalRecord } from './contract.ts';
 import { openWal, type WalOptions } from './index.ts';
 import { Model, readAll, recordText, type Step } from './testing/model.ts';
@@ -12,7 +13,7 @@ import { Model, readAll, recordText, type Step } from './testing/model.ts';
 // acknowledged step.
 
 const seedsPerTest = 24;
-const seedBlocks = 6;
+const seedBlocks = byEffort(2, 6, 60);
 
 class Life {
   readonly #wal: Wal;
@@ -194,8 +195,8 @@ describe('a log on a disk that loses what was not synced', () => {
   }
 
   test('the seeds above did tear, lose and move records', () => {
-    expect(coverage.torn).toBeGreaterThan(20);
-    expect(coverage.lost).toBeGreaterThan(100);
-    expect(coverage.relocated).toBeGreaterThan(100);
+    expect(coverage.torn).toBeGreaterThan((20 * seedBlocks) / 6);
+    expect(coverage.lost).toBeGreaterThan((100 * seedBlocks) / 6);
+    expect(coverage.relocated).toBeGreaterThan((100 * seedBlocks) / 6);
   });
 });

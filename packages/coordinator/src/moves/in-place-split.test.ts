@@ -10,6 +10,7 @@ import {
 } from '@themisdb/storage';
 import { rangeOf, space, spaceOf, type ShardStore } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, mustAgree, nearIndex, plain } from '@themisdb/storage/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 import type { MoveStep } from './range-mover.ts';
@@ -89,67 +90,69 @@ test.each([10, 3000])(
     ),
 );
 
-test.each([1, 2, 3, 4])('the copy follows writes and schema changes, seed %i', (seed) =>
-  withShards(
-    seed,
-    2,
-    async ({ store, stores, env }) => {
-      const prng = env.prng.fork();
-      const [kept, emptied, dropped] = [
-        await fill(store, 'kept', 900),
-        await fill(store, 'emptied', 900),
-        await fill(store, 'dropped', 900),
-      ];
-      const searched = await store.createCollection('default', { name: 'searched' });
-      await store.createIndex(searched, { type: 'near', fields: ['n'] });
-      // A batch reaches the engine some time before the replica learns that it was written.
-      const { engine } = contextOf(stores, 1);
-      const writeNow = engine.write.bind(engine);
-      engine.write = (batch) =>
-        Promise.resolve(writeNow(batch)).then(() => env.timers.sleep(2 * prng.float()));
-      const ids = new Set(Array.from({ length: 900 }, (_, id) => id));
-      const change = async (): Promise<void> => {
-        const id = prng.below(1000);
-        const removes = ids.has(id) && prng.chance(0.4);
-        await write(store, (t) =>
-          removes
-            ? t.remove(kept, idOf(kept, `${id}`))
-            : t.put(kept, doc({ _key: `${id}`, id, n: prng.below(10) })),
-        );
-        await write(store, (t) => t.put(searched, doc({ _key: `${id % 50}`, n: id })));
-        if (removes) ids.delete(id);
-        else ids.add(id);
-      };
-      let late: CollectionInfo | undefined;
-      const changes = prng.shuffle([
-        () => store.truncateCollection(emptied),
-        () => store.dropCollection(dropped),
-        () => store.createIndex(kept, { type: 'persistent', fields: ['n', 'id'], global: true }),
-        async () => (late = await fill(store, 'late', 50)),
-      ]);
-      let isSplit = false;
-      const writing = (async () => {
-        while (!isSplit) await change();
-      })();
-      for await (const _ of split(store)) {
-        await env.timers.sleep(3);
-        if (prng.chance(0.5)) await changes.pop()?.();
-      }
-      isSplit = true;
-      await writing;
-      expect(changes).toEqual([]);
-      expect(await countsOf(store, kept)).toEqual([ids.size, ids.size, ids.size]);
-      expect(await countsOf(store, emptied)).toEqual([0, 0, 0]);
-      expect(await countsOf(store, late!)).toEqual([50, 50, 50]);
-      await runTransaction(store, { readOnly: true }, (t) => mustAgree(t, searched, 400));
-      await expect(
-        write(store, (t) => t.put(kept, doc({ _key: 'other', id: [...ids][0]! }))),
-      ).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
-      await env.timers.sleep(1000);
-      await mustBeIntact(stores);
-    },
-    options,
-  ),
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
+  'the copy follows writes and schema changes, seed %i',
+  (seed) =>
+    withShards(
+      seed,
+      2,
+      async ({ store, stores, env }) => {
+        const prng = env.prng.fork();
+        const [kept, emptied, dropped] = [
+          await fill(store, 'kept', 900),
+          await fill(store, 'emptied', 900),
+          await fill(store, 'dropped', 900),
+        ];
+        const searched = await store.createCollection('default', { name: 'searched' });
+        await store.createIndex(searched, { type: 'near', fields: ['n'] });
+        // A batch reaches the engine some time before the replica learns that it was written.
+        const { engine } = contextOf(stores, 1);
+        const writeNow = engine.write.bind(engine);
+        engine.write = (batch) =>
+          Promise.resolve(writeNow(batch)).then(() => env.timers.sleep(2 * prng.float()));
+        const ids = new Set(Array.from({ length: 900 }, (_, id) => id));
+        const change = async (): Promise<void> => {
+          const id = prng.below(1000);
+          const removes = ids.has(id) && prng.chance(0.4);
+          await write(store, (t) =>
+            removes
+              ? t.remove(kept, idOf(kept, `${id}`))
+              : t.put(kept, doc({ _key: `${id}`, id, n: prng.below(10) })),
+          );
+          await write(store, (t) => t.put(searched, doc({ _key: `${id % 50}`, n: id })));
+          if (removes) ids.delete(id);
+          else ids.add(id);
+        };
+        let late: CollectionInfo | undefined;
+        const changes = prng.shuffle([
+          () => store.truncateCollection(emptied),
+          () => store.dropCollection(dropped),
+          () => store.createIndex(kept, { type: 'persistent', fields: ['n', 'id'], global: true }),
+          async () => (late = await fill(store, 'late', 50)),
+        ]);
+        let isSplit = false;
+        const writing = (async () => {
+          while (!isSplit) await change();
+        })();
+        for await (const _ of split(store)) {
+          await env.timers.sleep(3);
+          if (prng.chance(0.5)) await changes.pop()?.();
+        }
+        isSplit = true;
+        await writing;
+        expect(changes).toEqual([]);
+        expect(await countsOf(store, kept)).toEqual([ids.size, ids.size, ids.size]);
+        expect(await countsOf(store, emptied)).toEqual([0, 0, 0]);
+        expect(await countsOf(store, late!)).toEqual([50, 50, 50]);
+        await runTransaction(store, { readOnly: true }, (t) => mustAgree(t, searched, 400));
+        await expect(
+          write(store, (t) => t.put(kept, doc({ _key: 'other', id: [...ids][0]! }))),
+        ).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+        await env.timers.sleep(1000);
+        await mustBeIntact(stores);
+      },
+      options,
+    ),
 );
 
 test('the range is not scanned again while it is locked', () =>

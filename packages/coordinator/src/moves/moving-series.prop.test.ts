@@ -4,6 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify, type CollectionInfo, type Store } from '@themisdb/storage';
 import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
 import { doc, idOf } from '@themisdb/storage/testing';
+import { seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 type PointsByTime = Map<number, number>;
@@ -55,7 +56,9 @@ async function blocksIn({ context }: ShardStore): Promise<number> {
   return count;
 }
 
-test.each([1, 2])('points move with their series while they are written: seed %i', (seed) =>
+const seeds = seedsByEffort(1, 2, 20);
+
+test.each(seeds)('points move with their series while they are written: seed %i', (seed) =>
   withShards(seed, 3, async ({ store, stores, env }) => {
     const cpu = await store.createCollection('default', { name: 'cpu', model: 'timeseries' });
     let isOver = false;

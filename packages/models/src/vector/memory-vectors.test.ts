@@ -6,6 +6,7 @@ import {
   type StoredRecord,
 } from '@themisdb/storage';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { hitsIn } from '../testing/segments.ts';
 import { MemoryVectors } from './memory-vectors.ts';
 import { metrics } from './metric.ts';
@@ -34,7 +35,9 @@ function recordOf(vector: Value): StoredRecord {
 
 const isVisible = (slot: number): boolean => slot % 3 !== 0;
 
-describe.each(metrics)('the nearest by $name', ({ name, measure, isSimilarity }) => {
+const tested = sampleByEffort(metrics, 1);
+
+describe.each(tested)('the nearest by $name', ({ name, measure, isSimilarity }) => {
   const index = new MemoryVectors({
     name: 'test',
     fields: ['v'],

@@ -27,7 +27,7 @@ test.each(
   const prng = new Prng(seed);
   const body = async (database: TestDatabase): Promise<void> => {
     await loadTexts(database, prng);
-    for (let round = 0; round < byEffort(2, 4); round++) {
+    for (let round = 0; round < byEffort(1, 4); round++) {
       await compare(database, prng);
       const transaction = database.store.begin();
       for (let i = 0; i < 10; i++) await change(transaction, database, prng);

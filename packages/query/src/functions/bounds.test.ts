@@ -1,5 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { testContext } from '../expression/testing.ts';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { functionTable } from './table.ts';
@@ -39,7 +40,7 @@ describe('memory is charged before it is allocated', () => {
     expect(() => functionTable.get(name)!.call(values, bounded())).toThrow('memory');
   });
 
-  test.each(['TO_STRING', 'JSON_STRINGIFY', 'CONCAT', 'UPPER', 'MD5'])(
+  test.each(['CONCAT', 'UPPER', 'MD5', ...byEffort([], ['TO_STRING', 'JSON_STRINGIFY'])])(
     '%s of a huge array',
     (name) => {
       const huge = Array.from({ length: 1_000 }, () => million);

@@ -17,7 +17,7 @@ test.each(Object.entries(kinds))(
     const table = new KeyTable<number>();
     const set = new KeySet();
     for (let i = 0; i < count; i++) {
-      expect(table.get(make(i)) === undefined && !set.has(make(i))).toBe(true);
+      if (table.get(make(i)) !== undefined || set.has(make(i))) expect.fail(`new key ${i}`);
       table.set(make(i), i);
       set.add(make(i));
       set.add(make(i));

@@ -16,7 +16,9 @@ test(`keys are equal when == says so, seed ${String(seed)}`, () => {
   for (let round = 0; round < 100; round++) {
     const values = Array.from({ length: 30 }, () => randomValue(prng, 3));
     for (const a of values) {
-      for (const b of values) expect(valueKey(a) === valueKey(b)).toBe(equalValues(a, b));
+      for (const b of values)
+        if ((valueKey(a) === valueKey(b)) !== equalValues(a, b))
+          expect.fail(`${String(valueKey(a))} and ${String(valueKey(b))}`);
     }
   }
 });

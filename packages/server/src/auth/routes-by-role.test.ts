@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 
@@ -10,8 +11,9 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-test.each(builtInRoles)('%s can use the routes of its role, in its namespace', (role) =>
-  expectRoutesOfRole(server, role),
+test.each(sampleByEffort(builtInRoles, 2))(
+  '%s can use the routes of its role, in its namespace',
+  (role) => expectRoutesOfRole(server, role),
 );
 
 test('an owner cannot drop or co-locate a namespace other than the one in which it has its role', async () => {

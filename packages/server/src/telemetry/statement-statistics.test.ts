@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { makeNodeDisk } from '../env/index.ts';
 import { nodeTimers } from '../env/node-timers.ts';
 import { RecentLog } from './recent-log.ts';
@@ -39,15 +40,16 @@ function finished(text: string, durationMs: number, namespace = 'default'): Fini
   } as FinishedQuery;
 }
 
-test('a million different statements keep the table bounded, and do not displace an expensive one', () => {
+test('many different statements keep the table bounded, and do not displace an expensive one', () => {
   const statistics = open();
   statistics.record(finished('RETURN expensive', 400));
-  for (let n = 0; n < 1_000_000; n++)
+  const count = byEffort(20_000, 1_000_000);
+  for (let n = 0; n < count; n++)
     statistics.record(finished(`v${n}`, 0.1, n % 2 === 0 ? 'default' : `n${n}`));
   const kept = statistics.statements('*').map(({ statement }) => statement);
   expect(kept.length).toBeLessThanOrEqual(100);
   expect(kept).toContain('RETURN expensive');
-  expect(statistics.evictions).toBe(1_000_001 - kept.length);
+  expect(statistics.evictions).toBe(count + 1 - kept.length);
 });
 
 test('percentiles are those of the calls on all nodes together', () => {

@@ -4,7 +4,7 @@ import { TestConnection } from '../testing/sql-connection.ts';
 
 /** The first 4,000 rows read only row 1 of the table, and so one shard. The last eight read the others. */
 const openCursor = `DECLARE c CURSOR FOR
-  SELECT (SELECT n FROM t WHERE id = greatest(1, i - 3999)) FROM generate_series(1, 4008) i;
+  SELECT (SELECT n FROM t WHERE id = 1) FROM generate_series(1, 4000) UNION ALL SELECT n FROM t WHERE id > 1;
   FETCH 1 FROM c`;
 
 describe.each([1, 3])('an open cursor on %i shards', (shards) => {

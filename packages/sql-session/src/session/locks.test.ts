@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { Change } from '@themisdb/storage';
+import { byEffort } from '@themisdb/testing/effort';
 import { bump, withAccounts, type Fixture } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -102,7 +103,7 @@ test('an uncommitted column protects its enum type', () =>
     expect(await dropping).toBe('ERROR 2BP01');
   }));
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('AQL and HTTP writers wait for locks, and do not starve beside a stream of transactions', () =>
     withAccounts({ shards }, async ({ a, b, c, database, env }) => {
       let [isDone, count] = [false, 0];
@@ -148,7 +149,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
           () => `DELETE FROM ${prng.pick(['p', 'k'])} WHERE id = ${n()}`,
           () => `INSERT INTO k VALUES (${n()}, ${n()}, ${prng.pick([n(), 'NULL'])})`,
         ];
-        for (let i = 0; i < 60; i++) {
+        for (let i = 0; i < byEffort(25, 60); i++) {
           const level = prng.pick([
             '',
             '',

@@ -15,6 +15,7 @@ import {
 import { rangeOf, space } from '../format/keys.ts';
 import { makeSimEnv } from '@themisdb/testing';
 import type { MemoryEngine } from '@themisdb/kv';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { OneShard } from '../testing/one-shard.ts';
 
 type State = Record<string, unknown>;
@@ -73,22 +74,25 @@ async function changeAtRandom(
   return versions;
 }
 
-test.each([1, 2, 3, 4])('every past state can be read, seed %i', async (seed) => {
-  await withStore(seed, async ({ store, env }) => {
-    const collection = await store.createCollection('default', { name: 'c' });
-    const start = store.lastCommit;
-    const versions = await changeAtRandom(store, collection, env.prng, 40);
-    expect(await stateAt(store, collection, start)).toEqual({});
-    for (const [i, { at, state }] of versions.entries()) {
-      expect(await stateAt(store, collection, at)).toEqual(state);
-      const next = versions[i + 1];
-      if (next !== undefined && next.at > at + 1n)
-        expect(await stateAt(store, collection, next.at - 1n)).toEqual(state);
-    }
-  });
-});
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
+  'every past state can be read, seed %i',
+  async (seed) => {
+    await withStore(seed, async ({ store, env }) => {
+      const collection = await store.createCollection('default', { name: 'c' });
+      const start = store.lastCommit;
+      const versions = await changeAtRandom(store, collection, env.prng, 40);
+      expect(await stateAt(store, collection, start)).toEqual({});
+      for (const [i, { at, state }] of versions.entries()) {
+        expect(await stateAt(store, collection, at)).toEqual(state);
+        const next = versions[i + 1];
+        if (next !== undefined && next.at > at + 1n)
+          expect(await stateAt(store, collection, next.at - 1n)).toEqual(state);
+      }
+    });
+  },
+);
 
-test.each([1, 2, 3, 4])(
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
   'history past its retention goes, the rest stays, seed %i',
   async (seed) => {
     const hour = 3_600_000;

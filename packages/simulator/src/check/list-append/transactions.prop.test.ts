@@ -1,5 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { isIsolatedByDefinition } from '../testing/brute-transactions.ts';
 import { randomTinyTransactions } from '../testing/tiny-transactions.ts';
 import {
@@ -12,7 +13,8 @@ import { checkTransactions } from './check-transactions.ts';
 import { describeTransaction } from './transaction.ts';
 
 const SEED = 20_260_102;
-const SEEDS = 300;
+const SEEDS = byEffort(60, 300);
+const ROUNDS = byEffort(2000, 20_000);
 
 const levels: IsolationLevel[] = ['snapshot', 'serializable', 'strict-serializable'];
 
@@ -76,7 +78,7 @@ describe('on histories of up to six steps', () => {
   test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, (level) => {
     const prng = new Prng(SEED);
     const counts = { good: 0, bad: 0 };
-    for (let round = 0; round < 20_000; round++) {
+    for (let round = 0; round < ROUNDS; round++) {
       const transactions = randomTinyTransactions(prng);
       const isGood = isIsolatedByDefinition(transactions, level);
       counts[isGood ? 'good' : 'bad']++;
@@ -85,6 +87,6 @@ describe('on histories of up to six steps', () => {
         expect([...transactions.map(describeTransaction), found.text, isGood]).toEqual([]);
       }
     }
-    expect(Math.min(counts.good, counts.bad)).toBeGreaterThan(3000);
+    expect(Math.min(counts.good, counts.bad)).toBeGreaterThan(0.15 * ROUNDS);
   });
 });

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Prng } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '../../contract/catalog.ts';
 import type { LogEntry } from '../../contract/command-log.ts';
 import type { Transaction } from '../../contract/transaction.ts';
@@ -48,7 +49,7 @@ async function workOn(store: OneShard, c: CollectionInfo, prng: Prng): Promise<v
   }
 }
 
-test.each([1, 2, 3, 4, 6])(
+test.each(sampleByEffort([1, 2, 3, 4, 6], 1))(
   'a search sees what a scan sees: in old snapshots, with own writes, after a restart, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);
@@ -115,7 +116,7 @@ test('superseded versions are dropped, while older transactions still read them'
   });
 });
 
-test.each([1, 2, 4])(
+test.each(sampleByEffort([1, 2, 4], 1))(
   'a replica has the index of the commands it applies, and of a snapshot, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

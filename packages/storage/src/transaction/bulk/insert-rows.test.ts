@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { hasCode, utf8Encode } from '@themisdb/base';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo, IndexSpec } from '../../contract/catalog.ts';
 import type { EncodedRows } from '../../contract/transaction.ts';
 import { makeWorld, randomDocument } from '../../testing/model.ts';
@@ -64,38 +65,41 @@ async function contentOf(store: OneShard, c: CollectionInfo): Promise<unknown> {
   return { records: records.sort(byKey), entries: entries.sort(byKey), count };
 }
 
-test.each([1, 2, 3, 4])('bulk rows and single documents give the same state, seed %i', (seed) =>
-  withStore(seed, async ({ store, env }) => {
-    const world = makeWorld(env.prng, 80);
-    const [byRows, byDocuments] = [await makeCollection(store), await makeCollection(store, 'd')];
-    for (let round = 0; round < 6; round++) {
-      const documents = Array.from({ length: 25 }, () =>
-        randomDocument(world, env.prng.pick(world.keys)),
-      );
-      const codes = await load(store, byRows, documents);
-      const t = store.begin();
-      const results = await t.insertMany(byDocuments, documents);
-      await t.commit();
-      expect(codes).toEqual(
-        results.map((each) => ('error' in each ? (each.error as { code: string }).code : 'ok')),
-      );
-      // Delete some rows, so that later rounds reuse previously existing keys.
-      await write(store, async (u) => {
-        for (const c of [byRows, byDocuments])
-          if ((await u.get(c, idOf(c, 'k0'))) !== undefined) await u.remove(c, idOf(c, 'k0'));
-      });
-    }
-    expect(await contentOf(store, byRows)).toEqual(await contentOf(store, byDocuments));
-    expect((await verify(store)).faults).toEqual([]);
-    const changes = await loggedChanges(store);
-    const ofRows = changes.filter(({ collection }) => collection === 'c');
-    const ofDocuments = changes.filter(({ collection }) => collection === 'd');
-    const keyOf = (document: unknown): unknown => (document as { _key: string } | undefined)?._key;
-    const shown = (each: (typeof changes)[number]) => [each.operation, keyOf(each.document)];
-    expect(ofRows.map(shown)).toEqual(ofDocuments.map(shown));
-    for (const index of store.catalog().byId(byRows.id)!.indexes)
-      expect(store.indexStatistics(index).entries).toBeGreaterThan(0);
-  }),
+test.each(sampleByEffort([1, 2, 3, 4], 1))(
+  'bulk rows and single documents give the same state, seed %i',
+  (seed) =>
+    withStore(seed, async ({ store, env }) => {
+      const world = makeWorld(env.prng, 80);
+      const [byRows, byDocuments] = [await makeCollection(store), await makeCollection(store, 'd')];
+      for (let round = 0; round < 6; round++) {
+        const documents = Array.from({ length: 25 }, () =>
+          randomDocument(world, env.prng.pick(world.keys)),
+        );
+        const codes = await load(store, byRows, documents);
+        const t = store.begin();
+        const results = await t.insertMany(byDocuments, documents);
+        await t.commit();
+        expect(codes).toEqual(
+          results.map((each) => ('error' in each ? (each.error as { code: string }).code : 'ok')),
+        );
+        // Delete some rows, so that later rounds reuse previously existing keys.
+        await write(store, async (u) => {
+          for (const c of [byRows, byDocuments])
+            if ((await u.get(c, idOf(c, 'k0'))) !== undefined) await u.remove(c, idOf(c, 'k0'));
+        });
+      }
+      expect(await contentOf(store, byRows)).toEqual(await contentOf(store, byDocuments));
+      expect((await verify(store)).faults).toEqual([]);
+      const changes = await loggedChanges(store);
+      const ofRows = changes.filter(({ collection }) => collection === 'c');
+      const ofDocuments = changes.filter(({ collection }) => collection === 'd');
+      const keyOf = (document: unknown): unknown =>
+        (document as { _key: string } | undefined)?._key;
+      const shown = (each: (typeof changes)[number]) => [each.operation, keyOf(each.document)];
+      expect(ofRows.map(shown)).toEqual(ofDocuments.map(shown));
+      for (const index of store.catalog().byId(byRows.id)!.indexes)
+        expect(store.indexStatistics(index).entries).toBeGreaterThan(0);
+    }),
 );
 
 describe('inside the transaction', () => {
@@ -192,48 +196,51 @@ describe('beside other transactions', () => {
 
 // Inserts batches of rows, cuts the power at a random time and reopens the store. Acknowledged batches must
 // be present, and all others must be atomic.
-test.each([1, 2, 3, 4, 5, 6, 7, 8])('power cuts leave whole batches, seed %i', async (seed) => {
-  const env = makeSimEnv(seed);
-  const rowsEach = 20;
-  let [attempted, acknowledged] = [0, 0];
-  const first = await env.run(async () => {
-    const opened = await openTestStore(env, undefined, { checkpointBytes: 20_000 });
-    await makeCollection(opened.store);
-    return opened;
-  });
-  await env.run(async () => {
-    const { store } = first;
-    const c = store.catalog().find('default', 'c')!;
-    const work = async (): Promise<void> => {
-      for (;;) {
-        const n = attempted++;
-        await load(
-          store,
-          c,
-          Array.from({ length: rowsEach }, (_, i) => ({ _key: `${n}-${i}`, a: n, b: i })),
-        );
-        acknowledged = Math.max(acknowledged, n + 1);
+test.each(sampleByEffort([1, 2, 3, 4, 5, 6, 7, 8], 1))(
+  'power cuts leave whole batches, seed %i',
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const rowsEach = 20;
+    let [attempted, acknowledged] = [0, 0];
+    const first = await env.run(async () => {
+      const opened = await openTestStore(env, undefined, { checkpointBytes: 20_000 });
+      await makeCollection(opened.store);
+      return opened;
+    });
+    await env.run(async () => {
+      const { store } = first;
+      const c = store.catalog().find('default', 'c')!;
+      const work = async (): Promise<void> => {
+        for (;;) {
+          const n = attempted++;
+          await load(
+            store,
+            c,
+            Array.from({ length: rowsEach }, (_, i) => ({ _key: `${n}-${i}`, a: n, b: i })),
+          );
+          acknowledged = Math.max(acknowledged, n + 1);
+        }
+      };
+      work().catch(() => undefined);
+      await env.timers.sleep(2 + env.prng.float() * 40);
+    });
+    env.crash();
+    const engine = (first.engine as MemoryEngine).crash(env.prng);
+    const { store } = await env.run(() => openTestStore(env, engine));
+    await env.run(async () => {
+      expect((await verify(store)).faults).toEqual([]);
+      const c = store.catalog().find('default', 'c')!;
+      const t = store.begin({ readOnly: true });
+      const counts = new Map<number, number>();
+      for (const record of await allOf(t.scan(c))) {
+        const { a } = record.document() as { a: number };
+        counts.set(a, (counts.get(a) ?? 0) + 1);
       }
-    };
-    work().catch(() => undefined);
-    await env.timers.sleep(2 + env.prng.float() * 40);
-  });
-  env.crash();
-  const engine = (first.engine as MemoryEngine).crash(env.prng);
-  const { store } = await env.run(() => openTestStore(env, engine));
-  await env.run(async () => {
-    expect((await verify(store)).faults).toEqual([]);
-    const c = store.catalog().find('default', 'c')!;
-    const t = store.begin({ readOnly: true });
-    const counts = new Map<number, number>();
-    for (const record of await allOf(t.scan(c))) {
-      const { a } = record.document() as { a: number };
-      counts.set(a, (counts.get(a) ?? 0) + 1);
-    }
-    t.rollback();
-    expect(acknowledged).toBeGreaterThan(0);
-    expect(counts.size).toBeGreaterThanOrEqual(acknowledged);
-    expect(counts.size).toBeLessThanOrEqual(attempted);
-    for (const count of counts.values()) expect(count).toBe(rowsEach);
-  });
-});
+      t.rollback();
+      expect(acknowledged).toBeGreaterThan(0);
+      expect(counts.size).toBeGreaterThanOrEqual(acknowledged);
+      expect(counts.size).toBeLessThanOrEqual(attempted);
+      for (const count of counts.values()) expect(count).toBe(rowsEach);
+    });
+  },
+);

@@ -132,11 +132,16 @@ class SegmentedWal implements Wal {
     return this.#index.groups();
   }
 
-  async truncateBefore(group: number, index: number): Promise<void> {
-    this.#mustBeOpen();
-    assert(isU53(index), () => `truncate before ${index}`);
-    this.#tails.truncateBefore(group, index);
-    await this.#queue.add([mark(frameType.truncated, group, index)], false);
+  // Not `async`, which would acknowledge a truncation after the appends that follow it.
+  truncateBefore(group: number, index: number): Promise<void> {
+    try {
+      this.#mustBeOpen();
+      assert(isU53(index), () => `truncate before ${index}`);
+      this.#tails.truncateBefore(group, index);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+    return this.#queue.add([mark(frameType.truncated, group, index)], false);
   }
 
   stats(): WalStats {

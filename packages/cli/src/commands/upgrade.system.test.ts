@@ -135,8 +135,8 @@ describe('a rolling upgrade under load', () => {
   afterAll(async () => {
     isOver = true;
     await load;
-    await client.close();
     await Promise.all(nodes.map((node) => node.kill()));
+    await client.close();
     await cli.stop();
   });
 

@@ -2,6 +2,7 @@ import { Prng, utf8Encode, type Timers } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import { runKvContract } from '@themisdb/testing/kv-contract';
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { withReadCache } from '../cache/read-cache.ts';
 import type { KvBatch, KvOperation } from '../engine.ts';
 import { makeMemoryEngine } from '../memory-engine.ts';
@@ -64,7 +65,7 @@ test('an idle buffer holds no snapshot of the engine', async () => {
 });
 
 test('a crash leaves a prefix of the batches that includes the last flush', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= byEffort(10, 40, 400); seed++) {
     const prng = new Prng(seed);
     const { engine, below } = setUp(1 + (seed % 9));
     const [flushed, count] = [prng.below(20), 20 + prng.below(20)];

@@ -443,4 +443,9 @@ const groupBugs: readonly PlantedBug[] = [
 ];
 
 /** The simulator, or the test that a bug names, must detect every one of these bugs. */
-export const plantedBugs: readonly PlantedBug[] = [...groupBugs, ...shardBugs, ...sqlBugs, ...sessionBugs];
+export const plantedBugs: readonly PlantedBug[] = [
+  ...groupBugs,
+  ...shardBugs,
+  ...sqlBugs,
+  ...sessionBugs,
+];

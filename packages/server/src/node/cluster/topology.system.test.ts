@@ -13,7 +13,8 @@ let other: TestNode;
 beforeAll(async () => {
   cluster = await TestCluster.start(
     3,
-    { engine: 'rocksdb' },
+    // An election would add an entry to the logs whose positions are compared.
+    { engine: 'rocksdb', 'cluster-election-ms': 5000 },
     {
       diskOf(id, real) {
         const disk = new StuckDisk(real);

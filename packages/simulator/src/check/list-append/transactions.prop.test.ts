@@ -14,7 +14,7 @@ import { describeTransaction } from './transaction.ts';
 
 const SEED = 20_260_102;
 const SEEDS = byEffort(60, 300);
-const ROUNDS = byEffort(2000, 20_000);
+const ROUNDS = byEffort(5000, 20_000);
 
 const levels: IsolationLevel[] = ['snapshot', 'serializable', 'strict-serializable'];
 

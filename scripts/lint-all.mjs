@@ -74,6 +74,7 @@ function lintWorkflows() {
 const checks = {
   prettier: { run: () => runIn('.', 'npm', 'run', '-s', values.write ? 'format' : 'format:check') },
   oxlint: { run: () => runIn('.', 'npm', 'run', '-s', 'lint') },
+  knip: { run: () => runIn('.', 'npx', 'knip', '--no-progress', '--no-config-hints') },
   python: {
     needs: ['Python with venv', () => isAvailable('python3', '-c', 'import ensurepip')],
     run: lintPython,

@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { Prng } from '@themisdb/base';
 
-export const cities: readonly string[] = [
+const cities: readonly string[] = [
   'Berlin',
   'Lyon',
   'Oslo',

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 /** The root of the repository. */
-export const root: string = fileURLToPath(new URL('../..', import.meta.url));
+const root: string = fileURLToPath(new URL('../..', import.meta.url));
 
 /** The environment for programs, with the folders into which scripts/install-test-servers.sh installs. */
 export const environment: NodeJS.ProcessEnv = {

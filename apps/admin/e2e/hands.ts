@@ -21,7 +21,7 @@ export const mouse: Hand = {
 };
 
 /** Navigates only with Tab and the arrow keys, and never sets the focus from a script. */
-export const keyboard: Hand = {
+const keyboard: Hand = {
   name: 'keyboard',
   async press(control) {
     await reach(control);

@@ -10,7 +10,7 @@ export interface DerElement {
 export class MalformedDer extends Error {}
 
 /** Splits bytes into elements. Rejects non-minimal lengths, indefinite lengths and trailing bytes. */
-export function readElements(bytes: Buffer): DerElement[] {
+function readElements(bytes: Buffer): DerElement[] {
   const out: DerElement[] = [];
   for (let at = 0; at < bytes.length;) {
     const tag = bytes[at]!;

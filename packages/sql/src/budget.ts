@@ -18,7 +18,7 @@ export const callUnitsMax: number = 2 ** 25;
 /** The units for one element of an array, a record or a JSON document. A character takes one unit. */
 export const elementUnits = 12;
 /** The units for one digit of a `numeric` that a double cannot hold. */
-export const digitUnits = 32;
+const digitUnits = 32;
 
 /** A context for text forms that do not depend on a session. */
 export const utcContext: SqlContext = {

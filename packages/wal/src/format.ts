@@ -40,7 +40,7 @@ import { crc32c, equalBytes, utf8Encode } from '@themisdb/base';
 export const formatVersion = 1;
 
 export const headerBlockBytes = 4096;
-export const headerBytes = 48;
+const headerBytes = 48;
 export const frameHeaderBytes = 40;
 export const storeIdBytes = 16;
 export const payloadBytesMax: number = 64 * 1024 * 1024;

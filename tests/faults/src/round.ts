@@ -224,7 +224,7 @@ export async function verify(
   return violations;
 }
 
-export async function keysAt(
+async function keysAt(
   url: string,
   collection: string,
   headers: Readonly<Record<string, string>>,

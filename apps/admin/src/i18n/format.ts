@@ -26,7 +26,7 @@ export interface Format {
 export const dayMs = 86_400_000;
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 
-export function makeFormat(language: Language): Format {
+function makeFormat(language: Language): Format {
   const locale = language === 'de' ? 'de-DE' : 'en-GB';
   // Cache the formatters: they are expensive to create, and a grid formats thousands of cells.
   const formats = new Map<number, Intl.NumberFormat>();

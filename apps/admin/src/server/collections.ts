@@ -10,7 +10,7 @@ interface CollectionsQuery {
 }
 
 /** Lists the collections of a namespace. The list is empty if the namespace does not exist yet. */
-export function collectionsQuery(namespace: string): CollectionsQuery {
+function collectionsQuery(namespace: string): CollectionsQuery {
   return {
     queryKey: ['collections', namespace],
     queryFn: () => clientOf(namespace).collections(),

@@ -7,7 +7,7 @@ import { hasLetterKeys, isFolded } from './preferences.ts';
 /** Which of the shell's dialogs is open. */
 export const openDialog = makeStore<'palette' | 'keys' | undefined>(undefined);
 
-export const isMac: boolean = /mac|iphone|ipad/i.test(navigator.userAgent);
+const isMac: boolean = /mac|iphone|ipad/i.test(navigator.userAgent);
 
 /** Maps keys to handlers: `j`, `Enter`, `Ctrl+s` (⌘ on a Mac). */
 export type Keys = Readonly<Record<string, () => void>>;

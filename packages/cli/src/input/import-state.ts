@@ -26,7 +26,7 @@ export interface ImportState<Choices> {
   readonly savedMs: number;
 }
 
-export function statePath(file: string): string {
+function statePath(file: string): string {
   return `${file}.themis-import`;
 }
 

@@ -62,7 +62,7 @@ function packed(file: WriteStream): NodeJS.WritableStream {
 }
 
 /** Converts a file system error to DISK_FULL or FILE_NOT_FOUND. */
-export function cannotWrite(path: string, cause: NodeJS.ErrnoException): Error {
+function cannotWrite(path: string, cause: NodeJS.ErrnoException): Error {
   const why = reasons[cause.code ?? ''] ?? cause.code ?? cause.message;
   return themisError(cause.code === 'ENOSPC' ? 'DISK_FULL' : 'FILE_NOT_FOUND', {
     message: `cannot write ${path}: ${why}`,

@@ -99,7 +99,7 @@ function isNumber(value: unknown): boolean {
   return typeof value === 'number' || typeof value === 'bigint';
 }
 
-export function renderCell(value: unknown): string {
+function renderCell(value: unknown): string {
   if (value === undefined) return '';
   if (typeof value === 'string') return clean(value);
   return clean(stringifyJson(value));

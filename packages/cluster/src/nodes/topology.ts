@@ -188,7 +188,7 @@ export function nodeStatus({
 }
 
 /** Converts the status of a replica to its JSON form. */
-export function shardBody(status: ReplicaStatus): ShardBody {
+function shardBody(status: ReplicaStatus): ShardBody {
   return {
     shard_id: shardName(status.shard),
     ...replicaBody(status),

@@ -108,7 +108,7 @@ export function withJob(state: ClusterState, id: number, change: Partial<Job>): 
   return { ...state, jobs: state.jobs.map((job) => (job.id === id ? { ...job, ...change } : job)) };
 }
 
-export function storedRange({ start, end }: TokenRange): StoredRange {
+function storedRange({ start, end }: TokenRange): StoredRange {
   return { first: tokenText(start), last: tokenText(end - 1n) };
 }
 

@@ -21,7 +21,7 @@ export type Carry = (
 ) => Promise<unknown>;
 
 /** Wraps a shard so that its calls go through the transport `carry`. */
-export function carried(shard: Shard, carry: Carry): Shard {
+function carried(shard: Shard, carry: Carry): Shard {
   return new Proxy(shard, {
     get(target, name: keyof Shard) {
       // A shard behind a transport cannot be pinned synchronously.

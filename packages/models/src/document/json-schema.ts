@@ -264,7 +264,7 @@ function strings(value: Value, at: string): readonly string[] {
   return refuse(at, 'an array of strings is needed');
 }
 
-export function codePoints(text: string): number {
+function codePoints(text: string): number {
   let length = 0;
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
@@ -671,6 +671,6 @@ const knownKeywords: readonly string[] = [
 ];
 
 /** Whether a stored document follows the schema; used for the level `moderate`. */
-export function isValid(validate: Validate, document: ValueObject): boolean {
+function isValid(validate: Validate, document: ValueObject): boolean {
   return validate(document, '') === undefined;
 }

@@ -142,7 +142,7 @@ function one(leaf: PatternLeaf): Pattern {
   return { leaves: [leaf], needed: 1 };
 }
 
-export function termsLeaf(test: TermTest): PatternLeaf {
+function termsLeaf(test: TermTest): PatternLeaf {
   return { type: 'terms', test };
 }
 

@@ -33,7 +33,7 @@ export interface HnswCosts {
   readonly comparedPerWidth: number;
 }
 
-export const measuredCosts: HnswCosts = { graphMin: 5_000, comparedPerWidth: 40 };
+const measuredCosts: HnswCosts = { graphMin: 5_000, comparedPerWidth: 40 };
 /** The number of HNSW inserts that take about 2 ms. */
 const linksAtOnce = 8;
 /** An HNSW search cannot yield, so it gives up after visiting this many vectors. */

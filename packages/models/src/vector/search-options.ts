@@ -7,7 +7,7 @@ export interface VectorSearchOptions {
   readonly recall: number;
 }
 
-export const recallDefault = 0.95;
+const recallDefault = 0.95;
 
 /** Parses the options of a vector search. @throws AQL_INVALID_OPTION */
 export function searchOptionsOf(options: Value): VectorSearchOptions {

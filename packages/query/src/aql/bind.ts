@@ -100,7 +100,7 @@ function refuseUnusedParams(context: BindContext, span: Span): void {
 }
 
 /** Binds the clauses of one query or subquery in its own `scope`. */
-export function bindPipeline(
+function bindPipeline(
   clauses: readonly Clause[],
   scope: Scope,
   context: BindContext,

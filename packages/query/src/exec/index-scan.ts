@@ -82,7 +82,7 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
 }
 
 /** Produces one range per combination of IN values, in index order and without duplicates. */
-export async function* rangesOf(
+async function* rangesOf(
   code: RangeCode,
   row: Row,
   run: Run,

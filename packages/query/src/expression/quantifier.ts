@@ -17,7 +17,7 @@ export interface MatchCount {
 type Quantified = (row: Row, context: EvaluationContext, length: number) => Matches;
 
 /** Counts matches, and stops as soon as the result is decided. */
-export class Matches {
+class Matches {
   readonly min: number;
   readonly max: number;
 

@@ -121,7 +121,7 @@ function mustRoutine(id: string): ScalarRoutine | SetRoutine {
 }
 
 /** Presents the context of an execution to a routine. */
-export class CallContext implements SqlContext {
+class CallContext implements SqlContext {
   readonly #context: EvaluationContext;
   readonly #clock: Value;
 

@@ -4,7 +4,7 @@ import type { AqlFunction } from './contract.ts';
 import { define, define1, wrongType } from './define.ts';
 
 // The functions work on unsigned integers of 32 bits, as in ArangoDB.
-export const bitsMax = 32;
+const bitsMax = 32;
 const valueMax = 0xffff_ffff;
 
 /** The truncated operand, or undefined if it is not a number from 0 to 2^32 - 1. */

@@ -6,7 +6,7 @@ import type { AqlFunction } from './contract.ts';
 import { alias, charged, countedNames, define1 } from './define.ts';
 
 /** Returns the name of a value's type, as TYPENAME() reports it. */
-export function typeName(value: Value): string {
+function typeName(value: Value): string {
   switch (typeof value) {
     case 'boolean':
       return 'bool';

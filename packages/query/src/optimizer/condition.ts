@@ -161,7 +161,7 @@ function prefixRange(
 }
 
 /** The smallest string, in code point order, that is greater than every string starting with `prefix`. */
-export function textAfter(prefix: string): string | undefined {
+function textAfter(prefix: string): string | undefined {
   const points = Array.from(prefix, (character) => character.codePointAt(0)!);
   for (;;) {
     const last = points.pop();

@@ -441,4 +441,4 @@ export interface PlanWarning {
   readonly message: string;
 }
 
-export type { Span, ValueObject };
+;

@@ -16,7 +16,7 @@ const decimalText = /^[ \t\r\n\f\v]*([+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+
 const hexText = /^[ \t\r\n\f\v]*([+-]?)(0[xX][0-9a-fA-F]+)[ \t\r\n\f\v]*$/;
 
 /** TO_NUMBER of a string, or undefined when it does not hold a number. */
-export function tryParseNumber(text: string): Numeric | undefined {
+function tryParseNumber(text: string): Numeric | undefined {
   const decimal = decimalText.exec(text);
   if (decimal !== null) return numberOf(decimal[1]!);
   const hex = hexText.exec(text);

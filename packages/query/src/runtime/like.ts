@@ -28,7 +28,7 @@ const variants = [...'µſ\u0345ςϐϑϕϖϰϱϵᲀᲁᲂᲃᲄᲅᲆᲇᲈẛ\u
 const anyVariant = new RegExp(variants.join('|'));
 
 /** Simple case folding: each character becomes one character, whatever its neighbours are. */
-export function foldCase(text: string): string {
+function foldCase(text: string): string {
   const lower = text.replaceAll('İ', 'i').toLowerCase();
   if (!anyVariant.test(lower)) return lower;
   return variants.reduce(

@@ -33,7 +33,7 @@ export function tryRegex(
 /**
  * The limit on text length times program size. That product bounds the time of a search, which cannot be interrupted.
  */
-export const searchSizeMax = 10_000_000;
+const searchSizeMax = 10_000_000;
 
 /** Accounts for a search before it runs. Throws LIMIT_EXCEEDED if it could take too long. */
 export function countSearch(regex: Regex, text: string, context: EvaluationContext): void {

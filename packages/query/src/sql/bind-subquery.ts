@@ -26,7 +26,7 @@ import {
 } from './typed.ts';
 import { materialized, rowOf } from './value-lists.ts';
 
-export function bindSubselect({ subselect }: pg.SubLink, { context, scope }: Site): BoundSelect {
+function bindSubselect({ subselect }: pg.SubLink, { context, scope }: Site): BoundSelect {
   const select = context.binders.select(nodeAs(subselect, 'SelectStmt')!, scope, context);
   const outputs = select.outputs.map(({ name, value }) => ({
     name,
@@ -47,7 +47,7 @@ interface SubqueryOptions {
 }
 
 /** Runs a subquery before the expression, and returns the array of its results. */
-export function emitSubquery(
+function emitSubquery(
   nodes: readonly PlanNode[],
   result: Expression,
   site: Site,

@@ -45,7 +45,7 @@ const comparisons: Readonly<Record<string, readonly [Binary['operator'], string]
   '>=': ['>=', '<'],
 };
 
-export function isComparison(name: string): boolean {
+function isComparison(name: string): boolean {
   return Object.hasOwn(comparisons, name);
 }
 

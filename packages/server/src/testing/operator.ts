@@ -4,7 +4,7 @@ import { SimulatedCluster, type SimulatedNode } from './simulated-cluster.ts';
 import { TestCluster, type TestNode } from './test-cluster.ts';
 import type { TestResponse } from './test-server.ts';
 
-export const items = 600;
+const items = 600;
 
 type AnyNode = TestNode | SimulatedNode;
 

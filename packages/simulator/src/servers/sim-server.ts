@@ -35,7 +35,7 @@ export interface SimServerDeps {
  * The host of a simulated server. It is a loopback address, because servers without certificates accept
  * no other.
  */
-export const hostOf = (id: number): string => `127.0.0.${id}`;
+const hostOf = (id: number): string => `127.0.0.${id}`;
 export const addressOf = (id: number): string => `${hostOf(id)}:7000`;
 export const urlOf = (id: number): string => `http://${hostOf(id)}:8080`;
 

@@ -85,7 +85,7 @@ export function checkColumns(
 }
 
 /** Returns the indexes that a declaration implies. */
-export function indexesOfCollection(
+function indexesOfCollection(
   spec: Pick<CollectionSpec, 'type' | 'columns' | 'foreignKeys' | 'vector' | 'shardKey' | 'sql'>,
 ): IndexSpec[] {
   const edge = spec.type === 'edge' ? [edgeIndex('_from', '_to'), edgeIndex('_to', '_from')] : [];

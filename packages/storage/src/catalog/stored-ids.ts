@@ -40,7 +40,7 @@ export class StoredIds implements IdSource {
   }
 }
 
-export function encodeNextIds({ collection, index }: NextIds): Uint8Array {
+function encodeNextIds({ collection, index }: NextIds): Uint8Array {
   return sealValue([collection, index]);
 }
 

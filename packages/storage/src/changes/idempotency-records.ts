@@ -14,7 +14,7 @@ import { periodOfName, tagOfPeriod } from '../format/timed-keys.ts';
 import { idempotencyTag, type KeySpace } from '../format/keys.ts';
 
 /** The maximum length of an idempotency key. */
-export const idempotencyKeyBytesMax = 1024;
+const idempotencyKeyBytesMax = 1024;
 
 /**
  * Caches recent results of `idempotencySuffix`, because each write needs its result four times: for lookup,

@@ -19,7 +19,7 @@ import { versionOfChanges } from './change-codec.ts';
  *
  * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
  */
-export const commandFormat = 5;
+const commandFormat = 5;
 const type = { put: 1, delete: 2, deleteRange: 3, changes: 4, deletePrefix: 5 } as const;
 
 const arenaBytes = 256 * 1024;

@@ -12,7 +12,7 @@ export interface Retained {
   readonly trimmedVersion: Timestamp;
 }
 
-export const allRetained: Retained = { historyStart: 0n, collectedVersion: 0n, trimmedVersion: 0n };
+const allRetained: Retained = { historyStart: 0n, collectedVersion: 0n, trimmedVersion: 0n };
 
 export function encodeRetained({
   historyStart,

@@ -85,7 +85,7 @@ function tokenOffsetOf(key: Uint8Array): number {
   return spaceOf(key) === space.placed ? prefixBytes : ownerEnd;
 }
 
-export function withToken(owner: Uint8Array, token: bigint): Uint8Array {
+function withToken(owner: Uint8Array, token: bigint): Uint8Array {
   const out = new Uint8Array(owner.length + 8);
   out.set(owner);
   setU64(out, owner.length, token);

@@ -187,7 +187,7 @@ export function isKeyEnough({ storedPaths }: IndexInfo, values: readonly Value[]
 }
 
 /** Whether an entry's value contains an exact copy of the indexed values. */
-export function hasExactValues(value: Uint8Array): boolean {
+function hasExactValues(value: Uint8Array): boolean {
   return value.length > 0 && (value[0]! & flag.exact) !== 0;
 }
 

@@ -106,7 +106,7 @@ export class OpenRange implements TextRange {
 }
 
 /** The key right after `key`. */
-export function after(key: KeyText): KeyText {
+function after(key: KeyText): KeyText {
   return `${key}\0` as KeyText;
 }
 

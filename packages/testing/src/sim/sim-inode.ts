@@ -1,7 +1,7 @@
 import type { Prng } from '@themisdb/base';
 import { SparseBytes } from './sparse-bytes.ts';
 
-export const sectorBytes = 512;
+const sectorBytes = 512;
 
 interface PendingChange {
   readonly order: number;

@@ -30,7 +30,7 @@ export function parsedAs(typed: string, before: unknown): Parsed {
   return parseJson(typed);
 }
 
-export function parseJson(typed: string): Parsed {
+function parseJson(typed: string): Parsed {
   try {
     return { value: parseExactly(typed) };
   } catch (error) {

@@ -40,7 +40,7 @@ export interface Model {
 }
 
 /** Thrown by an operation that the model does not allow. */
-export class Refused extends Error {}
+class Refused extends Error {}
 
 export function refuseUnless(isAllowed: unknown, why: string): asserts isAllowed {
   if (!isAllowed) throw new Refused(why);

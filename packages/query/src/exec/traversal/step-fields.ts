@@ -49,15 +49,15 @@ function newSteps(steps: readonly Step[]): Step[] {
   return [...found];
 }
 
-export function vertexOf(step: Step): Value {
+function vertexOf(step: Step): Value {
   return step.record?.document() ?? null;
 }
 
-export function edgeOf(step: Step): Value {
+function edgeOf(step: Step): Value {
   return step.edge?.record?.document() ?? null;
 }
 
-export function pathOf(step: Step, parts: readonly PathPart[]): Value {
+function pathOf(step: Step, parts: readonly PathPart[]): Value {
   const path = makeObject();
   const way = parts.some(isList) ? pathTo(step) : [];
   for (const part of parts) {

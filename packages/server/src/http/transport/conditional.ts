@@ -7,7 +7,7 @@ export interface EntityTag {
 }
 
 /** Parses the value of an If-Match or If-None-Match header. Throws BAD_REQUEST if it is malformed. */
-export function parseEntityTags(header: string, name: string): '*' | readonly EntityTag[] {
+function parseEntityTags(header: string, name: string): '*' | readonly EntityTag[] {
   if (header.trim() === '*') return '*';
   const out: EntityTag[] = [];
   const pattern = /\s*(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*(,|$)/y;

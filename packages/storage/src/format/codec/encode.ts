@@ -123,7 +123,7 @@ export function refuseSize(limits: StoreLimits): never {
   refuse(`is larger than ${limits.documentBytesMax} bytes encoded`);
 }
 
-export function encodeArrayHeader(writer: ByteWriter, count: number): void {
+function encodeArrayHeader(writer: ByteWriter, count: number): void {
   writer.reserve(5);
   if (count < 16) writer.bytes[writer.length++] = 0x90 | count;
   else if (count < 0x10000) short(writer, 0xdc, count);

@@ -6,7 +6,7 @@ import { assert } from '@themisdb/base';
 /** Converts between a bigint and its two 32-bit halves without allocating intermediate bigints. */
 const scratch = new DataView(new ArrayBuffer(8));
 
-export function setU16(target: Uint8Array, at: number, value: number): void {
+function setU16(target: Uint8Array, at: number, value: number): void {
   target[at] = value >>> 8;
   target[at + 1] = value;
 }

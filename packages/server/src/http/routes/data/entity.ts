@@ -278,7 +278,7 @@ function checkOf(ctx: RequestContext): WriteCheck | undefined {
   return (current) => check(current === undefined ? undefined : formatTimestamp(current.version));
 }
 
-export function mustDocument(body: unknown): ValueObject {
+function mustDocument(body: unknown): ValueObject {
   if (isObject(body as ValueObject)) return body as ValueObject;
   throw themisError('INVALID_FIELD', {
     message: 'the body must be a JSON object',

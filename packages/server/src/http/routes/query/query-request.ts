@@ -41,7 +41,7 @@ export const queryOptions: z.ZodObject = z
 
 export const queryText: z.ZodString = z.string();
 
-export const queryParams: z.ZodOptional<z.ZodType<ValueObject>> = jsonObject.optional().meta({
+const queryParams: z.ZodOptional<z.ZodType<ValueObject>> = jsonObject.optional().meta({
   description:
     'Bind parameters. Use the key `name` for the value `@name`, and the key `@name` for the collection `@@name`.',
 });

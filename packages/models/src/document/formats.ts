@@ -61,4 +61,4 @@ export const formatChecks: Readonly<Record<string, (text: string) => boolean>> =
     /^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/i.test(text),
 };
 
-export { isDate,  };
+export { isDate };

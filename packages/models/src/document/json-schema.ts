@@ -669,8 +669,3 @@ const knownKeywords: readonly string[] = [
   ...Object.keys(nestedKeywords),
   '$ref',
 ];
-
-/** Whether a stored document follows the schema; used for the level `moderate`. */
-function isValid(validate: Validate, document: ValueObject): boolean {
-  return validate(document, '') === undefined;
-}

@@ -100,11 +100,7 @@ function refuseUnusedParams(context: BindContext, span: Span): void {
 }
 
 /** Binds the clauses of one query or subquery in its own `scope`. */
-function bindPipeline(
-  clauses: readonly Clause[],
-  scope: Scope,
-  context: BindContext,
-): Pipeline {
+function bindPipeline(clauses: readonly Clause[], scope: Scope, context: BindContext): Pipeline {
   const nodes: PlanNode[] = [];
   const site: BindSite = {
     context,

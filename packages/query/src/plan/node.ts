@@ -1,7 +1,7 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import type { IndexPlan } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo } from '@themisdb/storage';
-import type { Expression, Span } from './expression.ts';
+import type { Expression } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
 import type { PathSearchNode, TraversalNode } from './graph/graph-node.ts';
 import type * as relational from './relational.ts';
@@ -440,5 +440,3 @@ export interface PlanWarning {
   readonly code: string;
   readonly message: string;
 }
-
-;

@@ -3,6 +3,19 @@ import { bug, type PlantedBug } from './planted-bug.ts';
 const sql = (file: string): string => `sql-session/src/${file}.ts`;
 const pessimistic = 'coordinator/src/pessimistic-transaction.ts';
 
+/** These bugs need many contending statements, which outages prevent. */
+const noOutages = {
+  crash: 0,
+  kill: 0,
+  pause: 0,
+  cutNode: 0,
+  cutHalf: 0,
+  cutOneWay: 0,
+  clog: 0,
+  churn: 0,
+  moveRange: 0,
+};
+
 /** Runs only the given SQL sessions, on three complete servers. */
 function under(
   settings: PlantedBug['fixed'],
@@ -19,7 +32,7 @@ function under(
   };
   return {
     ...bug(`SQL: ${name}`, ...edits),
-    fixed: { ...others, servers: 1, nodes: 3, ...settings },
+    fixed: { ...others, ...noOutages, delayMs: 1, servers: 1, nodes: 3, ...settings },
   };
 }
 

@@ -68,7 +68,8 @@ export class Loads implements SqlWorkload {
           await copy();
           for (const old of replaces)
             await client.sql('DELETE FROM parents WHERE load = $1', old.number);
-          await client.hesitate();
+          // Other sessions still see the deleted parents, and try to refer to them.
+          await cluster.sleep(500 * prng.float());
         }));
     load.endMs = cluster.nowMs;
     cluster.marks.hit(`SQL: a COPY ended as ${load.outcome}`);

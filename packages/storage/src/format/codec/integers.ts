@@ -6,11 +6,6 @@ import { assert } from '@themisdb/base';
 /** Converts between a bigint and its two 32-bit halves without allocating intermediate bigints. */
 const scratch = new DataView(new ArrayBuffer(8));
 
-function setU16(target: Uint8Array, at: number, value: number): void {
-  target[at] = value >>> 8;
-  target[at + 1] = value;
-}
-
 export function setU32(target: Uint8Array, at: number, value: number): void {
   target[at] = value >>> 24;
   target[at + 1] = value >>> 16;

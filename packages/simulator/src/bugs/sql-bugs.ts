@@ -50,7 +50,8 @@ export const sqlBugs: readonly PlantedBug[] = [
   ),
   under(
     { sqlAdvisoryLocks: 4, shards: 1, transfer: 30 },
-    'a commit does not present its advisory locks',
+    'a lost advisory lock is granted again at once, and its holder still commits',
+    ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
     [
       'coordinator/src/locks/advisory-locks.ts',
       'return holder.grants.get(1);',
@@ -68,7 +69,7 @@ export const sqlBugs: readonly PlantedBug[] = [
     'continue;',
   ]),
   under(
-    { sqlSequences: 4 },
+    { sqlSequences: 4, shards: 1 },
     'nextval waits as another session, and without a limit',
     [
       sql('system-catalog/sequences'),
@@ -77,7 +78,7 @@ export const sqlBugs: readonly PlantedBug[] = [
     ],
     [sql('system-catalog/sequences'), 'work(each), user.lockWait())', 'work(each), {})'],
   ),
-  under({ sqlSequences: 4 }, 'a key collides with a truncated row', [
+  under({ sqlSequences: 4, shards: 1 }, 'a key collides with a truncated row', [
     pessimistic,
     'this.#isStaleCollision(thrown) ?',
     'false ?',

@@ -12,7 +12,7 @@ const partBytesMax = 400;
 
 /** Proposes a document that spans several entries, which the log holds back. */
 async function proposeLong(
-  { store, log }: { store: OneShard; log: HeldLog },
+  { store, log }: { store: Pick<ShardStore, 'begin' | 'catalog'>; log: HeldLog },
   env: SimEnv,
 ): Promise<{ readonly outcome: Promise<string>; readonly parts: readonly LogEntry[] }> {
   log.isHeld = true;

@@ -290,7 +290,8 @@ pub enum ErrorCode {
     CursorBusy,
     /// The file does not exist.
     FileNotFound,
-    /// The disk is full. Writes are rejected, but reads still work.
+    /// The disk is full. Writes that add data are rejected, but reads, backups and drops still
+    /// work.
     DiskFull,
     /// The operating system reported an input/output error.
     DiskIo,

@@ -59,6 +59,21 @@ test.each<[string, KvOperation[]]>([
   90_000,
 );
 
+test('a range that was deleted just before a restart is found again', async () => {
+  await engine.write([...keysOf('a', 10), ...keysOf('b', 2000), ...keysOf('c', 10)].map(put));
+  await engine.flush();
+  await engine.write([{ type: 'deleteRange', gte: utf8Encode('b'), lt: utf8Encode('c') }]);
+  await engine.close();
+  engine = await openRocksDB({
+    path,
+    regionBytes: () => 1,
+    compactorRoundMs: 20,
+    findsDeletedRanges: true,
+  });
+  await expect.poll(tableBytes, { timeout: 60_000 }).toBeLessThan(400_000);
+  expect(await scanned()).toHaveLength(20);
+}, 90_000);
+
 test('guard keys are stored, but scans neither return nor count them', async () => {
   await engine.write([...keysOf('a', 2), ...keysOf('b', 1), ...keysOf('c', 2)].map(put));
   await engine.write(keysOf('b', 600).slice(1).map(remove));

@@ -1,5 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compareBytes, concatBytes, isThemisError, latin1Decode, orElse } from '@themisdb/base';
+import {
+  compareBytes,
+  concatBytes,
+  hasCode,
+  isThemisError,
+  latin1Decode,
+  orElse,
+  prefixEnd,
+} from '@themisdb/base';
 import type { KvBatch, KvEngine } from '@themisdb/kv';
 import { guardsOf, type RegionBytes } from './guard-keys.ts';
 
@@ -42,6 +50,7 @@ const slowScans = 4;
 /** A compaction cannot be interrupted, so a large span is compacted in slices of at most this size. */
 const sliceBytesMax: number = 256 * MiB;
 const zero = new Uint8Array(1);
+const afterAll = new Uint8Array(wideBoundBytesMax).fill(0xff);
 
 /**
  * Compacts the key ranges that deletions have emptied. RocksDB compacts only when a level grows, so a database that
@@ -51,7 +60,8 @@ const zero = new Uint8Array(1);
  * 2. A round takes the candidates, and waits until the snapshots that can still read the deleted data are released.
  * 3. It compacts the candidates that free enough space, or whose tombstones slow down scans, one at a time.
  *
- * Nothing is stored. Candidates that a restart discards are left to RocksDB's own compactions.
+ * Nothing is stored. Candidates that a restart discards are left to RocksDB's own compactions, or to
+ * `findDeletedRanges`, which also follows a round that ran out of disk space.
  */
 export class Compactor {
   readonly #deps: CompactorDeps;
@@ -60,6 +70,7 @@ export class Compactor {
   readonly #regions = new Map<string, Tombstones>();
   readonly #closing = new AbortController();
   #running: Promise<void> | undefined;
+  #hasUnknownRanges = false;
 
   constructor(deps: CompactorDeps) {
     this.#deps = deps;
@@ -81,6 +92,12 @@ export class Compactor {
     this.#schedule();
   }
 
+  /** Makes the next round examine the gaps between the regions that have keys. */
+  findDeletedRanges(): void {
+    this.#hasUnknownRanges = true;
+    this.#schedule();
+  }
+
   /** Waits for the slice that is being compacted. */
   async close(): Promise<void> {
     this.#closing.abort();
@@ -99,6 +116,17 @@ export class Compactor {
     if (known !== undefined && compareBytes(known.lt, lt) >= 0) return;
     this.#ranges.set(latin1Decode(gte), { gte: gte.slice(), lt: lt.slice() });
     this.#schedule();
+  }
+
+  async #noteGaps(): Promise<void> {
+    this.#hasUnknownRanges = false;
+    for (let gte: Uint8Array | undefined = zero; gte !== undefined;) {
+      let next: Uint8Array | undefined;
+      for await (const [entry] of this.#deps.engine.scan({ gte }, { limit: 1, keysOnly: true }))
+        next = entry!.key;
+      this.#noteRange({ gte, lt: next ?? afterAll });
+      gte = next && prefixEnd(this.#prefixOf(next));
+    }
   }
 
   #noteDelete(first: Uint8Array, last: Uint8Array): void {
@@ -141,13 +169,16 @@ export class Compactor {
     } catch (error) {
       // The engine's callers learn of a full disk or a failure from their own calls.
       if (!isThemisError(error) && !this.#closing.signal.aborted) throw error;
+      this.#hasUnknownRanges = hasCode(error, 'DISK_FULL');
     } finally {
       this.#running = undefined;
     }
+    if (this.#hasUnknownRanges) this.#schedule();
   }
 
   /** Returns the time that the round spent working. */
   async #round(): Promise<number> {
+    if (this.#hasUnknownRanges) await this.#noteGaps();
     const ranges = [...this.#ranges.values()];
     this.#ranges.clear();
     const due: [Tombstones, Tombstones][] = [];

@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert, emptyBytes, type Awaitable, type ThemisError } from '@themisdb/base';
 import {
@@ -38,6 +38,8 @@ export interface RocksDBOptions {
   readonly isRow?: (key: Uint8Array) => boolean;
   /** If given, the engine compacts deleted ranges in the background (see `Compactor`), and keeps guard keys. */
   readonly regionBytes?: RegionBytes;
+  /** Whether to look for ranges that were deleted, but not compacted, before the engine was opened. */
+  readonly findsDeletedRanges?: boolean;
   /** The interval at which deleted ranges are examined. Default 1000. */
   readonly compactorRoundMs?: number;
   /** The size of the memtable. Default 64 MiB. */
@@ -134,7 +136,7 @@ class Engine implements KvEngine {
 
   constructor(
     session: NativeSession,
-    { path, regionBytes, compactorRoundMs = 1000 }: RocksDBOptions,
+    { path, regionBytes, compactorRoundMs = 1000, findsDeletedRanges }: RocksDBOptions,
   ) {
     this.#path = path;
     this.#session = session;
@@ -157,6 +159,7 @@ class Engine implements KvEngine {
         return () => open.every(({ released }) => released);
       },
     });
+    if (findsDeletedRanges === true) this.#compactor.findDeletedRanges();
   }
 
   async get(key: Uint8Array, options?: ReadOptions): Promise<Uint8Array | undefined> {
@@ -254,12 +257,14 @@ class Engine implements KvEngine {
     await this.#measureFiles();
   }
 
+  async #property(name: string): Promise<number> {
+    return this.#stopped === undefined ? Number(await this.#session.getProperty(name)) : 0;
+  }
+
   async #measureFiles(): Promise<void> {
-    const read = async (name: string): Promise<number> =>
-      this.#stopped === undefined ? Number(await this.#session.getProperty(name)) : 0;
     this.#files = {
-      indexBytes: await read('rocksdb.estimate-table-readers-mem'),
-      pendingCompactionBytes: await read('rocksdb.estimate-pending-compaction-bytes'),
+      indexBytes: await this.#property('rocksdb.estimate-table-readers-mem'),
+      pendingCompactionBytes: await this.#property('rocksdb.estimate-pending-compaction-bytes'),
     };
   }
 
@@ -267,10 +272,28 @@ class Engine implements KvEngine {
     this.#mustBeOpen();
     const { gte = emptyBytes, lt = highKey } = range;
     const isWhole = range.gte === undefined && range.lt === undefined;
+    await this.#mustHaveRoomToCompact();
     await native('compacting', () =>
       isWhole ? this.#session.compact() : compactRange(this.#session, gte, lt),
     );
     await this.#measureFiles();
+  }
+
+  /**
+   * Once RocksDB has run out of space, it refuses a compaction whose input is larger than the free space, and the
+   * binding crashes the process on that refusal. A compaction that is running may be about to run out.
+   */
+  async #mustHaveRoomToCompact(): Promise<void> {
+    const { bavail, bsize } = await native('compacting', () => statfs(this.#path));
+    const inputBytes = Math.min(await this.#property('rocksdb.live-sst-files-size'), 2 ** 31);
+    const isAtRisk =
+      bavail * bsize < inputBytes + 64 * 2 ** 20 &&
+      (await this.#property('rocksdb.num-running-compactions')) +
+        (await this.#property('rocksdb.background-errors')) >
+        0;
+    this.#mustBeOpen();
+    if (isAtRisk)
+      throw themisError('DISK_FULL', { message: 'the disk has no room for a compaction' });
   }
 
   async approximateSize(range: KvRange): Promise<number> {

@@ -764,7 +764,8 @@ export const errorCatalog = {
     kind: 'exhausted',
     status: 507,
     retryable: true,
-    meaning: 'The disk is full. Writes are rejected, but reads still work.',
+    meaning:
+      'The disk is full. Writes that add data are rejected, but reads, backups and drops still work.',
   },
   DISK_IO: {
     kind: 'internal',

@@ -40,6 +40,8 @@ export interface ShardSize {
 export interface DiskSpace {
   readonly total_bytes: number;
   readonly free_bytes: number;
+  /** The part of the free space that writes of new data may not use. */
+  readonly reserved_bytes?: number | undefined;
 }
 
 export interface NodeSize {

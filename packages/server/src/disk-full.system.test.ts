@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -56,7 +56,7 @@ test(
   'writes are refused, reads go on, writes resume with room, and a restart has what was acknowledged',
   needs('the right to mount a tmpfs', isMounted),
   async () => {
-    writeFileSync(ballast, Buffer.alloc(84 * 1024 * 1024));
+    writeFileSync(ballast, Buffer.alloc(64 * 1024 * 1024));
     const server = await startServerProcess(data);
     await server.send('POST', '/collections', { json: { name: 'docs' } });
     const acknowledged = new Set<string>();
@@ -65,6 +65,9 @@ test(
     expect([refusal.status, refusal.code]).toEqual([507, 'DISK_FULL']);
     expect(refusal.json.retryable).toBe(true);
     expect(acknowledged.size).toBeGreaterThan(10);
+
+    // The server may free a little space by itself, which must not decide this test.
+    appendFileSync(ballast, Buffer.alloc(8 * 1024 * 1024));
 
     // Every kind of write is refused, for as long as there is no room.
     const refused: TestResponse[] = [
@@ -110,5 +113,38 @@ test(
     expect((found as string[]).sort()).toEqual([...acknowledged].sort());
     await again.collection('docs').put('last', {});
     await again.close();
+  },
+);
+
+test(
+  'on a full disk, the server starts, reads and drops a collection, which frees its space',
+  needs('the right to mount a tmpfs', isMounted),
+  async ({ onTestFinished }) => {
+    rmSync(data, { recursive: true, force: true });
+    let server = await startServerProcess(data);
+    onTestFinished(() => server.kill('SIGKILL'));
+
+    for (const name of ['docs', 'other'])
+      await server.send('POST', '/collections', { json: { name } });
+    const acknowledged = new Set<string>();
+    expect((await writeUntilRefused(server, acknowledged)).json.detail).toContain('in reserve');
+    const statusOf = (method: string, path: string) => async (): Promise<number> =>
+      (await server.send(method, path, method === 'PUT' ? { json: {} } : {})).status;
+    await expect.poll(statusOf('DELETE', '/entity/docs/k0'), { timeout: 30_000 }).toBeLessThan(300);
+
+    // Another program takes the rest.
+    server.kill('SIGKILL');
+    await server.ended;
+    expect(() => appendFileSync(ballast, Buffer.alloc(freeBytes() + 8192))).toThrow('ENOSPC');
+    server = await startServerProcess(data);
+    expect((await server.send('GET', '/readyz')).json).toMatchObject({ disk_full: true });
+    expect(await keysOf(server)).toHaveLength(acknowledged.size - 1);
+    expect(await statusOf('PUT', '/entity/other/a')()).toBe(507);
+    expect(await statusOf('DELETE', '/collections/docs')()).toBeLessThan(300);
+
+    server.kill('SIGKILL');
+    await server.ended;
+    server = await startServerProcess(data);
+    await expect.poll(statusOf('PUT', '/entity/other/a'), { timeout: 30_000 }).toBe(201);
   },
 );

@@ -87,3 +87,4 @@ export { readsGlobalEntries } from './index/range.ts';
 
 export type { CopyReport, CopyRequest } from './participant/splits.ts';
 export { advisoryGraceMs } from './participant/lock-table.ts';
+export type { CommitKind, DiskAdmission } from './contract/disk-admission.ts';

@@ -32,6 +32,7 @@ import { pagedScan } from './mvcc/paged-scan.ts';
 import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
+import type { DiskAdmission } from './contract/disk-admission.ts';
 import { LockTable } from './participant/lock-table.ts';
 import { Participant } from './participant/participant.ts';
 import { ownedIn } from './participant/preconditions.ts';
@@ -59,6 +60,8 @@ export interface OpenMachineOptions {
   readonly initialRanges?: OwnedRanges | undefined;
   readonly limits?: Partial<StoreLimits> | undefined;
   readonly retention?: Partial<Retention> | undefined;
+  /** Default: commits are admitted until the disk is full. */
+  readonly diskAdmission?: DiskAdmission | undefined;
   /** Bytes logged between automatic checkpoints. Default 64 MiB. */
   readonly checkpointBytes?: number | undefined;
   /**
@@ -171,6 +174,7 @@ function makeContext(
     ids: new StoredIds(recovered.ids),
     retained: { current: recovered.retained },
     conflicts: 0,
+    diskAdmission: options.diskAdmission,
     prepared: new PreparedTransactions({
       keys,
       catalog: () => whole.pipeline.catalog,

@@ -817,7 +817,8 @@ class FileNotFound(NotFoundError):
 
 
 class DiskFull(ExhaustedError):
-    """The disk is full. Writes are rejected, but reads still work."""
+    """The disk is full. Writes that add data are rejected, but reads, backups and drops still
+    work."""
 
     code = "DISK_FULL"
     retryable = True

@@ -102,11 +102,11 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly audit?: { readonly n: number; readonly hash: string; readonly opened_ms: number };
 }
 
-/** Below this much free space, neither the log nor the storage engine can be sure to complete a write. */
-const writableBytesMin = 96 * 2 ** 20;
+/** A node gives up leadership when it has less than this above its reserve, before it would refuse writes. */
+const writableBytesMin = 32 * 2 ** 20;
 
 export function isOutOfSpace(disk: DiskSpace | undefined): boolean {
-  return disk !== undefined && disk.free_bytes < writableBytesMin;
+  return disk !== undefined && disk.free_bytes - (disk.reserved_bytes ?? 0) < writableBytesMin;
 }
 
 /** Whether leadership may be transferred to a node. `status` is undefined if the node is unreachable. */

@@ -498,7 +498,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 128 * MiB,
     min: 0,
     max: 1024 * 1024 * GiB,
-    summary: 'Minimum free disk space. No ranges or replicas are moved to a node that has less.',
+    summary:
+      'Minimum free disk space, beyond what the node reserves for itself. No ranges or replicas are moved to a node that has less.',
   },
   'cluster.moveLatencyMs': {
     type: 'duration',

@@ -21,6 +21,8 @@ export interface NodeData extends DatabaseDeps {
     require(version: number): Promise<void>;
     activate(version: number): Promise<void>;
   };
+  /** See `DiskReserve`. Undefined unless the data is on a real disk. */
+  readonly reserve: { readonly isReached: boolean } | undefined;
   /** The replica of shard 1. */
   readonly replica: Replica;
   /** This node's latest copy of the shard map, which assigns each range of the hash ring to a shard. */

@@ -11,12 +11,21 @@ export async function historyBytesMaxOf(
   const count = processes === 'auto' ? 1 : processes;
   if (store.historyBytesMax > 0) return store.historyBytesMax / count;
   if (engine === 'memory' || !isRealDisk) return undefined;
-  // The data folder may not exist yet.
-  for (let path = resolve(data); ; path = dirname(path)) {
-    const found = await statfs(path).catch(() => undefined);
-    if (found !== undefined) return (found.blocks * found.bsize) / 4 / count || undefined;
-    if (path === dirname(path)) return undefined;
-  }
+  const space = await diskSpaceOf(data);
+  return space && space.total_bytes / 4 / count;
+}
+
+/** Measures the file system that holds a folder, or that will hold it. Returns undefined if it reports no size. */
+export async function diskSpaceOf(folder: string): Promise<DiskSpace | undefined> {
+  const path = resolve(folder);
+  const found = await statfs(path).catch(() => undefined);
+  if (found === undefined) return path === dirname(path) ? undefined : diskSpaceOf(dirname(path));
+  if (found.blocks === 0) return undefined;
+  // Blocks that only root may use count as neither free nor total, as in the percentage of df.
+  return {
+    total_bytes: (found.blocks - found.bfree + found.bavail) * found.bsize,
+    free_bytes: found.bavail * found.bsize,
+  };
 }
 
 /** Tracks free disk space. Readers never wait, because the disk may hang. */
@@ -29,10 +38,12 @@ export interface DiskGauge {
 /** Measures the file system that holds a folder. */
 export class FolderGauge implements DiskGauge {
   readonly #path: string;
+  readonly #reserve: { readonly bytes: number } | undefined;
   #space: DiskSpace | undefined;
   #measuring: Promise<void> | undefined;
 
-  constructor(path: string) {
+  constructor(path: string, reserve?: { readonly bytes: number }) {
+    this.#reserve = reserve;
     this.#path = path;
     void this.refresh();
   }
@@ -47,12 +58,8 @@ export class FolderGauge implements DiskGauge {
   }
 
   async #measure(): Promise<void> {
-    const found = await statfs(this.#path).catch(() => undefined);
-    // Blocks that only root may use count as neither free nor total, as in the percentage of df.
-    this.#space = found && {
-      total_bytes: (found.blocks - found.bfree + found.bavail) * found.bsize,
-      free_bytes: found.bavail * found.bsize,
-    };
+    const space = await diskSpaceOf(this.#path);
+    this.#space = space && { ...space, reserved_bytes: this.#reserve?.bytes ?? 0 };
     this.#measuring = undefined;
   }
 }

@@ -83,7 +83,7 @@ import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
 import { FolderVersion } from './storage/folder-version.ts';
 import { removeScratchDatabase, withScratchDatabase } from './storage/restore.ts';
-import { envOf, openData, type OpenDataOptions } from './storage/open.ts';
+import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 
 export interface NodeOptions extends Pick<
   OpenDataOptions,
@@ -230,7 +230,7 @@ export class DatabaseNode {
       onBrokenInvariant = exitForBug,
       onReplicaFailed = exitForFailedReplica,
       network: givenNetwork,
-      diskGauge = settings.engine === 'memory' ? undefined : new FolderGauge(settings.data),
+      diskGauge: givenGauge,
       isAllowed,
       ...given
     } = options;
@@ -239,6 +239,11 @@ export class DatabaseNode {
     const log = given.log ?? makeJsonLog({ level: () => logging.level });
     const opening = { log, ...given, engine: settings.engine };
     const machine = envOf(settings.data, opening);
+    const processes = settings.processes === 'auto' ? 1 : settings.processes;
+    const reserve = await openReserve(machine, opening, processes);
+    const diskGauge =
+      givenGauge ??
+      (settings.engine === 'memory' ? undefined : new FolderGauge(settings.data, reserve));
     const recentLog = new RecentLog(machine.log, machine.clock);
     const clusterVersion = await FolderVersion.open(
       settings.engine === 'memory' ? undefined : machine.disk,
@@ -287,6 +292,7 @@ export class DatabaseNode {
       const data = await openData(config.data, {
         ...opening,
         env,
+        reserve,
         version: clusterVersion,
         clock: await openClock(config, env, nodes),
         rootKeys: readEncryptionKeys(config),

@@ -151,7 +151,9 @@ export class CommitPipeline implements Proposer {
 
   submit(proposal: Proposal): Promise<CommitPosition> {
     return new Promise((resolve, reject) => {
-      const refusal = this.#refusal();
+      const { kind, sizeHint } = proposal;
+      const refusal =
+        this.#refusal() ?? (kind && this.#context.diskAdmission?.admit(sizeHint, kind));
       if (refusal !== undefined) {
         reject(refusal);
         return;

@@ -1,6 +1,7 @@
 import type { Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import type { CatalogView } from '../catalog/catalog.ts';
+import type { CommitKind, DiskAdmission } from '../contract/disk-admission.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { Command } from '../format/command.ts';
 import type { Counters } from '../format/counters.ts';
@@ -23,6 +24,8 @@ export interface Proposal {
   readonly sizeHint: number;
   /** Default: `batched`. */
   readonly pace?: Pace | undefined;
+  /** Absent for commands that `DiskAdmission` must not refuse. */
+  readonly kind?: () => CommitKind;
 }
 
 export interface BuiltCommand {
@@ -80,6 +83,7 @@ export interface ShardState {
   readonly pages: PageCache;
   readonly counters: Counters;
   readonly retention: Retention;
+  readonly diskAdmission?: DiskAdmission | undefined;
   /** The extent of garbage collection so far, as of the last applied command. */
   readonly retained: { current: Retained };
   readonly pipeline: Proposer;

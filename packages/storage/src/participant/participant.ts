@@ -27,6 +27,7 @@ import { keysOfRows } from '../transaction/bulk/packed-rows.ts';
 import { TransactionProposal } from '../transaction/commit.ts';
 import type { Effects } from '../transaction/validation.ts';
 import { acquireLocks } from './acquire-locks.ts';
+import { kindOfEffects } from './commit-kind.ts';
 import type { ParticipantContext } from './context.ts';
 import { DeadlockDetector } from './deadlock-detector.ts';
 import { affects, PinnedState } from './in-doubt.ts';
@@ -336,7 +337,12 @@ export class Participant implements Shard {
     };
     clock.observe(after);
     return pipeline
-      .submit({ build, sizeHint: proposal.sizeHint, pace: context.locks.paceOf(effects.locking) })
+      .submit({
+        build,
+        sizeHint: proposal.sizeHint,
+        pace: context.locks.paceOf(effects.locking),
+        kind: () => kindOfEffects(effects),
+      })
       .then(timestampOf);
   }
 

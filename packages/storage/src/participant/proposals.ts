@@ -17,6 +17,7 @@ import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state
 import { TransactionProposal } from '../transaction/commit.ts';
 import { EffectsWriter, type CommitTimestamps } from '../transaction/effects-writer.ts';
 import { Validation, type Effects, type Locks } from '../transaction/validation.ts';
+import { kindOfWriteSet } from './commit-kind.ts';
 import type { ParticipantContext } from './context.ts';
 import {
   followsCatalog,
@@ -231,7 +232,12 @@ export function commitProposal(
       ? context.locks.releaseWith(finished, validated.effects, timestamp)
       : finished;
   };
-  return { sizeHint, build, pace: context.locks.paceOf(writeSet.locking) };
+  return {
+    sizeHint,
+    build,
+    pace: context.locks.paceOf(writeSet.locking),
+    kind: () => kindOfWriteSet(context.pipeline.catalog, writeSet),
+  };
 }
 
 /** Validates a write set, stores it and takes its locks. */
@@ -258,7 +264,7 @@ export function prepareProposal(
     prepared.add(entry);
     return merge(definitions, { command: command.finish(), undo: () => prepared.remove(entry.id) });
   };
-  return { sizeHint, build };
+  return { sizeHint, build, kind: () => kindOfWriteSet(context.pipeline.catalog, writeSet) };
 }
 
 /**

@@ -109,7 +109,8 @@ export class ShardedNode {
   report(): NodeReport & { readonly shard_count: number } {
     const { config, data, shards, copy } = this.#deps;
     const disk = this.#deps.diskGauge?.read();
-    const room = disk && disk.free_bytes - config.cluster.diskReserveBytes;
+    const room =
+      disk && disk.free_bytes - (disk.reserved_bytes ?? 0) - config.cluster.diskReserveBytes;
     const refusal = this.#admissions?.refusal;
     let received: Record<number, number> | undefined;
     for (const [shard, { receivedBytes }] of data.shards)

@@ -43,9 +43,11 @@ import {
 } from '@themisdb/storage';
 import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
+import { diskSpaceOf } from '../../env/disk-space.ts';
 import { makeNodeEnv } from '../../env/index.ts';
 import { limitEmbeddingProcess } from '../../env/memory-guard.ts';
 import { loadPrecompiledParser } from '../../env/sql-parser-code.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import { FolderVersion } from './folder-version.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
@@ -80,6 +82,8 @@ export interface OpenOptions {
 export interface OpenDataOptions extends OpenOptions {
   /** The cluster clock, opened but not yet started. Default: the clock of a standalone server. */
   readonly clock?: ClusterClock | undefined;
+  /** The result of `openReserve`, if the caller has already written to the folder. */
+  readonly reserve?: DiskReserve | undefined;
   /** The version of the folder, if the caller has read it already. */
   readonly version?: FolderVersion | undefined;
   /** Makes this node a member of a cluster. Without it, the node runs standalone. */
@@ -168,6 +172,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const isMemory = given.engine === 'memory';
   const memory = { ...planMemory(processMemoryBytes(given.memoryBytes ?? 0)), ...given.memoryPlan };
   const machine = envOf(path, given);
+  const reserve = given.reserve ?? (await openReserve(machine, given));
   if (!isMemory && given.isRestoring !== true) await mustNotBeHalfRestored(machine.disk);
   const disk = isMemory ? undefined : machine.disk;
   const version = given.version ?? (await FolderVersion.open(disk));
@@ -177,14 +182,14 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);
   const openEngine = async (): Promise<KvEngine> => {
     const engine =
-      options.openEngine?.() ?? (isMemory ? makeMemoryEngine() : openRocks(env, memory));
+      options.openEngine?.() ?? (isMemory ? makeMemoryEngine() : openRocks(env, memory, reserve));
     return withApplyBuffer(await engine, {
       timers: env.timers,
       drainOperations: options.drainOperations,
     });
   };
   const openOn = (engine: KvEngine, rebuild: boolean): Promise<OnEngine> =>
-    openReplicasOn(env, engine, { ...options, rebuild, memory });
+    openReplicasOn(env, engine, { ...options, rebuild, memory, reserve });
   // `members` cannot be used here, because it is empty on a node that joined later.
   const hasPeers = (options.member?.peers.length ?? 0) > 0;
   // A damaged engine is discarded only if other nodes have replicas of its shards.
@@ -199,11 +204,16 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   const store = openCoordinator(env, held, firstMap, options);
   cipher.keyrings.followCatalogOf(store);
   const limits = { memoryBytesTotalMax: memory.workingBytes, ...options.queryLimits };
-  const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
+  const spill = disk && {
+    disk: reserve?.withheldFrom(disk) ?? disk,
+    log: env.log,
+    cipher: new EphemeralCipher(),
+  };
   if (spill !== undefined) await removeSpillFiles(spill);
   const { onTimeSlice, onFinish } = options;
   const queries = makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish });
   await clock.start();
+  await reserve?.start(() => engine.approximateSize({}));
   const isLeading = (): boolean => given.isRestoring !== true && replica.status().role === 'leader';
   const expiry = new Expiry({ store, env, isLeading });
   return {
@@ -214,6 +224,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     shards,
     replica,
     coordinator: store,
+    reserve,
     get isManaged() {
       return held.isSharded;
     },
@@ -241,7 +252,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       await held.close();
       await store.close();
       await Promise.all([...shards.values()].map((shard) => shard.close()));
-      for (const part of [clock, wal, engine]) await part.close();
+      for (const part of [reserve, clock, wal, engine]) await part?.close();
     },
   };
 }
@@ -287,11 +298,13 @@ async function openReplicasOn(
     historyBytesMax,
     member,
     memory,
+    reserve,
     shards: wanted,
   } = options;
+  const segments = reserve && { segmentBytes: reserve.bufferBytes / 2 };
   const held = await NodeShards.find({ disk: isMemory ? undefined : env.disk, wanted, member });
   const wal = await (options.openLog?.() ??
-    (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log' })));
+    (isMemory ? makeMemoryWal() : openWal(env, { directory: 'log', ...segments })));
   try {
     const replicas = new NodeReplicas({
       env,
@@ -317,7 +330,8 @@ async function openReplicasOn(
       }),
     };
     const shared = { rules, indexKinds, rebuild, retention, indexMemoryBytes, segmentLimits };
-    await held.open(replicas, { ...shared, ...options.replicaOptions }, env.log);
+    const onDisk = { diskAdmission: reserve, checkpointBytes: reserve?.bufferBytes };
+    await held.open(replicas, { ...shared, ...onDisk, ...options.replicaOptions }, env.log);
     return { wal, held };
   } catch (error) {
     await wal.close();
@@ -332,11 +346,29 @@ export function envOf(path: string, { engine, env, log }: OpenOptions): Env {
   return makeNodeEnv(log === undefined ? { dataRoot } : { dataRoot, log });
 }
 
-function openRocks(env: Env, memory: MemoryPlan): Promise<KvEngine> {
+/** Makes room to start on a full disk. Returns undefined unless the data is on a real disk. */
+export async function openReserve(
+  env: Env,
+  given: Pick<OpenOptions, 'engine' | 'env'>,
+  processes = 1,
+): Promise<DiskReserve | undefined> {
+  if (given.engine === 'memory' || given.env !== undefined) return undefined;
+  const space = await diskSpaceOf(env.disk.nativePath(''));
+  const reserve = space && new DiskReserve(env, space, processes);
+  await reserve?.makeRoomToStart();
+  return reserve;
+}
+
+function openRocks(
+  env: Env,
+  memory: MemoryPlan,
+  reserve: DiskReserve | undefined,
+): Promise<KvEngine> {
   return openRocksDB({
     path: env.disk.nativePath('state'),
     cacheBytes: memory.readCacheBytes,
-    writeBufferBytes: memory.memtableBytes,
+    writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),
+    findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,
     regionBytes: regionBytesOf,
     isRow: isRecordKey,

@@ -17,6 +17,10 @@ const place = {
 } as const;
 const health = z.object({
   status: z.enum(['ok', 'starting', 'stopping', 'failed', 'no-leader', 'catching-up']),
+  disk_full: z.literal(true).optional().meta({
+    description:
+      'Present while writes that add data are refused for lack of disk space. Reads, backups and drops still work.',
+  }),
   clock_offset_ms: z.int().optional().meta({
     description:
       'Present if the clock of this machine differs from cluster time by more than `cluster.maxClockOffsetMs`. The node stays ready.',
@@ -92,6 +96,7 @@ function readiness(ctx: RequestContext, isVerbose: boolean): HttpResponse {
   const { isOffset, offsetMs, heldMs } = data.clock;
   const body = {
     status,
+    ...(data.reserve?.isReached === true ? { disk_full: true } : {}),
     ...(isOffset ? { clock_offset_ms: offsetMs } : {}),
     ...(heldMs > 0 ? { retention_held_ms: heldMs } : {}),
   };

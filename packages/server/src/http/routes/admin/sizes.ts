@@ -6,7 +6,7 @@ import { json } from '../../transport/response.ts';
 import { unreachableSchema } from '../../../requests/node-reports.ts';
 
 export const diskSchema: z.ZodType = z
-  .object({ total_bytes: z.int(), free_bytes: z.int() })
+  .object({ total_bytes: z.int(), free_bytes: z.int(), reserved_bytes: z.int().optional() })
   .meta({ id: 'DiskSpace', description: 'The file system that holds the data folder.' });
 
 const collection = z

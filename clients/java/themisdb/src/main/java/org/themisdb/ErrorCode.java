@@ -480,7 +480,10 @@ public enum ErrorCode {
   /** The file does not exist. */
   FILE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** The disk is full. Writes are rejected, but reads still work. */
+  /**
+   * The disk is full. Writes that add data are rejected, but reads, backups and drops still
+   * work.
+   */
   DISK_FULL(ErrorKind.EXHAUSTED, true),
 
   /** The operating system reported an input/output error. */

@@ -153,7 +153,20 @@ function mustRefer(
   refuseUnless(onDelete !== 'set null' || !isNotNull, `${column} cannot be set to null`);
   const known = [...to.rows].map(([key, row]) => (target === undefined ? key : row[target]));
   for (const { [column]: value } of from.rows.values())
-    refuseUnless(value === undefined || known.includes(value), `${column} refers to nothing`);
+    refuseUnless(
+      value === undefined ||
+        known.some((each) => refersTo([from, column, value], [to, target, each])),
+      `${column} refers to nothing`,
+    );
+}
+
+type Cell = readonly [table: Table, column: string | undefined, value: Value | undefined];
+
+/** Two decimals are compared as numbers, because their stored form depends on the precision. */
+function refersTo(from: Cell, to: Cell): boolean {
+  const isDecimal = ([{ columns }, column]: Cell): boolean =>
+    columns.some(({ name, type }) => name === column && type === 'decimal');
+  return isDecimal(from) && isDecimal(to) ? Number(from[2]) === Number(to[2]) : from[2] === to[2];
 }
 
 /** Returns the foreign keys that refer to a table, each with its own table. */
@@ -174,7 +187,11 @@ export function removeRow(model: Model, name: string, key: string): void {
   for (const [from, table, { column, references, onDelete }] of referencesTo(model, name)) {
     const value = references.column === undefined ? key : removed[references.column];
     for (const [childKey, child] of table.rows) {
-      if (value === undefined || child[column] !== value) continue;
+      if (
+        value === undefined ||
+        !refersTo([table, column, child[column]], [tableOf(model, name), references.column, value])
+      )
+        continue;
       if (onDelete === 'cascade') removeRow(model, from, childKey);
       else if (onDelete === 'set null') delete child[column];
       else throw new Refused(`${from} still refers to it`);

@@ -1,5 +1,6 @@
 import { hasCode, isThemisError } from '@themisdb/base';
 import type { Coordinator } from '@themisdb/coordinator';
+import type { CollectionInfo } from '@themisdb/storage';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { KeyManager } from '../../encryption/key-rotation.ts';
 import type { OpenDatabase } from '../../session/open-database.ts';
@@ -111,8 +112,17 @@ class ModelRun {
         throw thrown;
       },
     );
+    if (error !== undefined) await this.#untilUnstaged();
     this.history.push(`${operation.text} → ${error?.message ?? 'ok'}`);
     return { operation, error };
+  }
+
+  /** What a failed SQL transaction has staged is removed in the background, and its table is locked until then. */
+  async #untilUnstaged(): Promise<void> {
+    const isStaged = ({ sql, state, indexes }: CollectionInfo): boolean =>
+      sql !== undefined &&
+      (state !== undefined || indexes.some((index) => index.state === 'building'));
+    while (this.#test.database.collections().some(isStaged)) await this.#env.timers.sleep(100);
   }
 
   #start(operation: Operation): Promise<Outcome> {

@@ -274,6 +274,7 @@ export class ActiveQuery implements QueryRun {
     // A running query notices the kill at its next periodic check. This query is idle and makes no
     // checks, so end it here.
     if (!this.#busy) this.#end('failed', killed());
+    else if (this.#deps.request.signal?.aborted !== true) this.#deps.request.onKill?.(killed());
   }
 
   async close(): Promise<void> {

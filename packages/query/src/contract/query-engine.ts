@@ -218,6 +218,8 @@ export interface QueryRequest {
   readonly visibleCatalog?: ((catalog: Catalog) => Catalog) | undefined;
   /** Set if `text` is an SQL statement, which the caller has parsed. */
   readonly sql?: SqlSource | undefined;
+  /** Called if the query is killed while it works, to end the waits of its session's functions. */
+  readonly onKill?: ((reason: Error) => void) | undefined;
   /** Observes the waits of the query's own transaction. */
   readonly onLockWait?: LockWaitListener | undefined;
 }

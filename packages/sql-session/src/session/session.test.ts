@@ -292,3 +292,12 @@ test('statements wait for the memory that others hold, within their timeouts', (
     others.close();
     expect(await waiting).toBe('200001');
   }));
+
+test('killing a query ends its wait for an advisory lock', () =>
+  withAccounts({}, async ({ a, b, open, env }) => {
+    await a.must('SELECT pg_advisory_lock(1)');
+    const waiting = b.query("SET lock_timeout = '5s'; SELECT pg_advisory_lock(1)");
+    await env.timers.sleep(1000);
+    open.queries.kill(open.queries.running()[0]!.id);
+    expect(await waiting).toBe('ERROR 57014');
+  }));

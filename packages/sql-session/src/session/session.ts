@@ -653,11 +653,11 @@ export class SqlSession implements StatementScope, ExecutorOwner, CommandTarget 
   }
 
   /** Cancels the running statement, if any. */
-  cancel(reason: Error): void {
+  readonly cancel = (reason: Error): void => {
     if (!this.#isBusy) return;
     this.portals.running?.cancellation.abort(reason);
     this.#caller.cancellation.abort(reason);
-  }
+  };
 
   /** Cancels the running statement and all cursors. */
   cancelAll(reason: Error): void {

@@ -44,6 +44,7 @@ import type { Description, StatementCache } from './statement-cache.ts';
 export type Declared = readonly (SqlType | undefined)[];
 
 export interface StatementScope extends SqlScope {
+  readonly cancel: (reason: Error) => void;
   readonly engine: SqlScope['engine'] & { readonly cache: StatementCache };
 }
 
@@ -328,6 +329,7 @@ class Query implements PreparedStatement {
       consistency,
       signal,
       authorize,
+      onKill: scope.cancel,
       onLockWait: scope.activity.setBlockers,
       visibleCatalog,
     };

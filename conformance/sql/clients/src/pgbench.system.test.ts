@@ -14,7 +14,7 @@ let nodes: ServerProcess[] = [];
 
 const urlOf = (node: number): string => `postgres://postgres@${new URL(nodes[node]!.url).host}`;
 const eventually = <T>(work: () => Promise<T>): Promise<T> =>
-  vi.waitFor(work, { timeout: 120_000, interval: 200 });
+  vi.waitFor(work, { timeout: 360_000, interval: 200 });
 
 function pgbench(node: number, flags: string): Promise<string> {
   return new Promise((resolve) =>

@@ -31,7 +31,10 @@ const handlers: ChannelHandlers = {
   },
 };
 
-export function open(connection: NetworkConnection, serve: boolean): ReturnType<typeof openChannel> {
+export function open(
+  connection: NetworkConnection,
+  serve: boolean,
+): ReturnType<typeof openChannel> {
   return openChannel(connection, {
     env,
     identity: { nodeId: serve ? 2 : 1, clusterId: 'bench', role: 'node' },

@@ -8,7 +8,7 @@ export * from './error-body.ts';
 export * from './errors.ts';
 export * from './health.ts';
 export * from './json.ts';
-export { stringifyExactly, stringifyJson } from './json-writer.ts';
+export { stringifyExactly, stringifyJson, stringifyLosslessly } from './json-writer.ts';
 export * from './key-uuid.ts';
 export type * from './metrics.ts';
 export * from './names.ts';

@@ -33,7 +33,20 @@ export function stringifyExactly(value: unknown, indent = ''): string {
   return write(value, { indent, line: indent === '' ? '' : '\n' }) ?? 'null';
 }
 
+/** Like `stringifyJson`, but keeps the sign of −0. */
+export function stringifyLosslessly(value: unknown): string {
+  return hasNegativeZero(value)
+    ? write(value, { indent: '', line: '', isSigned: true })!
+    : stringifyJson(value);
+}
+
+function hasNegativeZero(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return Object.is(value, -0);
+  return (Array.isArray(value) ? value : Object.values(value)).some(hasNegativeZero);
+}
+
 interface Layout {
+  readonly isSigned?: boolean;
   readonly indent: string;
   /** The prefix of a line at this depth. Empty for single-line output. */
   readonly line: string;
@@ -46,6 +59,7 @@ function write(value: unknown, layout: Layout): string | undefined {
       expected = rememberedValues;
       return String(value);
     case 'number':
+      if (layout.isSigned === true && Object.is(value, -0)) return '-0.0';
       return Number.isFinite(value) ? String(fromDouble(value)) : 'null';
     case 'object':
       if (value === null) return 'null';

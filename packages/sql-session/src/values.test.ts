@@ -207,3 +207,12 @@ test('another session is served between the long calls of one expression', () =>
     expect(await running).toBe('f');
     expect(reads).toBeGreaterThan(4);
   }));
+
+test.each(['row(x, x)', 'row(array[x], t)'])(
+  'a row type that doubles at each level is refused: %s',
+  (value) =>
+    script([
+      `${`SELECT ${value} x FROM (`.repeat(30)}SELECT 1 x${') t'.repeat(30)}`,
+      'ERROR 54000',
+    ])(),
+);

@@ -31,7 +31,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { isTemporary } from '@themisdb/models';
-import { stringifyJson, themisError } from '@themisdb/protocol';
+import { stringifyLosslessly, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
@@ -234,7 +234,7 @@ async function* asPiece({ env }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
 }
 
 function line(value: unknown): string {
-  return `${stringifyJson(value as Value)}\n`;
+  return `${stringifyLosslessly(value)}\n`;
 }
 
 function allCollections({ catalog }: Transaction): readonly CollectionInfo[] {

@@ -264,3 +264,15 @@ test('the change log has no data keys', () =>
       { collections: [{ encryption: { keyring: { wrapped: '' } } }] },
     ]);
   }));
+
+test('a restore keeps the sign of zero', () =>
+  withDatabase({}, async (live) => {
+    await new TestSql(live.open).rows(
+      'CREATE TABLE t (f float8, a float8[])',
+      "INSERT INTO t VALUES ('-0', '{0,-0}')",
+    );
+    await restoreIntoRunning(live, await takeBackup(live), { namespace: 'default', as: 'copy' });
+    expect(await new TestSql(live.open, undefined, 'copy').rows('SELECT * FROM t')).toEqual([
+      '-0|{0,-0}',
+    ]);
+  }));

@@ -179,11 +179,21 @@ export function typeByKey(key: TypeKey): SqlType {
   return recordType(key.map(([field, type]) => ({ name: field, type: typeByKey(type) })));
 }
 
-const records = new LRUCache<string, SqlType>({ max: 4_096 });
+/** Enough for the widest table. Nesting can double the size of a row type at each level. */
+const recordKeyLengthMax = 256 * 1024;
+const records = new LRUCache<string, SqlType>({
+  max: 4_096,
+  maxSize: 16 * recordKeyLengthMax,
+  sizeCalculation: (_, key) => key.length,
+});
 
 /** The type of a row value. Equal fields give the same object while it is in use. */
 export function recordType(fields: readonly RecordField[]): SqlType {
   const key = JSON.stringify(fields.map((field) => [field.name, typeKey(field.type)]));
+  if (key.length > recordKeyLengthMax)
+    throw sqlError('54000', 'a row value has too many fields, counting those of nested rows', {
+      hint: 'Select fewer columns, or nest fewer rows.',
+    });
   let type = records.get(key);
   if (type === undefined) records.set(key, (type = makeRecordType(fields)));
   return type;

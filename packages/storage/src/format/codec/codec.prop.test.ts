@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { isObject, makeObject, Prng, type Value, ByteWriter, utf8Decode } from '@themisdb/base';
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyLosslessly } from '@themisdb/protocol';
 import { defaultLimits } from '../limits.ts';
 import { randomObject, randomValue } from '../../testing/random-value.ts';
 import { decodeMapInto, decodeValue, decodeValueAt } from './decode.ts';
@@ -50,13 +50,13 @@ describe.each(seeds)('seed %i', (seed) => {
       const value = i + seed === 1 ? long : randomValue(prng);
       const out = new ByteWriter(8);
       writeDocumentJson(out, encode({ _a: value, _rev: 1, _key: 'k"', _keys: [value] }), 0);
-      const text = stringifyJson(value);
+      const text = stringifyLosslessly(value);
       expect(utf8Decode(out.subarray())).toBe(`{"_key":"k\\"","_a":${text},"_keys":[${text}]}`);
       out.length = 0;
       const derived = { collection: 'c', rev: '01', urn: 'urn:u' };
       writeDocumentJson(out, encode({ a: value, _key: 'é"' }), 0, derived);
       const entity = { _key: 'é"', _id: 'c/é"', _rev: '01', _urn: 'urn:u', a: value };
-      expect(utf8Decode(out.subarray())).toBe(stringifyJson(entity));
+      expect(utf8Decode(out.subarray())).toBe(stringifyLosslessly(entity));
     }
   });
 

@@ -88,7 +88,7 @@ function writeValue(out: ByteWriter): void {
   }
   const { value, end } = decodeValueAt(source, at);
   at = end;
-  out.text(String(value as number | bigint | boolean | null));
+  out.text(Object.is(value, -0) ? '-0.0' : String(value as number | bigint | boolean | null));
 }
 
 /** Reads the header of a string, an array or a map. */

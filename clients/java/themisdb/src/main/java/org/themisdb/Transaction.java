@@ -40,7 +40,7 @@ public final class Transaction extends Scope implements AutoCloseable {
     // additional one.
     String placement = session.home() == null ? session.lastPlacement().get() : session.home();
     String suffix = placement == null ? "" : "@" + placement;
-    if (commitKey == null) commitKey = session.caller.keyPrefix(null) + "commit-" + id() + suffix;
+    if (commitKey == null) commitKey = session.caller().keyPrefix(null) + "commit-" + id() + suffix;
     Deadline deadline = Deadline.after(session.caller().timeout());
     while (true) {
       Call call = Call.write("POST", "/transaction/commit").header("idempotency-key", commitKey);

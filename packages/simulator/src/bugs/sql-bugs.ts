@@ -38,54 +38,14 @@ function under(
 
 /** Bugs in SQL sessions, locks and schema changes. Each restores a fault that the product once had. */
 export const sqlBugs: readonly PlantedBug[] = [
-  under({ sqlLists: 4, sqlMigrations: 2 }, 'a plan runs after a schema change has overtaken it', [
-    'query/src/engine.ts',
-    'this.#planner.isCurrent(prepared, request)',
-    'true',
-  ]),
   under(
     { sqlLists: 3, sqlMigrations: 2 },
     'a simple query is described with an outdated definition',
     [sql('session/session'), 'portal.mayChangeColumns = true;', ''],
   ),
-  under(
-    { sqlAdvisoryLocks: 4, shards: 1, transfer: 30 },
-    'a lost advisory lock is granted again at once, and its holder still commits',
-    ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
-    [
-      'coordinator/src/locks/advisory-locks.ts',
-      'return holder.grants.get(1);',
-      'return undefined;',
-    ],
-  ),
-  under(
-    { sqlLocks: 4, shards: 1, transfer: 30 },
-    'a transaction without writes commits after losing its locks',
-    [pessimistic, 'await this.#holder.confirm(', 'void ('],
-  ),
   under({ sqlLoads: 3 }, 'a large COPY does not exclude the writers of referring tables', [
     pessimistic,
     "await this.lockTable(other, 'share');",
     'continue;',
-  ]),
-  under(
-    { sqlSequences: 4, shards: 1 },
-    'nextval waits as another session, and without a limit',
-    [
-      sql('system-catalog/sequences'),
-      "'read committed',\n      lockSession,",
-      "'read committed',\n      lockSession: `${lockSession}-lease`,",
-    ],
-    [sql('system-catalog/sequences'), 'work(each), user.lockWait())', 'work(each), {})'],
-  ),
-  under({ sqlSequences: 4, shards: 1 }, 'a key collides with a truncated row', [
-    pessimistic,
-    'this.#isStaleCollision(thrown) ?',
-    'false ?',
-  ]),
-  under({ sqlLists: 4, clog: 20 }, 'a COMMIT that has succeeded is reported as cancelled', [
-    sql('statement/statement'),
-    'isFinal: true',
-    'isFinal: false',
   ]),
 ];

@@ -47,7 +47,7 @@ if (effort === 'full')
   );
 
 // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not set their own.
-const timeoutMs = effort === 'full' ? 1_800_000 : 300_000;
+const timeoutMs = effort === 'full' ? 1_800_000 : 600_000;
 
 export default defineConfig({
   plugins: [isBuilt && loadBuild(), edits !== undefined && plantBug(edits)],

@@ -73,7 +73,10 @@ export class SimServer extends Machine {
       diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
       replicaOptions: this.#deps.replicaOptions,
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
-      onReplicaFailed: ({ failure }) => violations.report('no replica fails', String(failure)),
+      onReplicaFailed: ({ failure }) => {
+        // A process that was killed in mid-turn finds its files closed.
+        if (life === this.life) violations.report('no replica fails', String(failure));
+      },
     }).then(
       (node) => {
         if (life !== this.life) return;

@@ -309,7 +309,7 @@ class Run {
           for (const each of step.steps!) await this.#run(each, scope);
         return null;
       case 'transaction':
-        return this.#transaction(step.steps!);
+        return this.#transaction(step);
       case 'read_changes':
         return client.readChanges(step);
       case 'follow_changes':
@@ -330,7 +330,9 @@ class Run {
    * Runs the steps in a transaction. Steps marked `once` run outside it, on the first attempt
    * only.
    */
-  async #transaction(steps: readonly Step[]): Promise<number> {
+  async #transaction({ steps = [], isolation }: Step): Promise<number> {
+    // With an option, this SDK sends a separate begin, as the others always do and the scripted servers expect.
+    const options = isolation === undefined ? {} : { isolation };
     let attempts = 0;
     await this.#client.transaction(async (transaction) => {
       attempts++;
@@ -338,7 +340,7 @@ class Run {
         if (step.once !== true) await this.#run(step, transaction);
         else if (attempts === 1) await this.#run(step, this.#client);
       }
-    });
+    }, options);
     return attempts;
   }
 }

@@ -405,6 +405,7 @@ fn change(change: &Change) -> Value {
     json!({
         "token": change.token, "timestamp": change.timestamp, "operation": change.operation,
         "namespace": change.namespace, "collection": change.collection, "urn": change.urn,
+        "key": change.key, "primary_key": change.primary_key, "previous": change.previous,
         "document": change.document, "previous_rev": change.previous_rev,
     })
 }

@@ -137,10 +137,18 @@ test(
     await server.ended;
     expect(() => appendFileSync(ballast, Buffer.alloc(freeBytes() + 8192))).toThrow('ENOSPC');
     server = await startServerProcess(data);
-    expect((await server.send('GET', '/readyz')).json).toMatchObject({ disk_full: true });
+    // The start can free more than the server's ballast file, such as the output of an interrupted compaction.
+    const readiness = async (): Promise<unknown> => {
+      appendFileSync(ballast, Buffer.alloc(Math.max(0, freeBytes() - 15 * 1024 * 1024)));
+      return (await server.send('GET', '/readyz')).json;
+    };
+    await expect.poll(readiness, { timeout: 30_000 }).toMatchObject({ disk_full: true });
     expect(await keysOf(server)).toHaveLength(acknowledged.size - 1);
     expect(await statusOf('PUT', '/entity/other/a')()).toBe(507);
-    expect(await statusOf('DELETE', '/collections/docs')()).toBeLessThan(300);
+    // A compaction can take the last space for a while, and DISK_FULL is retryable.
+    await expect
+      .poll(statusOf('DELETE', '/collections/docs'), { timeout: 60_000 })
+      .toBeLessThan(300);
 
     server.kill('SIGKILL');
     await server.ended;

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'nod
 import { createServer as createTlsServer } from 'node:https';
 import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { Quota, type Env, type Timers } from '@themisdb/base';
+import { Quota, type Env } from '@themisdb/base';
 import { nameOf, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -23,6 +23,10 @@ const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
 /** How long a stopping server waits for the first request of a connection that it has just accepted. */
 const firstRequestMs = 500;
+/** How long a stopping server keeps accepting connections that arrive without a pause. */
+const backlogMsMax = 2000;
+/** After a longer turn of the event loop, a connection may have arrived since the listener was polled. */
+const shortTurnMs = 1;
 
 /** Receives the clients of a port. */
 export interface FrontHandlers {
@@ -37,7 +41,7 @@ export class HttpFront {
   readonly #frames: ClientFrames;
   readonly #shared: SharedPort;
   readonly #connections: HttpConnections;
-  readonly #timers: Pick<Timers, 'after'>;
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly url: string;
   readonly port: number;
 
@@ -49,13 +53,13 @@ export class HttpFront {
       connections,
     }: { frames: ClientFrames; shared: SharedPort; connections: HttpConnections },
     config: Pick<ServerConfig, 'host' | 'certs'>,
-    timers: Pick<Timers, 'after'>,
+    env: Pick<Env, 'clock' | 'timers'>,
   ) {
     this.#server = server;
     this.#frames = frames;
     this.#shared = shared;
     this.#connections = connections;
-    this.#timers = timers;
+    this.#env = env;
     this.port = (server.address() as AddressInfo).port;
     this.url = urlOf(config, this.port);
   }
@@ -113,7 +117,7 @@ export class HttpFront {
     await bind(server, config);
     const frames = new ClientFrames({ env, handle });
     frames.attach(server, (socket) => principals.get(socket));
-    return new HttpFront(server, { frames, shared, connections }, config, env.timers);
+    return new HttpFront(server, { frames, shared, connections }, config, env);
   }
 
   /**
@@ -122,12 +126,14 @@ export class HttpFront {
    */
   async close(graceMs: number): Promise<void> {
     const server = this.#server;
+    const { timers } = this.#env;
+    await this.#acceptBacklog();
     // The HTTP server's own `close` would destroy the idle connections without notice.
     const closed = new Promise((resolve) => NetServer.prototype.close.call(server, resolve));
     this.#connections.drain();
-    const silence = this.#timers.after(firstRequestMs, () => this.#shared.closeIdle());
+    const silence = timers.after(firstRequestMs, () => this.#shared.closeIdle());
     this.#frames.drain();
-    const timer = this.#timers.after(graceMs, () => {
+    const timer = timers.after(graceMs, () => {
       server.closeAllConnections();
       this.#frames.cut();
       this.#shared.closeAll();
@@ -136,6 +142,24 @@ export class HttpFront {
     server.close();
     silence.cancel();
     timer.cancel();
+  }
+
+  /**
+   * Closing a listener resets the connections that the kernel has established but the server has not accepted yet, which
+   * leaves their requests in doubt. Node accepts as few as one in each turn of the event loop.
+   */
+  async #acceptBacklog(): Promise<void> {
+    const { clock, timers } = this.#env;
+    const endMs = clock.monotonicMs() + backlogMsMax;
+    let accepted = 0;
+    this.#server.on('connection', () => accepted++);
+    // The rest of the current turn may not poll the listener.
+    await timers.yield();
+    for (let isEmpty = false; !isEmpty && clock.monotonicMs() < endMs;) {
+      const [before, startMs] = [accepted, clock.monotonicMs()];
+      await timers.yield();
+      isEmpty = accepted === before && clock.monotonicMs() - startMs < shortTurnMs;
+    }
   }
 }
 

@@ -28,7 +28,9 @@ type Listener = (socket: Socket) => void;
  * HTTP request nor a TLS handshake. Both protocols use the server's TLS settings and connection limits.
  */
 export class SharedPort {
-  readonly #undecided = new Set<Socket>();
+  /** The connections that have sent nothing yet, each with a function that ends the wait. */
+  readonly #undecided = new Map<Socket, () => void>();
+  readonly #isSecured: boolean;
   readonly #postgres = new Map<string, Socket>();
 
   /** Takes the place of the server's first listeners, with which it starts TLS and HTTP. */
@@ -36,7 +38,7 @@ export class SharedPort {
     const [connection] = server.listeners('connection') as [Listener];
     const [secureConnection] = server.listeners('secureConnection') as Listener[];
     const { timers, accept, onHttp, principalOf, isPostgresOnly } = options;
-    const isSecured = secureConnection !== undefined;
+    const isSecured = (this.#isSecured = secureConnection !== undefined);
     // The server emits a socket again after it has declined a protocol upgrade.
     const decided = new WeakSet<Socket>();
     const pass = (socket: Socket): void => {
@@ -91,7 +93,7 @@ export class SharedPort {
       decide(chunk?.[0]);
     };
     const timer = timers.after(firstByteMs, () => take());
-    this.#undecided.add(socket);
+    this.#undecided.set(socket, take);
     socket
       .on('data', take)
       .on('end', destroy)
@@ -105,9 +107,15 @@ export class SharedPort {
     socket.once('close', () => this.#postgres.get(peer) === socket && this.#postgres.delete(peer));
   }
 
-  /** Closes the connections that have sent nothing yet. */
+  /**
+   * Closes the connections that have sent nothing yet. Without TLS a request may be in transit, so they are passed to the
+   * stopping HTTP server, which refuses it as not started.
+   */
   closeIdle(): void {
-    for (const socket of this.#undecided) socket.destroy();
+    for (const [socket, passOn] of this.#undecided) {
+      if (this.#isSecured) socket.destroy();
+      else passOn();
+    }
   }
 
   closeAll(): void {

@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { runScript } from '../testing/run-script.ts';
 
 /** Allocates objects that survive minor collections, before and after it sets the limit, and then parses SQL. */
 const script = `
@@ -17,14 +16,13 @@ const script = `
   const { semiSpaceBytes } = youngGeneration();
   for (let start; start === undefined || process.cpuUsage(start).user > 5000; await sleep(500))
     start = process.cpuUsage();
-  const peakBytes = process.resourceUsage().maxRSS * 1024 - ballast.length;
+  const peakBytes = peakRssBytes() - ballast.length;
   console.log(JSON.stringify({ semiSpaceBytes, peakBytes }));
 `;
 
 test('with the least memory, the young generation shrinks for good, and the SQL parser stays compiled', async () => {
   const folder = new URL('../../dist/env/', import.meta.url).href;
-  const flags = ['--input-type=module', '--eval', script, folder];
-  const { stdout } = await promisify(execFile)(process.execPath, flags);
+  const stdout = await runScript(script, folder);
   const { semiSpaceBytes, peakBytes } = JSON.parse(stdout) as Record<string, number>;
   expect(semiSpaceBytes).toBeLessThanOrEqual(16 * 2 ** 20);
   expect(peakBytes).toBeLessThan(550 * 2 ** 20);

@@ -43,7 +43,8 @@ export async function startServerProcess(
     });
   });
   const url = await Promise.race([isServing, ended.then(() => undefined)]);
-  if (url === undefined) throw new Error(`the server ended:\n${lines.join('\n')}`);
+  if (url === undefined)
+    throw new Error(`the server ended with ${await ended}:\n${lines.join('\n')}`);
   return {
     ...testClient(url),
     log: () => lines.map((line) => JSON.parse(line) as LogLine),

@@ -38,3 +38,12 @@ function reasonOf(error: unknown): Reason {
   if (!(error instanceof Error)) return { message: String(error) };
   return error.cause === undefined ? error : reasonOf(error.cause);
 }
+
+/** Calls the binding, and converts its errors. */
+export async function native<T>(doing: string, call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (error) {
+    throw fromNative(error, doing);
+  }
+}

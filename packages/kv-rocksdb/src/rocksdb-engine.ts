@@ -18,9 +18,10 @@ import {
 import { themisError } from '@themisdb/protocol';
 import { compactRange, Cursor, openNative, type NativeSession } from './binding.ts';
 import { Compactor } from './compactor.ts';
-import { fromNative } from './errors.ts';
+import { native } from './errors.ts';
 import { isGuard, type RegionBytes } from './guard-keys.ts';
 import { exportsFolder, FileExport } from './file-export.ts';
+import { openMakingRoom } from './orphan-files.ts';
 import { Reader, type Values } from './reader.ts';
 import { Writer } from './writer.ts';
 
@@ -65,7 +66,7 @@ export interface RocksDBOptions {
  * await engine.close();
  */
 export async function openRocksDB(options: RocksDBOptions): Promise<KvEngine> {
-  const session = await native('opening the database', () =>
+  const session = await openMakingRoom(options.path, () =>
     openNative(options.path, {
       writeBufferBytes: options.writeBufferBytes ?? 64 * 1024 * 1024,
       blockBytes: options.blockBytes ?? 8192,
@@ -281,19 +282,27 @@ class Engine implements KvEngine {
 
   /**
    * Once RocksDB has run out of space, it refuses a compaction whose input is larger than the free space, and the
-   * binding crashes the process on that refusal. A compaction that is running may be about to run out.
+   * binding crashes the process on that refusal. A compaction that is due or running may be about to run out, and a
+   * manual compaction begins with a flush, which can make one due.
    */
   async #mustHaveRoomToCompact(): Promise<void> {
     const { bavail, bsize } = await native('compacting', () => statfs(this.#path));
-    const inputBytes = Math.min(await this.#property('rocksdb.live-sst-files-size'), 2 ** 31);
-    const isAtRisk =
-      bavail * bsize < inputBytes + 64 * 2 ** 20 &&
-      (await this.#property('rocksdb.num-running-compactions')) +
-        (await this.#property('rocksdb.background-errors')) >
-        0;
+    const inputBytes =
+      Math.min(await this.#property('rocksdb.live-sst-files-size'), 2 ** 31) +
+      (await this.#property('rocksdb.cur-size-all-mem-tables'));
+    if (bavail * bsize < inputBytes + 64 * 2 ** 20) {
+      await this.#mustBeAtRest();
+      await this.flush();
+      await this.#mustBeAtRest();
+    }
     this.#mustBeOpen();
-    if (isAtRisk)
-      throw themisError('DISK_FULL', { message: 'the disk has no room for a compaction' });
+  }
+
+  async #mustBeAtRest(): Promise<void> {
+    // A compaction that fails passes through these states in this order.
+    for (const state of ['compaction-pending', 'num-running-compactions', 'background-errors'])
+      if ((await this.#property(`rocksdb.${state}`)) > 0)
+        throw themisError('DISK_FULL', { message: 'the disk has no room for a compaction' });
   }
 
   async approximateSize(range: KvRange): Promise<number> {
@@ -356,13 +365,5 @@ class Engine implements KvEngine {
     throw themisError('STORE_FAILED', {
       message: `The key-value engine cannot be used: ${this.#stopped}`,
     });
-  }
-}
-
-async function native<T>(doing: string, call: () => Promise<T>): Promise<T> {
-  try {
-    return await call();
-  } catch (error) {
-    throw fromNative(error, doing);
   }
 }

@@ -278,7 +278,7 @@ class Run:
                 elif attempts == 1:
                     self.run(step, self.client)
 
-        self.client.transaction(body)
+        self.client.transaction(body, isolation=args.get("isolation"))
         return attempts
 
     def do_read_changes(self, _: Any, args: Step) -> Any:

@@ -1,5 +1,5 @@
 use std::borrow::Cow;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::client::{ClientBuilder, TokenRenewal};
 use crate::endpoints::Endpoints;
 use crate::lock;
-use crate::retry::{RetryPolicy, was_never_started};
+use crate::retry::{RetryPolicy, is_in_doubt, may_retry, was_never_started};
 use crate::routes::{Placement, ShardRoutes};
 use crate::transport::{Request, Response, Transport};
 use crate::{Error, ErrorCode, Result};
@@ -27,8 +27,24 @@ const SIGNATURES_MAX: u32 = 4;
 
 const TRANSACTION: &str = "x-themis-transaction";
 
-/// Headers that are sent with each attempt: the namespace, the transaction and the trace.
+/// Headers that are sent with each attempt: the namespace and the trace.
 type Scope = [(&'static str, String)];
+
+/// Names the transaction of a call. Without an ID, the next call begins the transaction, which saves a
+/// request and places the transaction on the leader of its first key.
+#[derive(Debug, Default)]
+pub(crate) struct TransactionHandle {
+    pub id: OnceLock<String>,
+    beginning: tokio::sync::Mutex<()>,
+}
+
+impl TransactionHandle {
+    /// Returns a guard if the caller must begin the transaction. Other calls wait until it is dropped.
+    pub async fn turn_to_begin(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
+        let turn = self.beginning.lock().await;
+        self.id.get().is_none().then_some(turn)
+    }
+}
 
 /// One call of the HTTP API.
 #[derive(Debug, Clone)]
@@ -45,6 +61,7 @@ pub(crate) struct Call {
     pub placement: Option<Placement>,
     /// Whether the idempotency key is new and names no shard, so that the server may propose one.
     pub has_movable_key: bool,
+    pub transaction: Option<Arc<TransactionHandle>>,
     pub timeout: Option<Duration>,
     pub consistency: Option<String>,
 }
@@ -60,7 +77,7 @@ impl Call {
             is_write: false,
             placement: None,
             has_movable_key: false,
-
+            transaction: None,
             timeout: None,
             consistency: None,
         }
@@ -93,6 +110,19 @@ impl Call {
     pub fn timeout(mut self, value: Option<Duration>) -> Self {
         self.timeout = value;
         self
+    }
+
+    fn transaction_header(&self) -> Option<&str> {
+        Some(self.transaction.as_ref()?.id.get().map_or("begin", String::as_str))
+    }
+
+    fn begins_transaction(&self) -> bool {
+        self.transaction.as_ref().is_some_and(|transaction| transaction.id.get().is_none())
+    }
+
+    /// Whether the call writes, or begins a transaction that may write.
+    fn leads_to_commit(&self) -> bool {
+        self.is_write || self.begins_transaction()
     }
 }
 
@@ -150,23 +180,17 @@ impl Caller {
     }
 
     /// Executes a call and returns the body of the response.
-    pub async fn call(
-        self: &Arc<Self>,
-        call: &Call,
-        namespace: &str,
-        transaction: Option<&str>,
-    ) -> Result<Bytes> {
+    pub async fn call(self: &Arc<Self>, call: &Call, namespace: &str) -> Result<Bytes> {
         if self.process != std::process::id() {
             let message =
                 "the client belongs to the parent of this process; create a new client after a fork";
             return Err(Error::new(ErrorCode::BadRequest, message));
         }
-        let mut scope = vec![("x-themis-namespace", namespace.to_owned())];
-        scope.extend(transaction.map(|id| (TRANSACTION, id.to_owned())));
+        let scope = vec![("x-themis-namespace", namespace.to_owned())];
         #[cfg(feature = "opentelemetry")]
         if let Some(tracer) = &self.options.tracer {
             let mut span = crate::tracing::CallSpan::start(tracer, call, namespace);
-            scope.extend(span.header());
+            let scope: Vec<_> = scope.into_iter().chain(span.header()).collect();
             return self.with_deadline(call, &scope).await.inspect_err(|error| span.fail(call, error));
         }
         self.with_deadline(call, &scope).await
@@ -197,15 +221,16 @@ impl Caller {
     ) -> Result<Bytes> {
         let mut renewal = self.options.renew_token.as_ref();
         let mut attempt = 1;
+        let mut doubt = None;
         let mut call = Cow::Borrowed(call);
 
         loop {
             let token = lock(&self.renewed).clone();
-            let transaction = scope.iter().find(|(name, _)| *name == "x-themis-transaction");
-            let held = transaction.map(|(_, id)| id.as_str()).or_else(|| call.path.strip_prefix("/cursor/"));
+            let held = call.transaction_header().or_else(|| call.path.strip_prefix("/cursor/"));
             let owner = held.and_then(|id| self.endpoints.owner_of(id));
             let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
-            let index = self.endpoints.pick(call.is_write, leader.as_deref(), self.routes.is_sharded());
+            let index =
+                self.endpoints.pick(call.leads_to_commit(), leader.as_deref(), self.routes.is_sharded());
             *last_node = Some(index);
             let error = match self.send_signed_if_required(index, &call, scope, end).await {
                 Ok(response) => {
@@ -232,7 +257,7 @@ impl Caller {
             // After these errors, the application must restart the whole transaction or query.
             let is_final = match error.code() {
                 ErrorCode::TransactionLost | ErrorCode::CursorLost => true,
-                ErrorCode::WriteConflict => scope.iter().any(|(name, _)| *name == TRANSACTION),
+                ErrorCode::WriteConflict => call.transaction.is_some(),
                 _ => false,
             };
             if is_final {
@@ -240,7 +265,11 @@ impl Caller {
             }
             match self.retry.delay(attempt, &error, call.is_repeatable) {
                 Some(delay) if Instant::now() + delay < end => sleep(delay).await,
-                _ => return Err(error),
+                // A refused retry must not hide that an earlier attempt may have taken effect.
+                _ => return Err(doubt.filter(|_| may_retry(&error, false)).unwrap_or(error)),
+            }
+            if call.is_write && call.transaction.is_none() && is_in_doubt(&error) {
+                doubt = Some(error);
             }
             attempt += 1;
         }
@@ -262,11 +291,10 @@ impl Caller {
     /// is good enough, because a node that receives a call for another node's shard forwards it.
     async fn refresh_routes(self: &Arc<Self>, scope: &Scope, end: Instant) {
         let Some(index) = self.routes.begin_refresh() else { return };
-        let scope: Vec<_> = scope.iter().filter(|(name, _)| *name != TRANSACTION).cloned().collect();
         if !self.routes.has_map() {
-            return self.fetch_map(index, &scope, end).await;
+            return self.fetch_map(index, scope, end).await;
         }
-        let caller = Arc::clone(self);
+        let (caller, scope) = (Arc::clone(self), scope.to_vec());
         tokio::spawn(async move { caller.fetch_map(index, &scope, Instant::now() + MAP_TIMEOUT).await });
     }
 
@@ -330,7 +358,16 @@ impl Caller {
                 token.clone_into(&mut seen);
             }
         }
+        if let (Some(transaction), Some(id)) = (&call.transaction, header(TRANSACTION)) {
+            transaction.id.get_or_init(|| id.to_owned());
+        }
         if (200..300).contains(&status) {
+            // A write that the commit would miss must not look successful.
+            if call.is_write && call.begins_transaction() {
+                let message = "the response has no header X-Themis-Transaction; \
+                    a proxy must pass it on in both directions";
+                return Err(Error::new(ErrorCode::ProtocolError, message));
+            }
             return Ok(body);
         }
         if status == 503 {
@@ -345,6 +382,7 @@ impl Caller {
             self.authorization().map(|value| ("authorization", value)),
             self.consistency(call).map(|value| ("x-themis-consistency", value)),
             self.commit_token(call).map(|value| ("x-themis-commit-token", value)),
+            call.transaction_header().map(|value| (TRANSACTION, value.to_owned())),
             call.has_movable_key.then(|| ("x-themis-first-attempt", "true".to_owned())),
             Some(("x-request-timeout", remaining.to_string())),
         ];
@@ -366,7 +404,7 @@ impl Caller {
     /// clock, so a write needs the token to get a later timestamp than the client's earlier writes to other
     /// shards.
     fn commit_token(&self, call: &Call) -> Option<String> {
-        let is_needed = call.is_write && self.routes.is_sharded();
+        let is_needed = call.leads_to_commit() && self.routes.is_sharded();
         is_needed.then(|| lock(&self.seen).clone()).filter(|seen| !seen.is_empty())
     }
 

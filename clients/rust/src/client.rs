@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::body::tree;
-use crate::caller::{Call, Caller};
+use crate::caller::{Call, Caller, TransactionHandle};
 use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
 use crate::retry::is_in_doubt;
@@ -287,18 +287,10 @@ impl ThemisClient {
     ///
     /// - `options`: The fields of `POST /transaction/begin`, such as `isolation` and `shard_key`.
     pub async fn begin(&self, options: &Value) -> Result<Transaction> {
-        // This request is safe to retry. If its response is lost, the transaction that it began is never used
-        // and expires.
-        let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
-        let find_home = || self.caller.routes.placement_of_value(options.get("shard_key"));
-        let state: TransactionState = self.open("transaction", call.about(find_home())).await?;
-        let session = Session {
-            transaction: Some(state.id),
-            last_placement: Arc::default(),
-            home: find_home(),
-            ..self.0.clone()
-        };
-        Ok(Transaction { session, is_open: true })
+        let mut transaction = Transaction::new(self);
+        transaction.begin(options).await?;
+        transaction.session.home = self.caller.routes.placement_of_value(options.get("shard_key"));
+        Ok(transaction)
     }
 
     /// Runs a function in a transaction and commits it. After a write conflict or the loss of a node, the
@@ -344,8 +336,9 @@ impl ThemisClient {
         let mut options = given.clone();
         let mut attempt = 1;
         loop {
-            let transaction = self.begin(&options).await?;
-            let id = transaction.transaction.clone();
+            let is_deferred = attempt == 1 && options == json!({});
+            let transaction = if is_deferred { Transaction::new(self) } else { self.begin(&options).await? };
+            let handle = Arc::clone(&transaction.handle);
             let outcome = match body.clone()(&transaction).await {
                 Ok(result) => transaction.commit().await.map(|()| result).map_err(BoxError::from),
                 Err(error) => {
@@ -364,7 +357,7 @@ impl ThemisClient {
                 // turn.
                 Some(ErrorCode::WriteConflict) if attempt < 10 => {
                     let mut fields = given.as_object().cloned().unwrap_or_default();
-                    fields.insert("retry_of".to_owned(), json!(id));
+                    fields.extend(handle.id.get().map(|id| ("retry_of".to_owned(), json!(id))));
                     fields.into()
                 }
                 Some(ErrorCode::TransactionLost | ErrorCode::ConnectionFailed | ErrorCode::ShuttingDown)
@@ -434,6 +427,7 @@ struct TransactionState {
 /// for a minute.
 pub struct Transaction {
     session: Session,
+    handle: Arc<TransactionHandle>,
     is_open: bool,
 }
 
@@ -446,6 +440,25 @@ impl Deref for Transaction {
 }
 
 impl Transaction {
+    fn new(client: &Session) -> Self {
+        let handle = Arc::default();
+        let transaction = Some(Arc::clone(&handle));
+        let session = Session { transaction, last_placement: Arc::default(), ..client.clone() };
+        Self { session, handle, is_open: true }
+    }
+
+    /// Begins the transaction, unless an operation has done so.
+    async fn begin(&self, options: &Value) -> Result<()> {
+        let Some(_turn) = self.handle.turn_to_begin().await else { return Ok(()) };
+        // This request is safe to retry. If its response is lost, the transaction that it began is never used
+        // and expires.
+        let call = Call::write(Method::POST, "/transaction/begin").json(options).repeatable();
+        let home = self.caller.routes.placement_of_value(options.get("shard_key"));
+        let state: TransactionState = self.open("transaction", call.about(home)).await?;
+        self.handle.id.get_or_init(|| state.id);
+        Ok(())
+    }
+
     /// Commits the transaction. Its writes are durable when this returns. If the response is lost, the
     /// commit is resent with the same idempotency key.
     ///
@@ -455,6 +468,7 @@ impl Transaction {
     /// - `TRANSACTION_LOST` if the node that held the transaction has lost it.
     /// - `UNKNOWN_OUTCOME` if no node reports the outcome before the timeout.
     pub async fn commit(mut self) -> Result<()> {
+        self.begin(&json!({})).await?;
         // The suffix of the idempotency key tells the server on which shard to store the key's record. Choose
         // a shard that the transaction already uses, so that the commit does not involve an additional one.
         let suffix = self
@@ -462,7 +476,7 @@ impl Transaction {
             .or(*lock(&self.last_placement))
             .map(|placement| format!("@{placement}"))
             .unwrap_or_default();
-        let id = self.transaction.as_deref().unwrap_or_default();
+        let id = self.handle.id.get().map_or("", String::as_str);
         let mut call = Call::write(Method::POST, "/transaction/commit");
         let prefix = self.caller.key_prefix(None);
         call.headers.push(("idempotency-key", format!("{prefix}commit-{id}{suffix}")));
@@ -487,6 +501,9 @@ impl Transaction {
 
     /// Rolls back the transaction and discards its writes.
     pub async fn rollback(mut self) -> Result<()> {
+        if self.handle.turn_to_begin().await.is_some() {
+            return Ok(());
+        }
         self.end(&Call::write(Method::POST, "/transaction/rollback")).await
     }
 
@@ -501,7 +518,7 @@ impl Transaction {
 
 impl Drop for Transaction {
     fn drop(&mut self) {
-        if !self.is_open {
+        if !self.is_open || self.handle.id.get().is_none() {
             return;
         }
         let session = self.session.clone();

@@ -68,7 +68,7 @@ pub(crate) fn is_in_doubt(error: &Error) -> bool {
 
 /// After errors such as `WRITE_CONFLICT` the call had no effect, so it is always safe to retry. After a
 /// connection failure, only idempotent calls are safe to retry.
-fn may_retry(error: &Error, is_repeatable: bool) -> bool {
+pub(crate) fn may_retry(error: &Error, is_repeatable: bool) -> bool {
     let is = |name: &str, value: bool| error.details()[name].as_bool() == Some(value);
     match error.code() {
         ErrorCode::UnknownOutcome => is_repeatable,

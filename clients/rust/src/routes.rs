@@ -33,6 +33,7 @@ struct State {
     shard_keys: HashMap<String, String>,
     /// The namespaces that are known to be co-located.
     colocated: HashSet<String>,
+    by_uuid: HashSet<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -91,7 +92,7 @@ impl ShardRoutes {
     /// `X-Themis-Placement` and `X-Themis-Shard-Key`.
     pub fn record_rule(&self, header: &str, attribute: &str) {
         let Some((name, rule)) = header.split_once('=') else { return };
-        let State { shard_keys: known, colocated, .. } = &mut *lock(&self.0);
+        let State { shard_keys: known, colocated, by_uuid, .. } = &mut *lock(&self.0);
         if rule == "colocated" {
             if colocated.len() >= COLLECTIONS_MAX {
                 colocated.clear();
@@ -100,6 +101,14 @@ impl ShardRoutes {
             return;
         }
         colocated.remove(name.split('/').next().unwrap_or_default());
+        if rule != "uuid" {
+            by_uuid.remove(name);
+        } else if !by_uuid.contains(name) {
+            if by_uuid.len() >= COLLECTIONS_MAX {
+                by_uuid.clear();
+            }
+            by_uuid.insert(name.to_owned());
+        }
         if rule != "shard-key" {
             known.remove(name);
         } else if !known.contains_key(name) {
@@ -114,6 +123,12 @@ impl ShardRoutes {
     /// Returns `None` for any other namespace.
     pub fn placement_of_namespace(&self, namespace: &str) -> Option<Placement> {
         lock(&self.0).colocated.contains(namespace).then(|| Placement::of_prefix(namespace))
+    }
+
+    /// Whether the collection of a batch item is known to be spread over the shards by UUID.
+    pub fn is_spread_by_uuid(&self, namespace: &str, item: &Value) -> bool {
+        let collection = item["collection"].as_str().unwrap_or_default();
+        lock(&self.0).by_uuid.contains(&format!("{namespace}/{collection}"))
     }
 
     /// Returns an entity reference by which a batch item can be routed to its shard. There is no such

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::body::tree;
-use crate::caller::{Call, Caller};
+use crate::caller::{Call, Caller, TransactionHandle};
 use crate::collection::Collection;
 use crate::graph::{ShortestPaths, Traversal};
 use crate::query::Query;
@@ -36,7 +36,7 @@ pub(crate) fn encode(part: &str) -> String {
 pub struct Session {
     pub(crate) caller: Arc<Caller>,
     pub(crate) namespace: String,
-    pub(crate) transaction: Option<String>,
+    pub(crate) transaction: Option<Arc<TransactionHandle>>,
     /// Identifies the shard of the entity that the transaction accessed last. It is set only if the database
     /// has several shards.
     pub(crate) last_placement: Arc<Mutex<Option<Placement>>>,
@@ -299,15 +299,13 @@ impl Session {
     }
 
     /// Returns the placement of an entity, which is the value that routes a call to the entity's shard.
-    /// Inside a transaction there is no placement, because all calls go to the node that holds the
+    /// Once a transaction has begun there is no placement, because all calls go to the node that holds the
     /// transaction.
     pub(crate) fn placement_of(&self, reference: &str) -> Option<Placement> {
         let placement = self.caller.routes.placement_of(&self.namespace, reference);
-        if self.transaction.is_none() {
-            return placement;
-        }
+        let Some(transaction) = &self.transaction else { return placement };
         *lock(&self.last_placement) = placement;
-        None
+        placement.filter(|_| transaction.id.get().is_none())
     }
 
     pub(crate) async fn batch(
@@ -318,20 +316,34 @@ impl Session {
     ) -> Result<BatchResult> {
         let call = Call::write(Method::POST, path).json(&json!({ "items": items }));
         let first = self.caller.routes.reference_of(&self.namespace, &items[0]);
-        let call = call.about(first.and_then(|first| self.placement_of(&first)));
-        let response: WrittenResponse = self.write(call, idempotency_key).await?;
+        let is_anywhere = first.is_none()
+            && idempotency_key.is_none()
+            && self.transaction.is_none()
+            && self.caller.routes.is_spread_by_uuid(&self.namespace, &items[0]);
+        let call = if is_anywhere {
+            // Pick a shard for the new entity. The server may still propose another.
+            let call = call.about(Some(Placement::Entity(Uuid::new_v4())));
+            Call { has_movable_key: true, ..self.keyed(call, None) }
+        } else {
+            self.keyed(call.about(first.and_then(|first| self.placement_of(&first))), idempotency_key)
+        };
+        let response: WrittenResponse = self.call(&call).await?;
         Ok(response.into())
     }
 
     pub(crate) async fn call<T: DeserializeOwned>(&self, call: &Call) -> Result<T> {
-        parse(&self.send(call).await?)
+        let Some(transaction) = &self.transaction else { return parse(&self.send(call).await?) };
+        let call = Call { transaction: Some(Arc::clone(transaction)), ..call.clone() };
+        match transaction.turn_to_begin().await {
+            Some(_turn) => self.open("transaction", call).await,
+            None => parse(&self.send(&call).await?),
+        }
     }
 
     async fn send(&self, call: &Call) -> Result<Bytes> {
         let home = self.caller.routes.placement_of_namespace(&self.namespace).or(self.home);
         let at_home = home.map(|home| call.clone().about(Some(home)));
-        let call = at_home.as_ref().unwrap_or(call);
-        self.caller.call(call, &self.namespace, self.transaction.as_deref()).await
+        self.caller.call(at_home.as_ref().unwrap_or(call), &self.namespace).await
     }
 
     pub(crate) async fn write<T: DeserializeOwned>(
@@ -371,6 +383,8 @@ impl Session {
         let body = self.send(&call).await.inspect_err(|error| {
             opening.is_abandoned = error.code() == ErrorCode::RequestTimeout;
         })?;
+        // The first operation of a transaction has learned its ID from a header, whatever the body holds.
+        opening.is_abandoned = call.transaction.is_none();
         parse(&body).inspect(|_| opening.is_abandoned = false)
     }
 }

@@ -117,14 +117,14 @@ async function testVariants(of: string): Promise<void> {
   }
 }
 
-// Two languages run at a time, starting with those that take longest to compile.
+// The cases often wait for elections and timeouts, so three languages run at a time. The first has the most variants.
 const waiting = languages.map(({ name }) => name).filter((name) => !name.includes(' '));
 async function work(): Promise<void> {
-  while (waiting.length > 0) await testVariants(waiting.pop()!);
+  while (waiting.length > 0) await testVariants(waiting.shift()!);
 }
 
 try {
-  for (const result of await Promise.allSettled([work(), work()]))
+  for (const result of await Promise.allSettled([work(), work(), work()]))
     if (result.status === 'rejected') throw result.reason;
 } finally {
   rmSync(folder, { recursive: true, force: true });

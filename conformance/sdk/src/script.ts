@@ -13,8 +13,10 @@ export interface ScriptedResponse {
   readonly text?: string;
   readonly hang_up?: boolean;
   readonly delay_ms?: number;
-  /** The header `X-Themis-Commit-Token`. */
+  /** The header `X-Themis-Commit-Token`. `$now` is replaced with one of the current time. */
   readonly token?: string;
+  /** The header `X-Themis-Transaction`. */
+  readonly transaction?: string;
   /** The header `X-Themis-Owner`. */
   readonly owner?: string;
   /** The header `X-Themis-Shard-Map`. */
@@ -76,10 +78,16 @@ export class Script {
     else this.#mapSources.push(request.node);
     if (response.delay_ms !== undefined) await sleep(response.delay_ms);
     const text = response.text ?? (response.body === undefined ? '' : stringifyJson(response.body));
+    const now = `${Date.now().toString(16).padStart(12, '0')}0000`;
     return {
       status: response.status ?? 200,
       headers: {
-        ...(response.token === undefined ? {} : { 'x-themis-commit-token': response.token }),
+        ...(response.token === undefined
+          ? {}
+          : { 'x-themis-commit-token': response.token.replace('$now', now) }),
+        ...(response.transaction === undefined
+          ? {}
+          : { 'x-themis-transaction': response.transaction }),
         ...(response.owner === undefined ? {} : { 'x-themis-owner': response.owner }),
         ...(response.shard_map === undefined ? {} : { 'x-themis-shard-map': response.shard_map }),
         ...(response.placement === undefined
@@ -105,6 +113,7 @@ export class Script {
       ...request,
       idempotency_key: key ?? null,
       key_placed_at: key?.split('@')[1] ?? null,
+      is_key_timed: /^timed-[0-9a-f]{16}-/.test(key ?? ''),
       is_repeated: this.seen.some((each) => each['idempotency_key'] === key),
       is_first_attempt: headers['x-themis-first-attempt'] === 'true',
       signature,

@@ -6,7 +6,7 @@ import type { Endpoints } from './endpoints.ts';
 import { bodyText } from './body-text.ts';
 import { errorFromResponse, unexpectedResponse } from './errors.ts';
 import { parseJson, type LargeIntegers } from './json.ts';
-import { wasNeverStarted, type RetryPolicy } from './retry.ts';
+import { isInDoubt, wasNeverStarted, wasRefused, type RetryPolicy } from './retry.ts';
 import { ShardRoutes } from './shard-routes.ts';
 import { traced, type Tracer } from './tracing.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
@@ -232,11 +232,12 @@ export class Caller {
       if (isFirst) await refreshing;
     }
     let renewals = authorization?.renewals;
+    let doubt: Error | undefined;
     for (let attempt = 1; ; attempt++) {
       try {
         const shardLeader = this.routes.routeOf(placement)?.leaderUrl;
         const origin = endpoints.pick({
-          isWrite: call.isWrite === true || call.opens === 'transaction',
+          isWrite: leadsToCommit(call),
           shardLeader,
           heldId: call.transaction?.id ?? call.path.split('/cursor/')[1],
           isSharded: this.routes.isSharded,
@@ -262,7 +263,10 @@ export class Caller {
         const delayMs = isFinal(call, error)
           ? undefined
           : retry.delayMs(attempt, error, call.isRepeatable);
-        if (delayMs === undefined || delayMs >= deadline.remainingMs) throw error;
+        // A refused retry must not hide that an earlier attempt may have taken effect.
+        if (delayMs === undefined || delayMs >= deadline.remainingMs)
+          throw doubt !== undefined && wasRefused(error) ? doubt : error;
+        if (call.isWrite === true && !call.transaction && isInDoubt(error)) doubt = error;
         await deadline.sleep(delayMs);
       }
     }
@@ -365,11 +369,7 @@ export class Caller {
     if (call.hasMovableKey === true) headers['x-themis-first-attempt'] = 'true';
     // Each shard takes commit timestamps from its own clock. Sending the newest commit token ensures that
     // this write gets a later timestamp than the client's earlier writes to other shards.
-    if (
-      (call.isWrite === true || call.opens === 'transaction') &&
-      this.routes.isSharded &&
-      this.#token !== ''
-    )
+    if (leadsToCommit(call) && this.routes.isSharded && this.#token !== '')
       headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);
     if (consistency !== undefined) headers['x-themis-consistency'] ??= consistency;
@@ -435,4 +435,9 @@ function isFinal(call: Call, error: unknown): boolean {
 
 export function hasStreamedBody({ body }: Pick<Call, 'body'>): boolean {
   return typeof body === 'object' && !(body instanceof Uint8Array);
+}
+
+/** Whether a call writes, or begins a transaction that may write. */
+function leadsToCommit({ isWrite, opens }: Call): boolean {
+  return isWrite === true || opens === 'transaction';
 }

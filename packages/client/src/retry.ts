@@ -70,6 +70,11 @@ export function wasNeverStarted(error: unknown): boolean {
   return code === 'CONNECTION_FAILED' && details['sent'] === false;
 }
 
+/** Whether the attempt had no effect, for a reason that may pass. */
+export function wasRefused(error: unknown): boolean {
+  return isThemisError(error) && mayRetry(error, false);
+}
+
 /** Whether the call was interrupted and may have taken effect. */
 export function isInDoubt(error: unknown): error is ThemisError {
   return isThemisError(error) && mayRetry(error, true) && !mayRetry(error, false);

@@ -7,6 +7,15 @@ from typing import Literal, NamedTuple
 Protocol = Literal["auto", "frames", "http"]
 
 
+@dataclass
+class TransactionHandle:
+    """Names the transaction of a call. Without an ID, the next call begins the transaction, which
+    saves a request and places the transaction on the leader of its first key.
+    """
+
+    id: str | None = None
+
+
 @dataclass(frozen=True, kw_only=True)
 class Call:
     method: str
@@ -21,7 +30,7 @@ class Call:
     #: Whether the call must run on the leader. Any other node forwards it.
     write: bool = False
     namespace: str | None = None
-    transaction: str | None = None
+    transaction: TransactionHandle | None = None
     #: Whether the transaction is being retried after a conflict. It then has priority, and
     #: conflicting transactions wait for it.
     has_priority: bool = False
@@ -40,6 +49,13 @@ class Call:
     opens: Literal["cursor", "transaction"] | None = None
     #: Whether the idempotency key is new and names no shard, so that the server may propose one.
     has_movable_key: bool = False
+    #: Whether the call creates an entity that any shard can hold.
+    is_anywhere: bool = False
+
+    @property
+    def leads_to_commit(self) -> bool:
+        """Whether the call writes, or begins a transaction that may write."""
+        return self.write or self.opens == "transaction"
 
 
 class Request(NamedTuple):

@@ -35,6 +35,7 @@ class ShardRoutes:
         self._next_refresh = 0.0
         #: The shard key of each collection that is known to have one, by `namespace/collection`.
         self._shard_keys: dict[str, str] = {}
+        self._by_uuid: set[str] = set()
         #: For each namespace that is known to keep all its data on one shard, the ring token (hash)
         #: that selects this shard.
         self.colocated: dict[str | None, str | None] = {}
@@ -80,12 +81,22 @@ class ShardRoutes:
             self.colocated[name] = self.colocated.get(name) or _token_of_prefix(name)
             return
         self.colocated.pop(name.partition("/")[0], None)
+        if len(self._by_uuid) >= _COLLECTIONS_MAX:
+            self._by_uuid.clear()
+        if rule == "uuid":
+            self._by_uuid.add(name)
+        else:
+            self._by_uuid.discard(name)
         if rule != "shard-key":
             self._shard_keys.pop(name, None)
             return
         if len(self._shard_keys) >= _COLLECTIONS_MAX:
             self._shard_keys.clear()
         self._shard_keys[name] = unquote(attribute)
+
+    def is_spread_by_uuid(self, namespace: str, item: object) -> bool:
+        """Whether the collection of a batch item is known to be spread over the shards by UUID."""
+        return f"{namespace}/{_fields_of(item).get('collection')}" in self._by_uuid
 
     def reference_of(self, namespace: str, item: object) -> str | None:
         """Returns an entity reference by which a batch item can be routed to its shard. There is no

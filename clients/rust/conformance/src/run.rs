@@ -124,9 +124,10 @@ impl Run {
     /// skipped when the transaction is retried.
     async fn transaction(&self, step: &Step) -> Result<Value> {
         let attempts = std::cell::Cell::new(0);
+        let options = step.given("isolation").map_or(json!({}), |level| json!({ "isolation": level }));
         let outcome = self
             .client
-            .transaction(async |transaction| {
+            .transaction_with(&options, async |transaction| {
                 attempts.set(attempts.get() + 1);
                 for source in step.value("steps").as_array().into_iter().flatten() {
                     let inner = Step::new(source, &self.saved);

@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from typing_extensions import Self
 
-from .._call import Call, Protocol
+from .._call import Call, Protocol, TransactionHandle
 from .._certs import context_of_folder
 from .._deadline import Deadline
 from .._endpoints import Endpoints
@@ -51,15 +51,20 @@ class AsyncTransaction(AsyncScope):
     As a context manager it commits at the end of the block, and rolls back if the block raises.
     """
 
-    def __init__(self, session: AsyncSession, id: str) -> None:
+    def __init__(self, session: AsyncSession) -> None:
         super().__init__(session)
-        self.id = id
         self._is_open = True
         self._process = os.getpid()
         self._commit_key: str | None = None
         #: Whether an earlier commit attempt may have succeeded. If so, the failure of a later
         #: attempt does not prove that the transaction aborted.
         self._is_in_doubt = False
+
+    @property
+    def id(self) -> str:
+        """Inside `transaction`, the ID is empty until the first operation has returned."""
+        handle = self._session.transaction
+        return handle.id if handle and handle.id else ""
 
     async def commit(self) -> dict[str, Any]:
         """Commits the transaction.
@@ -73,6 +78,7 @@ class AsyncTransaction(AsyncScope):
             UnknownOutcome: If no node reports the outcome before the timeout. Call `commit`
                 again to find out.
         """
+        await self._session.begin({})
         self._is_open = False
         # The suffix of the idempotency key tells the server on which shard to store the key's
         # record. Choose a shard that the transaction already uses, so that the commit does not
@@ -110,6 +116,7 @@ class AsyncTransaction(AsyncScope):
 
     async def rollback(self) -> dict[str, Any]:
         """Rolls back the transaction and discards its writes."""
+        await self._session.begin({})
         self._is_open = False
         call = Call(method="POST", path="/transaction/rollback", repeatable=False, write=True)
         return cast("dict[str, Any]", await self._session.call(call))
@@ -139,7 +146,8 @@ class AsyncTransaction(AsyncScope):
 
     async def _rollback_quietly(self) -> None:
         try:
-            await self.rollback()
+            if await self._session.has_begun():
+                await self.rollback()
         except ThemisError:
             # A failed rollback is ignored, because the server has already aborted the
             # transaction or will expire it.
@@ -322,23 +330,12 @@ class AsyncThemisClient(AsyncScope):
         body |= {} if retry_of is None else {"retry_of": retry_of}
         body |= {} if shard_key is None else {"shard_key": shard_key}
         routes = self._session.caller.routes
-        # This request is safe to retry. If its response is lost, the transaction that it began is
-        # never used and expires.
-        call = Call(
-            method="POST",
-            path="/transaction/begin",
-            json=body,
-            repeatable=True,
-            write=True,
-            placement=routes.placement_of_value(shard_key),
-            opens="transaction",
+        session = replace(
+            self._session, transaction=TransactionHandle(), has_priority=retry_of is not None
         )
-        id = cast("dict[str, Any]", await self._session.call(call))["id"]
-        has_priority = retry_of is not None
-        home = routes.placement_of_value(shard_key)
-        return AsyncTransaction(
-            replace(self._session, transaction=id, has_priority=has_priority, home=home), id
-        )
+        await session.begin(body, routes.placement_of_value(shard_key))
+        session.home = routes.placement_of_value(shard_key)
+        return AsyncTransaction(session)
 
     async def transaction(
         self,
@@ -375,9 +372,13 @@ class AsyncThemisClient(AsyncScope):
         conflicted: str | None = None
         attempt = 1
         while True:
-            transaction = await self.begin(
-                isolation=isolation, retry_of=conflicted, shard_key=shard_key
-            )
+            if attempt == 1 and isolation is None and shard_key is None:
+                session = replace(self._session, transaction=TransactionHandle())
+                transaction = AsyncTransaction(session)
+            else:
+                transaction = await self.begin(
+                    isolation=isolation, retry_of=conflicted, shard_key=shard_key
+                )
             try:
                 async with transaction:
                     return _finished(await body(transaction))
@@ -386,7 +387,7 @@ class AsyncThemisClient(AsyncScope):
                     raise
                 # No backoff is needed after a conflict, because the server makes the retry wait for
                 # its turn.
-                conflicted = transaction.id
+                conflicted = transaction.id or None
             except (TransactionLost, ConnectionFailed, ShuttingDown):
                 if attempt >= attempts_max:
                     raise

@@ -14,10 +14,10 @@ from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._json import encode
 from .._responses import decode_response, error_from_response
-from .._retry import RetryPolicy, was_never_started
+from .._retry import RetryPolicy, is_in_doubt, may_retry, was_never_started
 from .._routes import ShardRoutes
 from .._signing import RequestSigner
-from ..errors import BadRequest, InvalidField
+from ..errors import BadRequest, InvalidField, ProtocolError
 from .runtime import Lock, detach, finish, sleep
 from .transport import Transport
 
@@ -138,11 +138,13 @@ class Caller:
             self._refresh_routes(call, deadline)
         renew = self._renew_token
         attempt = signatures = 1
+        doubt: ThemisError | None = None
         while True:
             token = self._token
-            owner = self._endpoints.owner_of(call.transaction or call.path.partition("/cursor/")[2])
+            transaction = call.transaction.id if call.transaction else None
+            owner = self._endpoints.owner_of(transaction or call.path.partition("/cursor/")[2])
             origin = self._endpoints.pick(
-                write=call.write,
+                write=call.leads_to_commit,
                 shard_leader=owner or self.routes.leader_of(placement),
                 sharded=self.routes.is_sharded,
             )
@@ -176,7 +178,12 @@ class Caller:
                         continue
                 delay = self._delay(call, attempt, error)
                 if delay is None or delay >= deadline.remaining:
+                    # A refused retry must not hide that an earlier attempt may have taken effect.
+                    if doubt is not None and may_retry(error, repeatable=False):
+                        raise doubt from error
                     raise
+                if call.write and call.transaction is None and is_in_doubt(error):
+                    doubt = error
             sleep(delay)
             attempt += 1
 
@@ -241,7 +248,15 @@ class Caller:
             headers.get("x-themis-placement"), headers.get("x-themis-shard-key", "")
         )
         self._seen = max(self._seen, headers.get("x-themis-commit-token", ""))
+        if call.transaction and call.transaction.id is None:
+            call.transaction.id = headers.get("x-themis-transaction")
         if 200 <= status < 300:
+            # A write that the commit would miss must not look successful.
+            if call.write and call.transaction and call.transaction.id is None:
+                raise ProtocolError(
+                    "the response has no header X-Themis-Transaction; "
+                    "a proxy must pass it on in both directions"
+                )
             return decode_response(status, body)
         if status == 503:
             self._endpoints.failed(origin)
@@ -257,13 +272,13 @@ class Caller:
         if call.namespace is not None:
             headers["x-themis-namespace"] = call.namespace
         if call.transaction is not None:
-            headers["x-themis-transaction"] = call.transaction
+            headers["x-themis-transaction"] = call.transaction.id or "begin"
         if call.has_movable_key:
             headers["x-themis-first-attempt"] = "true"
         # Each shard takes commit timestamps from its own clock. Sending the newest commit token
         # ensures that this write gets a later timestamp than the client's earlier writes to other
         # shards.
-        if call.write and self.routes.is_sharded and self._seen:
+        if call.leads_to_commit and self.routes.is_sharded and self._seen:
             headers["x-themis-commit-token"] = self._seen
         consistency = None if call.write else self._consistency_of(call)
         if consistency is not None:

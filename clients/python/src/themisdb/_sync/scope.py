@@ -724,12 +724,14 @@ class Scope:
 
     def _batch(self, path: str, items: list[Any], key: str | None) -> BatchResult:
         session = self._session
-        first = session.caller.routes.reference_of(session.namespace, items[0] if items else None)
+        routes, item = session.caller.routes, items[0] if items else None
+        first = routes.reference_of(session.namespace, item)
         call = Call(
             method="POST",
             path=path,
             json={"items": items},
             placement=None if first is None else session.placement_of(first),
+            is_anywhere=first is None and routes.is_spread_by_uuid(session.namespace, item),
             repeatable=True,
             write=True,
         )

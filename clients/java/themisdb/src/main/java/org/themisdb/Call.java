@@ -40,6 +40,9 @@ final class Call {
   /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
   boolean hasMovableKey;
 
+  /** Whether the call creates an entity that any shard can hold. */
+  boolean isAnywhere;
+
   Duration timeout;
   String consistency;
 
@@ -91,6 +94,16 @@ final class Call {
   Call about(String value) {
     placement = value;
     return this;
+  }
+
+  Call opening(String resource) {
+    opens = resource;
+    return this;
+  }
+
+  /** Whether the call writes, or begins a transaction that may write. */
+  boolean leadsToCommit() {
+    return isWrite || "transaction".equals(opens);
   }
 
   Call repeatable() {

@@ -94,7 +94,9 @@ final class Caller {
       return traced(call.header("x-themis-call", id), session);
     } catch (ThemisException error) {
       if (error.is(ErrorCode.REQUEST_CANCELLED, ErrorCode.REQUEST_TIMEOUT)) {
-        abandon(Call.read("DELETE", "/calls/" + id + "/" + call.opens), session);
+        abandon(
+            Call.read("DELETE", "/calls/" + id + "/" + call.opens),
+            new Session(this, session.namespace()));
       }
       throw error;
     }
@@ -124,16 +126,17 @@ final class Caller {
     String heldId =
         call.path.startsWith(CURSORS)
             ? call.path.substring(CURSORS.length())
-            : session.transaction();
+            : session.transactionHeader();
     boolean mayRenew = options.renewToken != null;
     int signatures = 1;
     int attempt = 1;
+    ThemisException doubt = null;
     while (true) {
       Supplier<String> used = token;
       try {
         String owner = endpoints.ownerOf(heldId);
         String preferred = owner == null ? routes.leaderOf(placement) : owner;
-        String origin = endpoints.pick(call.isWrite, preferred, routes.isSharded());
+        String origin = endpoints.pick(call.leadsToCommit(), preferred, routes.isSharded());
         JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();
         return response;
@@ -159,7 +162,13 @@ final class Caller {
           }
         }
         Optional<Duration> delay = delayAfter(error, attempt++, call, session);
-        if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) throw error;
+        if (delay.isEmpty() || delay.get().toNanos() >= deadline.remainingNanos()) {
+          // A refused retry must not hide that an earlier attempt may have taken effect.
+          throw doubt != null && RetryPolicy.mayRetry(error, false) ? doubt : error;
+        }
+        if (call.isWrite && session.transaction() == null && RetryPolicy.isInDoubt(error)) {
+          doubt = error;
+        }
         pause(delay.get());
       }
     }
@@ -190,7 +199,7 @@ final class Caller {
   private void fetchMap(String origin, String namespace, Deadline deadline) {
     try {
       Call call = Call.read("GET", "/v1/shard-map");
-      routes.keep(once(origin, call, new Session(this, namespace, null), deadline));
+      routes.keep(once(origin, call, new Session(this, namespace), deadline));
     } catch (ThemisException error) {
       // Ignore the failure. A stale shard map is safe, because any node can forward a request.
     }
@@ -227,6 +236,7 @@ final class Caller {
         response.headers().get("x-themis-placement"),
         response.headers().getOrDefault("x-themis-shard-key", ""));
     saw(response.headers().getOrDefault("x-themis-commit-token", ""));
+    recordTransaction(session.transaction(), call, response);
     JsonNode body = parse(response);
     if (response.status() < 300) return body;
     if (response.status() == 503) endpoints.failed(origin);
@@ -235,16 +245,30 @@ final class Caller {
     throw ThemisException.of(error, response.status(), body);
   }
 
+  private static void recordTransaction(
+      TransactionHandle transaction, Call call, Transport.Response response) {
+    if (transaction == null || transaction.id != null) return;
+    transaction.id = response.headers().get("x-themis-transaction");
+    // A write that the commit would miss must not look successful.
+    if (transaction.id == null && call.isWrite && response.status() < 300) {
+      throw new ThemisException(
+          ErrorCode.PROTOCOL_ERROR,
+          "the response has no header X-Themis-Transaction; a proxy must pass it on in both"
+              + " directions");
+    }
+  }
+
   private Map<String, String> headers(Call call, Session session, Deadline deadline) {
     Map<String, String> headers = new HashMap<>(options.headers);
     if (token != null) headers.put("authorization", "Bearer " + token.get());
     headers.put("x-themis-namespace", session.namespace());
-    if (session.transaction() != null) headers.put("x-themis-transaction", session.transaction());
+    String transaction = session.transactionHeader();
+    if (transaction != null) headers.put("x-themis-transaction", transaction);
     if (call.hasMovableKey) headers.put("x-themis-first-attempt", "true");
     // Each shard takes commit timestamps from its own clock. Sending the newest commit token
     // ensures that this write gets a later timestamp than the client's earlier writes to other
     // shards.
-    String newest = call.isWrite && routes.isSharded() ? seen() : "";
+    String newest = call.leadsToCommit() && routes.isSharded() ? seen() : "";
     if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);
     String consistency = call.isWrite ? null : consistency(call);
     if (consistency != null) headers.put("x-themis-consistency", consistency);

@@ -66,7 +66,7 @@ final class RetryPolicy {
    * After errors such as WRITE_CONFLICT the call had no effect, so it is always safe to retry.
    * After a connection failure, only idempotent calls are safe to retry.
    */
-  private static boolean mayRetry(ThemisException error, boolean isRepeatable) {
+  static boolean mayRetry(ThemisException error, boolean isRepeatable) {
     if (error.is(ErrorCode.UNKNOWN_OUTCOME)) return isRepeatable;
     if (!error.isRetryable()) return false;
     // If the server had already started the call when it began to shut down, the call may have

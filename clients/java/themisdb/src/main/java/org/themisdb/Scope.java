@@ -534,8 +534,10 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
 
   BatchResult batch(String path, JsonNode items, WriteOptions options) {
     Call call = Call.write("POST", path).json(Json.object().set("items", items));
-    String first = session.caller().routes.referenceOf(session.namespace(), items.path(0));
+    ShardRoutes routes = session.caller().routes;
+    String first = routes.referenceOf(session.namespace(), items.path(0));
     if (first != null) call.about(session.placementOf(first));
+    else call.isAnywhere = routes.isSpreadByUuid(session.namespace(), items.path(0));
     return BatchResult.of(session.write(options.apply(call), options.idempotencyKey()));
   }
 

@@ -13,32 +13,49 @@ import java.util.concurrent.atomic.AtomicReference;
 record Session(
     Caller caller,
     String namespace,
-    String transaction,
+    TransactionHandle transaction,
     String home,
     AtomicReference<String> lastPlacement) {
 
-  Session(Caller caller, String namespace, String transaction) {
-    this(caller, namespace, transaction, null, new AtomicReference<>());
+  Session(Caller caller, String namespace) {
+    this(caller, namespace, null, null, new AtomicReference<>());
   }
 
   Session inTransaction(String id, String home) {
-    return new Session(caller, namespace, id, home, new AtomicReference<>());
+    return new Session(caller, namespace, new TransactionHandle(id), home, new AtomicReference<>());
   }
 
   JsonNode call(Call call) {
-    return caller.call(call, this);
+    if (transaction == null) return caller.call(call, this);
+    return transaction.run(
+        () -> caller.call(call.opening("transaction"), this), () -> caller.call(call, this));
+  }
+
+  /** Opens a transaction, and returns its ID. */
+  String begin(JsonNode options, String placement) {
+    // This request is safe to retry. If its response is lost, the transaction that it began is
+    // never used and expires.
+    Call call = Call.write("POST", "/transaction/begin").json(options).repeatable();
+    call.about(placement).opening("transaction");
+    return new Session(caller, namespace).call(call).path("id").asText();
+  }
+
+  /** Returns the value of {@code X-Themis-Transaction}, or null outside a transaction. */
+  String transactionHeader() {
+    if (transaction == null) return null;
+    return transaction.id == null ? "begin" : transaction.id;
   }
 
   /**
    * Returns the placement of an entity, which is the value that routes a call to the entity's
-   * shard. Inside a transaction there is no placement, because all calls go to the node that holds
-   * the transaction.
+   * shard. Once a transaction has begun there is no placement, because all calls go to the node
+   * that holds the transaction.
    */
   String placementOf(String reference) {
     String placement = caller.routes.placementOf(namespace, reference);
     if (transaction == null) return placement;
     lastPlacement.set(placement);
-    return null;
+    return transaction.id == null ? placement : null;
   }
 
   /**
@@ -47,12 +64,14 @@ record Session(
    */
   JsonNode write(Call call, String idempotencyKey) {
     if (transaction != null) return call(call);
+    String id = UUID.randomUUID().toString();
+    boolean isFree = call.isWrite && idempotencyKey == null && call.placement == null;
+    if (isFree && call.isAnywhere) call.about(id);
     // The "@..." suffix of the idempotency key tells the server to store the key's record on the
     // same shard as the entity. The write then involves only one shard.
     String suffix = call.placement == null ? "" : "@" + call.placement;
     String key = idempotencyKey;
-    if (key == null) key = caller.keyPrefix(call.timeout) + UUID.randomUUID() + suffix;
-    boolean isFree = call.isWrite && idempotencyKey == null && call.placement == null;
+    if (key == null) key = caller.keyPrefix(call.timeout) + id + suffix;
     call.hasMovableKey = isFree && caller.routes.mayBeSharded();
     return call(call.header("idempotency-key", key).repeatable());
   }

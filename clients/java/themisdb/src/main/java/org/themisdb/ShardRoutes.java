@@ -7,6 +7,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
@@ -40,6 +41,7 @@ final class ShardRoutes {
    */
   private final Map<String, String> colocated = new ConcurrentHashMap<>();
 
+  private final Set<String> byUuid = ConcurrentHashMap.newKeySet();
   private volatile boolean isSharded;
   private volatile boolean hasResponse;
   private String version;
@@ -101,6 +103,9 @@ final class ShardRoutes {
       return;
     }
     colocated.remove(parts[0].split("/", 2)[0]);
+    if (byUuid.size() >= COLLECTIONS_MAX) byUuid.clear();
+    if (header.endsWith("=uuid")) byUuid.add(parts[0]);
+    else byUuid.remove(parts[0]);
     if (!header.endsWith("=shard-key")) {
       shardKeys.remove(parts[0]);
       return;
@@ -154,6 +159,11 @@ final class ShardRoutes {
     }
     if (isKeyed) return tokenOfPrefix(parts.group(2).split(":", 2)[0]);
     return Urn.uuidOfKey(namespace, parts.group(1), parts.group(2)).toString();
+  }
+
+  /** Whether the collection of a batch item is known to be spread over the shards by UUID. */
+  boolean isSpreadByUuid(String namespace, JsonNode item) {
+    return byUuid.contains(namespace + "/" + item.path("collection").asText());
   }
 
   /** Returns the ring token of a shard key value, or null if there is only one shard. */

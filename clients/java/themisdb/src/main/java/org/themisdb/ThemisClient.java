@@ -172,7 +172,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
 
     /** Creates the client. Connections are opened on first use. */
     public ThemisClient build() {
-      return new ThemisClient(new Session(new Caller(copy()), namespace, null));
+      return new ThemisClient(new Session(new Caller(copy()), namespace));
     }
 
     /** Copies the options, so that later changes to the builder do not affect existing clients. */
@@ -210,7 +210,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * @param name The namespace.
    */
   public ThemisClient namespace(String name) {
-    return new ThemisClient(new Session(session.caller(), name, null));
+    return new ThemisClient(new Session(session.caller(), name));
   }
 
   /**
@@ -283,14 +283,10 @@ public final class ThemisClient extends Scope implements AutoCloseable {
    * @param options The fields of {@code POST /transaction/begin}, such as {@code isolation}.
    */
   public Transaction begin(Map<String, ?> options) {
-    // This request is safe to retry. If its response is lost, the transaction that it began is
-    // never used and expires.
     JsonNode body = Json.tree(options);
-    Call call = Call.write("POST", "/transaction/begin").json(body).repeatable();
-    call.opens = "transaction";
     ShardRoutes routes = session.caller().routes;
     JsonNode shardKey = body.path("shard_key");
-    String id = session.call(call.about(routes.placementOfValue(shardKey))).path("id").asText();
+    String id = session.begin(body, routes.placementOfValue(shardKey));
     return new Transaction(session.inTransaction(id, routes.placementOfValue(shardKey)));
   }
 
@@ -324,7 +320,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   public <R> R transaction(Map<String, ?> options, Function<Transaction, R> body) {
     Map<String, Object> fields = new HashMap<>(options);
     for (int attempt = 1; ; attempt++) {
-      try (Transaction transaction = begin(fields)) {
+      boolean isDeferred = attempt == 1 && fields.isEmpty();
+      try (Transaction transaction =
+          isDeferred ? new Transaction(session.inTransaction(null, null)) : begin(fields)) {
         try {
           R result = body.apply(transaction);
           transaction.commit();
@@ -337,7 +335,8 @@ public final class ThemisClient extends Scope implements AutoCloseable {
           if (!(isConflict || isLost) || attempt >= 10) throw error;
           // No backoff is needed after a conflict, because the server makes the retry wait for its
           // turn.
-          if (isConflict) fields.put("retry_of", transaction.id());
+          String id = transaction.session.transaction().id;
+          if (isConflict && id != null) fields.put("retry_of", id);
           else fields.remove("retry_of");
           if (isLost) Caller.pause(Duration.ofMillis(ThreadLocalRandom.current().nextInt(1, 1000)));
         }

@@ -20,9 +20,13 @@ public final class Transaction extends Scope implements AutoCloseable {
     super(session);
   }
 
-  /** Returns the transaction ID that the server assigned. */
+  /**
+   * Returns the transaction ID that the server assigned. Begins the transaction if no operation has
+   * done so.
+   */
   public String id() {
-    return session.transaction();
+    TransactionHandle handle = session.transaction();
+    return handle.run(() -> handle.id = session.begin(Json.object(), null), () -> handle.id);
   }
 
   /**
@@ -59,12 +63,14 @@ public final class Transaction extends Scope implements AutoCloseable {
 
   /** Rolls back the transaction and discards its writes. */
   public String rollback() {
+    // Only a transaction that has begun can refuse later operations.
+    id();
     return end(Call.write("POST", "/transaction/rollback"));
   }
 
   @Override
   public void close() {
-    if (isOpen) Threads.release(this::rollback);
+    if (isOpen) Threads.release(() -> session.transaction().run(() -> null, this::rollback));
   }
 
   private String end(Call call) {

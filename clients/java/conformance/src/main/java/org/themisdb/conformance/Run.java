@@ -243,7 +243,7 @@ final class Run implements AutoCloseable {
         }
         yield null;
       }
-      case "transaction" -> transaction(step.node("steps"));
+      case "transaction" -> transaction(step.node("steps"), step.text("isolation"));
       case "read_changes" -> {
         JsonNode limit = step.node("limit");
         yield client.readChanges(
@@ -298,9 +298,10 @@ final class Run implements AutoCloseable {
    * Runs the steps in a transaction. A step that is marked {@code once} runs outside the
    * transaction, and is skipped when the transaction is retried.
    */
-  private int transaction(JsonNode steps) {
+  private int transaction(JsonNode steps, String isolation) {
     AtomicInteger attempts = new AtomicInteger();
     client.transaction(
+        isolation == null ? Map.of() : Map.of("isolation", isolation),
         transaction -> {
           int attempt = attempts.incrementAndGet();
           for (JsonNode step : steps) {

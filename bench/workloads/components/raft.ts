@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { hasGo } from '@themisdb/testing/go';
 import { type Figure, measureCore } from './raft-measure.ts';
 import { benchPath } from '../../harness/paths.ts';
 import type { Workload } from '../../harness/workload.ts';
@@ -19,14 +20,4 @@ function measureLibrary(): Figure[] {
   if (!hasGo()) return [];
   const cwd = benchPath('peers/etcd-raft');
   return JSON.parse(execFileSync('go', ['run', '.'], { cwd, encoding: 'utf8' })) as Figure[];
-}
-
-function hasGo(): boolean {
-  try {
-    execFileSync('go', ['version'], { stdio: 'ignore' });
-    return true;
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return false;
-    throw error;
-  }
 }

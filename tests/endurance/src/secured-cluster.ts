@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { commandPath, freePorts, ServerProcess } from '@themisdb/testing/server-process';
 import type { TestS3 } from '../../../packages/server/src/testing/s3-server.ts';
-import { Network } from '../../faults/src/network/network.ts';
+import { Network } from '@themisdb/testing/proxies';
 
 const firstNodes = [1, 2, 3, 4];
 /** Node 5 is added later, and node 6 replaces another node. */

@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { hasGo } from '@themisdb/testing/go';
 import { TraceReader } from './trace-reader.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -73,14 +74,4 @@ function exitOf(child: ChildProcess): Promise<number | null> {
     child.on('error', reject);
     child.on('exit', resolve);
   });
-}
-
-function hasGo(): boolean {
-  try {
-    execFileSync('go', ['version'], { stdio: 'ignore' });
-    return true;
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return false;
-    throw error;
-  }
 }

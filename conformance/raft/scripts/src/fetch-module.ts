@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { hasGo } from '@themisdb/testing/go';
 
 const MODULE = 'go.etcd.io/raft/v3';
 const VERSION = 'v3.7.0';
@@ -27,16 +28,6 @@ export function fetchRaftModule(): FetchResult {
     return { ok: true, dir: dirOf(output) };
   } finally {
     rmSync(scratch, { recursive: true, force: true });
-  }
-}
-
-function hasGo(): boolean {
-  try {
-    execFileSync('go', ['version'], { stdio: 'ignore' });
-    return true;
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return false;
-    throw error;
   }
 }
 

@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { constants, existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { mkdtemp, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runDiskContract } from '@themisdb/testing/disk-contract';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { needs } from '@themisdb/testing/needs';
+import { needs, needsLinux } from '@themisdb/testing/needs';
 import { makeNodeDisk } from './node-disk.ts';
 
 runDiskContract('makeNodeDisk', async () => {
@@ -75,4 +75,22 @@ describe('errors of the operating system', () => {
       message: 'open of folder failed: EISDIR',
     });
   });
+});
+
+test('a durable write uses a descriptor with O_DSYNC', needsLinux, async ({ onTestFinished }) => {
+  const root = await realpath(await mkdtemp(join(tmpdir(), 'themis-disk-')));
+  const file = await makeNodeDisk(root).open('log', { create: true });
+  onTestFinished(() => file.close().then(() => rm(root, { recursive: true })));
+  await file.writeDurably(0, Uint8Array.of(1, 2, 3));
+  const flags = readdirSync('/proc/self/fd')
+    .filter(
+      (fd) =>
+        existsSync(`/proc/self/fd/${fd}`) &&
+        readlinkSync(`/proc/self/fd/${fd}`) === join(root, 'log'),
+    )
+    .map((fd) => /flags:\s*(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'latin1'))![1]!);
+  expect(flags.map((octal) => Number.parseInt(octal, 8) & constants.O_DSYNC)).toContain(
+    constants.O_DSYNC,
+  );
+  expect([...(await file.read(0, 3))]).toEqual([1, 2, 3]);
 });

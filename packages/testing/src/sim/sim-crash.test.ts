@@ -205,3 +205,12 @@ describe('SimDisk faults', () => {
     expect(env.clock.monotonicMs()).toBeGreaterThan(10_000);
   });
 });
+
+test('a durable write survives, but does not sync the writes before it', async () => {
+  const seen = await outcomes(async (env) => {
+    const file = await env.disk.open('d/f', {});
+    await file.write(0, new Uint8Array(512).fill(1));
+    await file.writeDurably(512, new Uint8Array(512).fill(2));
+  });
+  expect(new Set(seen.map(kept))).toEqual(new Set(['xx..', '.x..']));
+});

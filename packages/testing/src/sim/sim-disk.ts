@@ -38,6 +38,7 @@ export class SimDisk implements Disk, DiskOperationRunner {
   readonly #faults: SimFaults = new SimFaults();
   #capacityBytes: number;
   #slowness = 1;
+  #nextSyncMs: number | undefined;
   #life = 0;
 
   constructor(scheduler: SimScheduler, prng: Prng, trace: Trace, options: SimDiskOptions = {}) {
@@ -128,6 +129,11 @@ export class SimDisk implements Disk, DiskOperationRunner {
   /** Multiplies the duration of all later operations by `factor`. */
   slowDown(factor: number): void {
     this.#slowness = factor;
+  }
+
+  /** Sets the duration of the next `datasync` or durable write. */
+  delayNextSync(durationMs: number): void {
+    this.#nextSyncMs = durationMs;
   }
 
   /** Flips one bit (0 to 7) of a file, to simulate bit rot. */
@@ -225,6 +231,11 @@ export class SimDisk implements Disk, DiskOperationRunner {
   }
 
   #durationMs(operation: DiskOperation): number {
+    const orderedMs = this.#nextSyncMs;
+    if (operation === 'datasync' && orderedMs !== undefined) {
+      this.#nextSyncMs = undefined;
+      return orderedMs;
+    }
     const isSync = operation === 'datasync' || operation === 'syncDirectory';
     const [minMs, maxMs] = isSync ? this.#syncLatencyMs : this.#latencyMs;
     return (minMs + this.#prng.float() * (maxMs - minMs)) * this.#slowness;

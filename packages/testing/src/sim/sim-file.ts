@@ -1,6 +1,6 @@
 import { assert, crc32c, hasCode, type DiskFile } from '@themisdb/base';
 import { simError, type DiskOperation } from './sim-faults.ts';
-import type { SimInode } from './sim-inode.ts';
+import type { Extent, SimInode } from './sim-inode.ts';
 
 /** The disk services that a file needs. */
 export interface DiskOperationRunner {
@@ -58,18 +58,22 @@ export class SimFile implements DiskFile {
   }
 
   datasync(): Promise<void> {
+    return this.#sync();
+  }
+
+  #sync(extent?: Extent): Promise<void> {
     const mark = this.#inode.mark();
     return this.#perform(
       'datasync',
       '',
-      () => () => this.#inode.synced(mark),
+      () => () => this.#inode.synced(mark, extent),
       () => this.#inode.syncFailed(mark),
     );
   }
 
   async writeDurably(position: number, bytes: Uint8Array): Promise<void> {
     await this.write(position, bytes);
-    await this.datasync().catch((error: unknown) => {
+    await this.#sync({ position, bytes }).catch((error: unknown) => {
       throw hasCode(error, 'DISK_FULL') ? simError('DISK_IO', 'datasync', this.path) : error;
     });
   }

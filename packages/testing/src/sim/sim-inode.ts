@@ -13,6 +13,8 @@ interface PendingChange {
   doomed: boolean;
 }
 
+export type Extent = Pick<PendingChange, 'position' | 'bytes'>;
+
 /**
  * The content of a file: the version that the process sees, the durable version on the medium, and the
  * pending changes between the two.
@@ -51,8 +53,14 @@ export class SimInode {
     return this.#order;
   }
 
-  synced(mark: number): void {
-    const covered = (change: PendingChange): boolean => change.order < mark && !change.doomed;
+  /**
+   * Makes the changes before `mark` durable. A write with O_DSYNC passes its `extent`. If no other pending change
+   * overlaps it, the others stay pending.
+   */
+  synced(mark: number, extent?: Extent): void {
+    const own = this.#pending.filter((change) => extent !== undefined && overlaps(extent, change));
+    const covered = (change: PendingChange): boolean =>
+      change.order < mark && !change.doomed && (own.length !== 1 || change === own[0]);
     const done = this.#pending.filter(covered);
     for (const change of done) apply(this.#durable, change);
     // A write whose sync failed stays pending, because a crash may still leave its data on the medium. Drop
@@ -94,7 +102,10 @@ function resize(target: SparseBytes, length: number): void {
 }
 
 function replaces(by: PendingChange, change: PendingChange): boolean {
-  if (by.order < change.order) return false;
+  return by.order >= change.order && overlaps(by, change);
+}
+
+function overlaps(by: Extent, change: Extent): boolean {
   if (by.bytes === undefined || change.bytes === undefined) return true;
   const [end, otherEnd] = [by.position + by.bytes.length, change.position + change.bytes.length];
   return by.position < otherEnd && change.position < end;

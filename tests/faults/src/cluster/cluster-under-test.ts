@@ -1,7 +1,7 @@
 import { findLeader, findShardLeader, ServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { sleep } from '../clients/worker.ts';
-import { Network } from '../network/network.ts';
+import { Network } from '@themisdb/testing/proxies';
 import { replaceMember, type Replacement } from './membership.ts';
 
 export interface ClusterOptions {

@@ -1,4 +1,4 @@
-import { bug, type PlantedBug } from './planted-bug.ts';
+import { bug, only, type PlantedBug } from './planted-bug.ts';
 import { sessionBugs } from './session-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
@@ -196,7 +196,15 @@ const groupBugs: readonly PlantedBug[] = [
       'timestamp === 0n ? 0 : lastPeriodAt(timestamp) + 1',
       '0',
     ]),
-    fixed: { keyed: 3, kill: 30, checkpointKb: 4, logCacheKb: 1 },
+    fixed: only({ keyed: 3, kill: 30, checkpointKb: 4, logCacheKb: 1 }),
+  },
+  {
+    ...bug('expired timed idempotency keys are not refused', [
+      'storage/src/format/timed-keys.ts',
+      'if (age > live.before)',
+      'if (age === Infinity)',
+    ]),
+    fixed: only({ keyed: 3, clockLeap: 40, checkpointKb: 4 }),
   },
   bug('the log is cut before the engine has flushed', [
     'storage/src/log/checkpoint.ts',

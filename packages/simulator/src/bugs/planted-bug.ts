@@ -1,11 +1,11 @@
-import type { SettingName } from '../config/settings.ts';
+import { canBeOff, type Settings } from '../config/settings.ts';
 
 /** A deliberate bug, as a patch to the source code. */
 export interface PlantedBug {
   readonly name: string;
   readonly edits: readonly Edit[];
   /** Settings fixed for all seeds, for bugs that need a rare combination of faults. */
-  readonly fixed?: Partial<Record<SettingName, number>>;
+  readonly fixed?: Partial<Settings>;
   /** The test file, relative to `packages`, that must find the bug instead of the simulator's seeds. */
   readonly test?: string;
 }
@@ -25,6 +25,12 @@ export const bug = (
   name,
   edits: edits.map(([file, find, replace]) => ({ file, find, replace })),
 });
+
+/** Settings for one shard on three nodes, with only the given faults and workloads. */
+export function only(settings: Partial<Settings>): Partial<Settings> {
+  const off = Object.fromEntries(canBeOff.map((name) => [name, 0]));
+  return { ...off, nodes: 3, shards: 1, clients: 4, thinkMs: 100, delayMs: 2, ...settings };
+}
 
 /** Returns the source of the file at `path` with those edits that belong to it. */
 export function applyEdits(edits: readonly Edit[], path: string, source: string): string {

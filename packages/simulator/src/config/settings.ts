@@ -31,6 +31,7 @@ const described = {
   cutOneWay: 'one-way link failures per minute',
   clog: 'links delayed by seconds, per minute',
   clockJump: 'wall clock jumps per minute',
+  clockLeap: 'leaps of all wall clocks by a quarter of an hour, per minute',
   slowDisk: 'slow disks per minute',
   fullDisk: 'full disks per minute',
   failSync: 'failed syncs per minute',
@@ -179,6 +180,8 @@ export function drawSettings(
     shards: prng.chance(0.6) ? prng.between(2, 4) : 1,
     moveRange: sometimes(0.5, 5, 40),
     commitFaultPercent: sometimes(0.5, 1, 15),
+    // Only the keyed workload expects that hours pass.
+    clockLeap: 0,
     // These workloads are not mixed with others. They get dedicated runs, in which all sessions use them.
     vectors: 0,
     edges: 0,

@@ -10,8 +10,8 @@ import { SimNetwork, SimScheduler, Trace, type LatencyMs } from '@themisdb/testi
 import { CoverageCounters } from '../coverage/marks.ts';
 import { makeNodeEnv, tailLines, type OnLogLine } from '../world/node-env.ts';
 import { Violations } from '../world/violation.ts';
-import { addressOf, SimServer, urlOf } from './sim-server.ts';
-import { withVirtualGlobals } from './virtual-globals.ts';
+import { addressOf, SimServer, urlOf, type SimServerDeps } from './sim-server.ts';
+import { epochMs, withVirtualGlobals } from './virtual-globals.ts';
 import { SimSocket, type SocketListener } from './sim-socket.ts';
 
 export interface ServerClusterOptions {
@@ -27,9 +27,8 @@ export interface ServerClusterOptions {
   /** Further server settings. */
   readonly settings?: ConfigInput['flags'];
   readonly replicaOptions?: NodeOptions['replicaOptions'];
+  readonly machine?: Pick<SimServerDeps, 'isEngineOnDisk' | 'drainOperations'>;
 }
-
-const epochMs = Date.UTC(2026, 0, 1);
 
 /**
  * A cluster of complete servers and SDK clients on virtual time. Unlike `World`, which watches the inside of
@@ -156,6 +155,7 @@ export class ServerCluster {
     });
     const all = { ...settings, ...own };
     const server = new SimServer({
+      ...this.#options.machine,
       id,
       env,
       prng,

@@ -15,9 +15,11 @@ import { overriding } from '../world/shard-calls.ts';
 import { stackOf, type Violations } from '../world/violation.ts';
 import { connectionFailed, SimRequest, type SimResponse } from './sim-request.ts';
 import type { SimSocket } from './sim-socket.ts';
-import { Machine } from '../world/machine.ts';
+import { Machine, type MachineOptions } from '../world/machine.ts';
 
-export interface SimServerDeps {
+export interface SimServerDeps extends Partial<
+  Pick<MachineOptions, 'isEngineOnDisk' | 'drainOperations'>
+> {
   readonly id: number;
   readonly env: NodeEnv;
   readonly prng: Prng;
@@ -44,13 +46,15 @@ export class SimServer extends Machine {
   readonly host: string;
   /** The free disk space that the server sees. By default it cannot measure any. */
   freeBytes: number | undefined;
+  /** If set, the failure of a replica is expected, and is no violation. */
+  onReplicaFailed: (() => void) | undefined;
   readonly #deps: SimServerDeps;
   readonly #inFlight = new Set<SimRequest>();
   readonly #sockets = new Set<SimSocket>();
   #node: DatabaseNode | undefined;
 
   constructor(deps: SimServerDeps) {
-    super({ ...deps, isEngineOnDisk: false, segmentBytes: 256 * 1024 });
+    super({ isEngineOnDisk: false, ...deps, segmentBytes: 256 * 1024 });
     this.#deps = deps;
     this.host = hostOf(deps.id);
   }
@@ -75,7 +79,9 @@ export class SimServer extends Machine {
       onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
       onReplicaFailed: ({ failure }) => {
         // A process that was killed in mid-turn finds its files closed.
-        if (life === this.life) violations.report('no replica fails', String(failure));
+        if (life !== this.life) return;
+        if (this.onReplicaFailed !== undefined) this.onReplicaFailed();
+        else violations.report('no replica fails', String(failure));
       },
     }).then(
       (node) => {

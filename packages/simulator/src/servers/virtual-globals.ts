@@ -3,6 +3,9 @@ import { loadPrecompiledParser } from '@themisdb/server/node';
 import { loadTokenHash } from '@themisdb/sharding';
 import type { SimEvent, SimScheduler } from '@themisdb/testing';
 
+/** The wall clock time at which a simulation starts. */
+export const epochMs: number = Date.UTC(2026, 0, 1);
+
 /**
  * Runs `task` with the platform's timers, monotonic clock and random numbers replaced by simulated ones.
  * The SDK has no `Env`, because it also runs in browsers, and uses these globals instead.
@@ -30,6 +33,7 @@ export async function withVirtualGlobals<Result>(
       events.has(timer) ? timer.cancel() : clearRealTimeout(timer),
     ),
     replace(performance, 'now', () => scheduler.nowMs),
+    replace(Date, 'now', () => Math.floor(epochMs + scheduler.nowMs)),
     replace(Math, 'random', () => prng.float()),
     replace(crypto, 'randomUUID', () => `${hex(8)}-${hex(4)}-4${hex(3)}-8${hex(3)}-${hex(12)}`),
   ];

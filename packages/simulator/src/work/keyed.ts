@@ -1,5 +1,5 @@
 import { formatTimestamp } from '@themisdb/storage';
-import type { Value } from '@themisdb/base';
+import { hasCode, type Value } from '@themisdb/base';
 import {
   unrestricted,
   embeddedCaller,
@@ -14,14 +14,22 @@ import type { Workload } from './workload.ts';
 
 const name = 'keyed';
 
+interface KeyedWrite {
+  readonly n: number;
+  /** The start of the key. That of a timed key is chosen at the first attempt. */
+  prefix: string | undefined;
+  isAcknowledged: boolean;
+}
+
 /**
  * Sends writes with an idempotency key and retries each until its outcome is known. Each must take
- * effect exactly once and return the result in its idempotency record.
+ * effect exactly once and return the result in its idempotency record. Earlier writes are also repeated long
+ * after their response, when the node may have restarted, the record moved, or the key expired.
  */
 export class Keyed implements Workload {
   readonly collections: readonly string[] = [name];
   readonly #world: World;
-  readonly #given = new Map<string, number[]>();
+  readonly #given = new Map<string, KeyedWrite[]>();
   size = 0;
 
   constructor(world: World) {
@@ -29,33 +37,45 @@ export class Keyed implements Workload {
   }
 
   async run(session: Session): Promise<void> {
-    const given: number[] = [];
+    const given: KeyedWrite[] = [];
     this.#given.set(session.id, given);
     for (let n = 1; session.isRunning; n++) {
       await session.think();
       // Every other key is timed, and so relies on a Bloom filter.
-      let prefix = n % 2 === 0 ? '' : undefined;
-      let attempts = 0;
-      for (let isDone = false; !isDone; attempts++) {
-        const result = await session.write(
-          (_, env, { database }) =>
-            session.inTime(
-              append(database, session.id, n, (prefix ??= timedPrefix(database))),
-              env,
-            ),
-          { isKeyed: true },
-        );
-        isDone = result.type === 'ok';
-        if (result.type === 'ok' && result.value.value !== n)
-          this.#world.violations.report(
-            'idempotency records are stable',
-            `${session.id} ${n}: the stored result is ${result.value.value}`,
-          );
-        if (!isDone) await this.#world.sleep(50 + 100 * session.prng.float());
-      }
-      if (attempts > 1) this.#world.marks.hit('a keyed write was repeated');
-      given.push(n);
+      given.push({ n, prefix: n % 2 === 0 ? '' : undefined, isAcknowledged: false });
+      await this.#send(session, given.at(-1)!);
+      const earlier = session.prng.pick(given);
+      if (earlier.isAcknowledged && session.prng.chance(0.5)) await this.#send(session, earlier);
       this.size++;
+    }
+  }
+
+  /** Retries a write until it succeeds or its key has expired. */
+  async #send(session: Session, write: KeyedWrite): Promise<void> {
+    const { marks, violations, settings } = this.#world;
+    const { n } = write;
+    for (;;) {
+      const result = await session.write(
+        (_, env, { database }) =>
+          session.inTime(
+            append(database, session.id, n, (write.prefix ??= timedPrefix(database))),
+            env,
+          ),
+        { isKeyed: true },
+      );
+      if (result.type === 'ok') {
+        write.isAcknowledged = true;
+        return violations.check(
+          result.value.value === n,
+          'idempotency records are stable',
+          () => `${session.id} ${n}: the stored result is ${result.value.value}`,
+        );
+      }
+      const isExpired =
+        hasCode(result.error, 'UNKNOWN_OUTCOME') && result.error.details['expired'] === true;
+      if (isExpired && settings.clockLeap > 0) return marks.hit('an expired key was refused');
+      marks.hit('a keyed write was repeated');
+      await this.#world.sleep(50 + 100 * session.prng.float());
     }
   }
 
@@ -65,17 +85,24 @@ export class Keyed implements Workload {
       const result = await session.read(nodeId, { type: 'eventual' }, (replica) =>
         reading(replica, async (t) => {
           const record = await readOf(t, collectionOf(t, name), id);
-          return (record?.document()['values'] ?? []) as Value;
+          return (record?.document()['values'] ?? []) as number[];
         }),
       );
+      // A write whose key expired before any response may have happened.
+      const expected = given
+        .filter(
+          ({ n, isAcknowledged }) =>
+            isAcknowledged || (result.type === 'ok' && result.value.includes(n)),
+        )
+        .map(({ n }) => n);
       const found =
         result.type === 'ok'
           ? JSON.stringify(result.value)
           : `${result.type} ${String(result.error)}`;
       this.#world.violations.check(
-        found === JSON.stringify(given),
+        found === JSON.stringify(expected),
         'a keyed write happens once',
-        () => `${id} wrote ${JSON.stringify(given)}, there is ${found}`,
+        () => `${id} wrote ${JSON.stringify(expected)}, there is ${found}`,
       );
     }
   }

@@ -32,6 +32,9 @@ export class Faults {
       cutOneWay: (prng) => this.#cut(prng, 'one way'),
       clog: (prng) => this.#cut(prng, 'clog'),
       clockJump: async (prng) => this.#node(prng)?.env.clock.jump(prng.between(-60_000, 60_000)),
+      clockLeap: async () => {
+        for (const { env } of this.#world.nodes.values()) env.clock.jump(15 * 60_000);
+      },
       slowDisk: (prng) => this.#slowDisk(prng),
       fullDisk: (prng) => this.#fullDisk(prng),
       failSync: async (prng) => this.#failSync(prng),

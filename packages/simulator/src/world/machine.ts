@@ -13,6 +13,8 @@ export interface MachineOptions {
   /** Whether a full disk also affects the engine. */
   readonly isEngineOnDisk: boolean;
   readonly segmentBytes: number;
+  /** The size of the apply buffer. By default, it is drawn at each start. */
+  readonly drainOperations?: number | undefined;
 }
 
 /** A simulated machine, whose disk and engine outlive the server processes that it runs. */
@@ -76,7 +78,7 @@ export abstract class Machine {
     return {
       env,
       log: env.log,
-      drainOperations: prng.pick([1, 8, 60, 1000]),
+      drainOperations: this.#options.drainOperations ?? prng.pick([1, 8, 60, 1000]),
       openEngine: () => Promise.resolve(this.#engine),
       openLog: async () =>
         this.wrapLog(

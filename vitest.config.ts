@@ -4,7 +4,7 @@ import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config
 import { effort } from './packages/testing/src/effort.ts';
 import { loadBuild } from './tools/vitest/load-build.ts';
 import { plantBug } from './tools/vitest/plant-bug.ts';
-import { SeedsFirst, searchFiles } from './tools/vitest/searches.ts';
+import { LongestFirst, searchFiles } from './tools/vitest/searches.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 /** The npm scripts have just compiled the packages. `npx vitest` runs the sources, and needs no build. */
@@ -56,7 +56,7 @@ export default defineConfig({
   test: {
     projects,
     pool: 'forks',
-    sequence: { sequencer: SeedsFirst },
+    sequence: { sequencer: LongestFirst },
     reporters: isBuilt ? [new SummaryReporter()] : ['default'],
     // Test files in a worker share modules, because reloading them for each file took half of the run time.
     isolate: false,

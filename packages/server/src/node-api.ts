@@ -2,6 +2,6 @@
 export { makeConfig, type ConfigInput } from './config/config.ts';
 export { loadPrecompiledParser } from './env/sql-parser-code.ts';
 export type { RequestTransport } from './http/transport/request-transport.ts';
-export { DatabaseNode, type NodeOptions } from './node/node.ts';
-export { embedded, openData, type OpenDataOptions } from './node/storage/open.ts';
+export { DatabaseNode } from './node/node.ts';
+export type { NodeOptions, TestingHooks } from './node/node-options.ts';
 export { writeShardList } from './node/storage/shard-list.ts';

@@ -1,7 +1,7 @@
 import { ThemisClient, type TransportRequest, type TransportResponse } from '@themisdb/client';
 import { beforeAll, expect, test } from 'vitest';
 import { ServerCluster } from './servers/server-cluster.ts';
-import { urlOf } from './servers/sim-server.ts';
+import { urlOf } from './world/sim-server.ts';
 
 const cluster = new ServerCluster({ seed: 1, nodes: 3, shards: 4 });
 const query = 'FOR i IN 1..100 RETURN i';

@@ -1,7 +1,7 @@
 import type { ThemisClient } from '@themisdb/client';
 import { expect, test } from 'vitest';
 import { ServerCluster, type ServerClusterOptions } from './servers/server-cluster.ts';
-import { addressOf, urlOf } from './servers/sim-server.ts';
+import { addressOf, urlOf } from './world/sim-server.ts';
 
 interface Located {
   readonly key: string;

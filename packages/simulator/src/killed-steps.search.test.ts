@@ -8,7 +8,7 @@ import type { OnLogLine } from './world/node-env.ts';
 import { ignoreUnavailable, ListClients } from './servers/list-clients.ts';
 import { Operator } from './servers/operator.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
-import { urlOf, type SimServer } from './servers/sim-server.ts';
+import { urlOf, type SimServer } from './world/sim-server.ts';
 
 type Fields = Parameters<OnLogLine>[2];
 type Step = readonly [message: string, matches?: (fields: Fields) => boolean];

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ignoreUnavailable } from './servers/list-clients.ts';
 import { Operator } from './servers/operator.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
-import { addressOf, urlOf, type SimServer } from './servers/sim-server.ts';
+import { addressOf, urlOf, type SimServer } from './world/sim-server.ts';
 
 interface Balance {
   readonly state: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { urlOf, type SimServer } from './servers/sim-server.ts';
+import { urlOf, type SimServer } from './world/sim-server.ts';
 import { countersIn, increment, withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
 
 const oneWayMs = 20;

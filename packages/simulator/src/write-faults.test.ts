@@ -2,7 +2,7 @@
 // or applied twice.
 import { hasCode } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { urlOf, type SimServer } from './servers/sim-server.ts';
+import { urlOf, type SimServer } from './world/sim-server.ts';
 import { countersIn, increment, withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
 
 const hourMs = 3_600_000;

@@ -9,14 +9,7 @@ import {
   Users,
   UserTraffic,
 } from '@themisdb/auth';
-import {
-  hasCode,
-  Quota,
-  type Env,
-  type Log,
-  type InvariantError,
-  type Network,
-} from '@themisdb/base';
+import { hasCode, Quota, type Env, type Log, type InvariantError } from '@themisdb/base';
 import {
   briefStatuses,
   Cluster,
@@ -34,11 +27,12 @@ import {
   type Database,
 } from '@themisdb/database';
 import { themisError, version } from '@themisdb/protocol';
-import { timingOf, type ReplicaStatus } from '@themisdb/replication';
+import { timingOf } from '@themisdb/replication';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
 import type { PostgresSocket } from '../contract/sql-connections.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
 import { serveStatement, type StatementMessage } from '../requests/sql-requests.ts';
+import type { NodeOptions } from './node-options.ts';
 import { openClock } from './open-clock.ts';
 import { BackupService } from '../backup/jobs/backup-service.ts';
 import { openRepository } from '../backup/repository/open-repository.ts';
@@ -48,7 +42,7 @@ import { isSafeUrl } from '../config/external-urls.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
-import { FolderGauge, historyBytesMaxOf, type DiskGauge } from '../env/disk-space.ts';
+import { FolderGauge, historyBytesMaxOf } from '../env/disk-space.ts';
 import { makeJsonLog, nodeNetwork } from '../env/index.ts';
 import { nodeLimits } from '../env/node-profile.ts';
 import { ThreadedSqlParser } from '../env/sql-parser.ts';
@@ -85,28 +79,6 @@ import { FolderVersion } from './storage/folder-version.ts';
 import { removeScratchDatabase, withScratchDatabase } from './storage/restore.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 
-export interface NodeOptions extends Pick<
-  OpenDataOptions,
-  'env' | 'log' | 'rules' | 'openEngine' | 'openLog' | 'replicaOptions' | 'drainOperations'
-> {
-  /**
-   * Called after a broken invariant was logged and its request has received an error. The node must not
-   * keep serving. Default: exits the process with code 70.
-   */
-  readonly onBrokenInvariant?: ((error: InvariantError) => void) | undefined;
-  /**
-   * Called when a replica on a node with peers has failed permanently. Default: exits the process with
-   * code 74. After a restart, the node recovers or fetches the damaged state from a peer.
-   */
-  readonly onReplicaFailed?: ((status: ReplicaStatus) => void) | undefined;
-  /** The network between cluster nodes. Default: TCP, with TLS if the node has certificates. */
-  readonly network?: Network | undefined;
-  /** Measures the free disk space. Default: that of the data folder, unless the engine is `memory`. */
-  readonly diskGauge?: DiskGauge | undefined;
-  /** Overrides authorization. Default: by users and roles, or unrestricted while there are no users. */
-  readonly isAllowed?: Authorizer | undefined;
-}
-
 interface NodeServices extends Services {
   readonly growth: Growth;
 }
@@ -122,6 +94,7 @@ export interface NodeWatchdog {
 interface NodeDeps
   extends
     Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
+    Pick<NodeOptions, 'testing'>,
     Pick<Services, 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
@@ -214,6 +187,7 @@ export class DatabaseNode {
         failedInBackground(env, error, deps.onBrokenInvariant);
       });
     });
+    deps.testing?.onOpened({ data, shards: deps.shards, database });
   }
 
   /**
@@ -232,6 +206,7 @@ export class DatabaseNode {
       network: givenNetwork,
       diskGauge: givenGauge,
       isAllowed,
+      testing,
       ...given
     } = options;
     const { historyMs, changesMs } = settings.store;
@@ -282,14 +257,15 @@ export class DatabaseNode {
     });
     let shards!: ShardAccess;
     const connectShards: OpenDataOptions['connectShards'] = (replicas, shardCount) => {
-      shards = new ShardAccess({ env, nodes, replicas, shardCount, leaderWaitMs });
+      const calls = testing?.shardCalls ?? nodes;
+      shards = new ShardAccess({ env, nodes: calls, replicas, shardCount, leaderWaitMs });
       return shards.shards;
     };
     try {
       const lostNodes = new LostNodes(config.engine === 'memory' ? undefined : env.disk, nodes);
       await lostNodes.load();
       await statements.load();
-      const data = await openData(config.data, {
+      const dataOptions: OpenDataOptions = {
         ...opening,
         env,
         reserve,
@@ -307,8 +283,8 @@ export class DatabaseNode {
         leaderWaitMs,
         onTimeSlice: watchdog?.onTimeSlice,
         onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
-      });
-
+      };
+      const data = await openData(config.data, testing?.dataOptions(dataOptions) ?? dataOptions);
       if (config.backup.target !== '') await removeScratchDatabase(config);
       const audit =
         config.engine === 'memory'
@@ -334,6 +310,7 @@ export class DatabaseNode {
         diskGauge,
         copy,
         external,
+        testing,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
     } catch (error) {
@@ -580,6 +557,7 @@ function makeServices(
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
   const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
+  if (given.testing === undefined) growth.resume();
   const backups: BackupService = new BackupService({
     env,
     config: config.backup,

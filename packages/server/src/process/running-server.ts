@@ -1,6 +1,6 @@
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Database } from '@themisdb/database';
-import type { NodeOptions } from '../node/node.ts';
+import type { NodeOptions } from '../node/node-options.ts';
 
 export interface StartOptions extends NodeOptions {
   /**

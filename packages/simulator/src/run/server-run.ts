@@ -5,7 +5,7 @@ import { SqlClients } from '../sql/sql-clients.ts';
 import { ignoreUnavailable, ListClients } from '../servers/list-clients.ts';
 import { Operator } from '../servers/operator.ts';
 import { ServerCluster } from '../servers/server-cluster.ts';
-import type { SimServer } from '../servers/sim-server.ts';
+import type { SimServer } from '../world/sim-server.ts';
 
 /**
  * The minimum pause between two operations of a client. It is long because complete servers are slow to

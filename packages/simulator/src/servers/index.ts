@@ -1,2 +1,2 @@
 export { ServerCluster } from './server-cluster.ts';
-export { addressOf, urlOf, type SimServer } from './sim-server.ts';
+export { addressOf, urlOf, type SimServer } from '../world/sim-server.ts';

@@ -1,7 +1,7 @@
 import { isThemisError, type Prng } from '@themisdb/base';
 import { shardName } from '@themisdb/sharding';
 import type { ServerCluster } from './server-cluster.ts';
-import { addressOf, urlOf, type SimServer } from './sim-server.ts';
+import { addressOf, urlOf, type SimServer } from '../world/sim-server.ts';
 
 interface Topology {
   readonly shards: readonly {

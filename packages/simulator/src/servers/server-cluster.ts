@@ -10,9 +10,9 @@ import { SimNetwork, SimScheduler, Trace, type LatencyMs } from '@themisdb/testi
 import { CoverageCounters } from '../coverage/marks.ts';
 import { makeNodeEnv, tailLines, type OnLogLine } from '../world/node-env.ts';
 import { Violations } from '../world/violation.ts';
-import { addressOf, SimServer, urlOf, type SimServerDeps } from './sim-server.ts';
+import { addressOf, SimServer, urlOf, type SimServerDeps } from '../world/sim-server.ts';
 import { epochMs, withVirtualGlobals } from './virtual-globals.ts';
-import { SimSocket, type SocketListener } from './sim-socket.ts';
+import { SimSocket, type SocketListener } from '../world/sim-socket.ts';
 
 export interface ServerClusterOptions {
   readonly seed: number;

@@ -1,7 +1,7 @@
 import { FrameReader, type Frame } from '@themisdb/pgwire';
 import type { ServerCluster } from '../servers/server-cluster.ts';
-import type { SimServer } from '../servers/sim-server.ts';
-import type { SimSocket } from '../servers/sim-socket.ts';
+import type { SimServer } from '../world/sim-server.ts';
+import type { SimSocket } from '../world/sim-socket.ts';
 
 export interface SqlResult {
   readonly columns: string[];

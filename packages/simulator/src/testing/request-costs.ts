@@ -2,7 +2,7 @@ import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ServerCluster } from '../servers/server-cluster.ts';
-import { urlOf } from '../servers/sim-server.ts';
+import { urlOf } from '../world/sim-server.ts';
 
 /** What the whole cluster did for one request, according to its metrics and the virtual clock. */
 interface Cost {

@@ -1,5 +1,5 @@
 import { ServerCluster, type ServerClusterOptions } from '../servers/server-cluster.ts';
-import { urlOf, type SimServer } from '../servers/sim-server.ts';
+import { urlOf, type SimServer } from '../world/sim-server.ts';
 import { SqlConnection } from '../sql/connection.ts';
 
 export interface SqlCluster {

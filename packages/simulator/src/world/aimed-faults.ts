@@ -1,5 +1,5 @@
 import type { Prng } from '@themisdb/base';
-import type { SimNode } from './node.ts';
+import type { WatchedServer } from './watched-server.ts';
 import type { Cut } from './network.ts';
 import type { Repairs } from './repairs.ts';
 import type { World } from './world.ts';
@@ -103,7 +103,7 @@ export async function killVoter(world: World, prng: Prng): Promise<void> {
 function drawFollowers(
   world: World,
   prng: Prng,
-): { readonly minority: readonly number[]; readonly node: SimNode | undefined } {
+): { readonly minority: readonly number[]; readonly node: WatchedServer | undefined } {
   const leader = world.leader();
   if (leader === undefined) return { minority: [], node: undefined };
   const voters = leader.replica.status().members.filter(({ isVoter }) => isVoter);
@@ -114,7 +114,7 @@ function drawFollowers(
   return { minority, node: world.nodes.get(others[0] ?? 0) };
 }
 
-function isAnother(world: World, old: SimNode): boolean {
+function isAnother(world: World, old: WatchedServer): boolean {
   const leader = world.leader()?.node;
   return leader !== undefined && leader !== old;
 }

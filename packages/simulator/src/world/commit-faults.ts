@@ -1,7 +1,7 @@
 import { isThemisError, type Prng } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Shard } from '@themisdb/storage';
-import type { SimNode } from './node.ts';
+import type { WatchedServer } from './watched-server.ts';
 import { overriding } from './shard-calls.ts';
 import type { World } from './world.ts';
 
@@ -24,7 +24,7 @@ export class CommitFaults {
     this.#prng = world.prng('fault at commits');
   }
 
-  injectCommitFaults(shard: Shard, node: SimNode): Shard {
+  injectCommitFaults(shard: Shard, node: WatchedServer): Shard {
     if (this.#world.settings.commitFaultPercent === 0) return shard;
     this.#plain.set(`${node.id} ${shard.id}`, shard);
     const hold = (): Promise<void> => node.env.timers.sleep(heldMsMax * this.#prng.float());
@@ -77,7 +77,7 @@ export class CommitFaults {
    * Transfers the leadership of a shard. It waits on the requesting node's timers, so that it stops if
    * that node dies.
    */
-  async #transfer(shard: number, requester: SimNode, to?: number): Promise<void> {
+  async #transfer(shard: number, requester: WatchedServer, to?: number): Promise<void> {
     const world = this.#world;
     const old = world.leader(shard);
     if (old === undefined || old.node.id === to) return;

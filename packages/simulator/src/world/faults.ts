@@ -3,7 +3,7 @@ import type { SettingName } from '../config/settings.ts';
 import { depose, killVoter, stall, wipeHolder } from './aimed-faults.ts';
 import { moveRange } from './range-moves.ts';
 import type { Repairs } from './repairs.ts';
-import type { SimNode } from './node.ts';
+import type { WatchedServer } from './watched-server.ts';
 import { stateGroupOf } from './ledger.ts';
 import type { World } from './world.ts';
 
@@ -93,7 +93,7 @@ export class Faults {
     const { fullStatePercent } = world.settings;
     if (fullStatePercent === 0) return;
     const prng = world.prng('fault at states');
-    const full = new Map<SimNode, number>();
+    const full = new Map<WatchedServer, number>();
     const states = new Set(world.shards.map(stateGroupOf));
     world.refusesAppend = (node, records) => {
       if (world.isCalm) return false;
@@ -110,7 +110,7 @@ export class Faults {
     };
   }
 
-  async #crashSoon(node: SimNode, prng: Prng): Promise<void> {
+  async #crashSoon(node: WatchedServer, prng: Prng): Promise<void> {
     const { life } = node;
     const ms = this.#ms(prng);
     await this.#world.sleep((prng.chance(0.7) ? 0.3 : 3) * prng.float());
@@ -120,14 +120,14 @@ export class Faults {
     if (!node.isDamaged) node.start();
   }
 
-  async #fill(node: SimNode, prng: Prng): Promise<void> {
+  async #fill(node: WatchedServer, prng: Prng): Promise<void> {
     const { disk } = node.env;
     disk.setCapacity(disk.usedBytes());
     await this.#world.sleep(this.#ms(prng));
     disk.setCapacity(Infinity);
   }
 
-  #node(prng: Prng): SimNode | undefined {
+  #node(prng: Prng): WatchedServer | undefined {
     const nodes = [...this.#world.nodes.values()].filter(({ isGone }) => !isGone);
     return nodes.length === 0 ? undefined : prng.pick(nodes);
   }
@@ -137,7 +137,7 @@ export class Faults {
     return prng.chance(0.4) ? 300 * prng.float() : 4000 * prng.float();
   }
 
-  async #down(prng: Prng, end: (node: SimNode) => void): Promise<void> {
+  async #down(prng: Prng, end: (node: WatchedServer) => void): Promise<void> {
     const node = this.#node(prng);
     const ms = this.#ms(prng);
     if (node === undefined || !node.isRunning) return;

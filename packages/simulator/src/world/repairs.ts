@@ -1,6 +1,6 @@
 import { hasCode, type Prng } from '@themisdb/base';
 import type { MemberChange } from '@themisdb/replication';
-import type { SimNode } from './node.ts';
+import type { WatchedServer } from './watched-server.ts';
 import type { World } from './world.ts';
 
 const retryMs = 200;
@@ -11,7 +11,7 @@ const retryMs = 200;
  */
 export class Repairs {
   readonly #world: World;
-  readonly #damaged = new Set<SimNode>();
+  readonly #damaged = new Set<WatchedServer>();
   #last: Promise<void> = Promise.resolve();
   #isBusy = false;
 
@@ -32,7 +32,7 @@ export class Repairs {
    * Whether the node may lose its data: only one node at a time, and only if the others still form a
    * majority.
    */
-  mayDamage(node: SimNode): boolean {
+  mayDamage(node: WatchedServer): boolean {
     const leader = this.#world.leader();
     const nodes = [...this.#world.nodes.values()];
     if (leader === undefined || this.#isBusy || nodes.some(({ isDamaged }) => isDamaged))
@@ -45,12 +45,12 @@ export class Repairs {
     );
   }
 
-  isReplacing(node: SimNode): boolean {
+  isReplacing(node: WatchedServer): boolean {
     return this.#damaged.has(node) || node.isGone;
   }
 
   /** Replaces a damaged node. Meanwhile it may come back empty under its old id. */
-  damaged(node: SimNode, how: 'comes back' | 'stays away'): void {
+  damaged(node: WatchedServer, how: 'comes back' | 'stays away'): void {
     if (this.#damaged.has(node)) return;
     this.#damaged.add(node);
     if (how === 'comes back') node.start();
@@ -83,7 +83,7 @@ export class Repairs {
     });
   }
 
-  async #replace(node: SimNode): Promise<void> {
+  async #replace(node: WatchedServer): Promise<void> {
     // Another change may have removed it meanwhile.
     if (node.isGone) return;
     const joiner = this.#world.addJoiner();
@@ -96,7 +96,7 @@ export class Repairs {
   }
 
   /** Removes the node from the group and adds it again with its old data. */
-  async #readd(node: SimNode): Promise<void> {
+  async #readd(node: WatchedServer): Promise<void> {
     if (node.isGone) return;
     await this.#change({ type: 'remove', nodeId: node.id }, (voters) => !voters.has(node.id));
     await this.#change({ type: 'add', nodeId: node.id }, (voters) => voters.has(node.id));
@@ -110,7 +110,7 @@ export class Repairs {
     this.#world.marks.hit('replica added');
   }
 
-  async #remove(node: SimNode): Promise<void> {
+  async #remove(node: WatchedServer): Promise<void> {
     if (node.isGone) return;
     await this.#change({ type: 'remove', nodeId: node.id }, (voters) => !voters.has(node.id));
     this.#world.marks.hit('replica removed');
@@ -118,7 +118,7 @@ export class Repairs {
   }
 
   /** A removed node keeps running for a while, and must not disturb the others. */
-  async #retire(node: SimNode): Promise<void> {
+  async #retire(node: WatchedServer): Promise<void> {
     await this.#world.sleep(1000);
     node.stop('kill');
     node.isGone = true;

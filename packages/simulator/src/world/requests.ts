@@ -1,7 +1,7 @@
-import type { SimNode } from './node.ts';
+import type { WatchedServer } from './watched-server.ts';
 
 interface Request {
-  readonly node: SimNode;
+  readonly node: WatchedServer;
   readonly life: number;
   readonly what: string;
 }
@@ -11,7 +11,7 @@ export class Requests {
   readonly #inFlight = new Set<Request>();
 
   /** Returns a function to call when the request ends. */
-  begin(node: SimNode, what: string): () => void {
+  begin(node: WatchedServer, what: string): () => void {
     const request = { node, life: node.life, what };
     this.#inFlight.add(request);
     return () => void this.#inFlight.delete(request);

@@ -3,13 +3,13 @@ import { loadTokenHash } from '@themisdb/sharding';
 import type { Replica } from '@themisdb/replication';
 import type { LogEntry, ShardStore } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
-import { SimScheduler, Trace } from '@themisdb/testing';
+import { SimNetwork, SimScheduler, Trace } from '@themisdb/testing';
 import { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
 import { CommitFaults } from './commit-faults.ts';
 import { stateOf } from './engine-state.ts';
 import { makeNodeEnv, tailLines } from './node-env.ts';
-import { SimNode } from './node.ts';
+import { WatchedServer } from './watched-server.ts';
 import { Requests } from './requests.ts';
 import { ShardInvariants } from './shard-invariants.ts';
 import { Violations } from './violation.ts';
@@ -42,15 +42,15 @@ export class World {
   readonly shards: readonly number[];
   readonly watches: Watches;
   readonly network: Network;
-  readonly nodes: Map<number, SimNode> = new Map();
+  readonly nodes: Map<number, WatchedServer> = new Map();
   readonly firstMembers: readonly number[];
   #nextId: number;
   /** Set when the phase with faults is over. */
   isCalm = false;
-  onDamaged: (node: SimNode) => void = () => {};
+  onDamaged: (node: WatchedServer) => void = () => {};
   onNodeTrace: (id: number, line: string) => void = () => {};
   /** Whether the disk of a node is full for these records. */
-  refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean = () => false;
+  refusesAppend: (node: WatchedServer, records: readonly WalRecord[]) => boolean = () => false;
   readonly #roundRetries: number[] = [];
   readonly #promises = new ShardInvariants(this.violations, (shard) => this.#newestStore(shard));
   readonly #commitFaults: CommitFaults;
@@ -100,11 +100,11 @@ export class World {
   }
 
   /** Adds a machine that has never been a member, without starting it. */
-  addJoiner(): SimNode {
+  addJoiner(): WatchedServer {
     return this.addNode(this.#nextId++, []);
   }
 
-  addNode(id: number, members: readonly number[]): SimNode {
+  addNode(id: number, members: readonly number[]): WatchedServer {
     const { settings, network, watches, violations, marks, trace } = this;
     const prng = this.prng(`node ${id}`);
     const env = makeNodeEnv({
@@ -116,14 +116,15 @@ export class World {
       onTrace: (line) => this.onNodeTrace(id, line),
       epochMs: epochMs + prng.between(-50, 50),
     });
-    const onDamaged = (which: SimNode): void => this.onDamaged(which);
+    const onDamaged = (which: WatchedServer): void => this.onDamaged(which);
     const parts = { id, members, env, settings, network, watches, violations, marks, onDamaged };
     const enginePrng = this.prng(`engine ${id}`);
     const refusesAppend: World['refusesAppend'] = (which, records) =>
       this.refusesAppend(which, records);
-    const node: SimNode = new SimNode({
+    const node: WatchedServer = new WatchedServer({
       ...parts,
       enginePrng,
+      ports: new SimNetwork(this.scheduler, this.prng(`ports ${id}`), trace),
       refusesAppend,
       intercept: (shard, which) =>
         this.#commitFaults.injectCommitFaults(this.#promises.watch(shard), which),
@@ -135,13 +136,15 @@ export class World {
     return node;
   }
 
-  running(): SimNode[] {
+  running(): WatchedServer[] {
     return [...this.nodes.values()].filter(({ replica }) => replica !== undefined);
   }
 
   /** The node with the highest term among those that believe they lead the shard. */
-  leader(shard: number = 1): { readonly node: SimNode; readonly replica: Replica } | undefined {
-    let best: { node: SimNode; replica: Replica; term: number } | undefined;
+  leader(
+    shard: number = 1,
+  ): { readonly node: WatchedServer; readonly replica: Replica } | undefined {
+    let best: { node: WatchedServer; replica: Replica; term: number } | undefined;
     for (const node of this.running()) {
       const replica = node.replicas.get(shard)!;
       const { role, term } = replica.status();

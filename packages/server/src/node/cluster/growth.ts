@@ -21,7 +21,11 @@ export class Growth implements ClusterGrowth {
 
   constructor(deps: ShardedNodeDeps) {
     this.#deps = deps;
-    if (deps.data.isManaged) this.sharded = new ShardedNode(deps);
+  }
+
+  /** Starts the manager of a node that already has several shards or peers. */
+  resume(): void {
+    if (this.#deps.data.isManaged) this.sharded = new ShardedNode(this.#deps);
   }
 
   /** Calls `listener` as soon as the node has a manager. */

@@ -7,19 +7,18 @@ import {
   makeConfig,
   type ConfigInput,
   type NodeOptions,
+  type TestingHooks,
 } from '@themisdb/server/node';
 import type { SimNetwork } from '@themisdb/testing';
-import type { Wal } from '@themisdb/wal';
-import type { NodeEnv } from '../world/node-env.ts';
-import { overriding } from '../world/shard-calls.ts';
-import { stackOf, type Violations } from '../world/violation.ts';
+import { openWal, type Wal } from '@themisdb/wal';
+import type { NodeEnv } from './node-env.ts';
+import { overriding } from './shard-calls.ts';
+import { stackOf, type Violations } from './violation.ts';
 import { connectionFailed, SimRequest, type SimResponse } from './sim-request.ts';
 import type { SimSocket } from './sim-socket.ts';
-import { Machine, type MachineOptions } from '../world/machine.ts';
+import { SlowEngine } from './slow-engine.ts';
 
-export interface SimServerDeps extends Partial<
-  Pick<MachineOptions, 'isEngineOnDisk' | 'drainOperations'>
-> {
+export interface SimServerDeps {
   readonly id: number;
   readonly env: NodeEnv;
   readonly prng: Prng;
@@ -28,6 +27,11 @@ export interface SimServerDeps extends Partial<
   readonly settings: ConfigInput['flags'];
   /** The longest duration of an engine write. */
   readonly engineMs: number;
+  /** Whether a full disk also affects the engine. */
+  readonly isEngineOnDisk?: boolean;
+  readonly segmentBytes?: number;
+  /** The size of the apply buffer. By default, it is drawn at each start. */
+  readonly drainOperations?: number | undefined;
   /** The time that is added to every write to the log. Concurrent writes do not wait for each other. */
   readonly syncMs: number;
   readonly replicaOptions: NodeOptions['replicaOptions'];
@@ -41,8 +45,10 @@ const hostOf = (id: number): string => `127.0.0.${id}`;
 export const addressOf = (id: number): string => `${hostOf(id)}:7000`;
 export const urlOf = (id: number): string => `http://${hostOf(id)}:8080`;
 
-/** A machine that runs the complete server, with its manager and its HTTP routes, on simulated devices. */
-export class SimServer extends Machine {
+/** A machine that runs the server on simulated devices. Its disk and its engine outlive the server's processes. */
+export class SimServer {
+  readonly id: number;
+  readonly env: NodeEnv;
   readonly host: string;
   /** The free disk space that the server sees. By default it cannot measure any. */
   freeBytes: number | undefined;
@@ -52,11 +58,29 @@ export class SimServer extends Machine {
   readonly #inFlight = new Set<SimRequest>();
   readonly #sockets = new Set<SimSocket>();
   #node: DatabaseNode | undefined;
+  #engine: SlowEngine;
+  #life = 0;
+  #isRunning = false;
 
   constructor(deps: SimServerDeps) {
-    super({ isEngineOnDisk: false, ...deps, segmentBytes: 256 * 1024 });
     this.#deps = deps;
     this.host = hostOf(deps.id);
+    this.id = deps.id;
+    this.env = deps.env;
+    this.#engine = this.#makeEngine();
+  }
+
+  get engine(): SlowEngine {
+    return this.#engine;
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning;
+  }
+
+  /** Changes whenever a process starts or ends. */
+  get life(): number {
+    return this.#life;
   }
 
   get isListening(): boolean {
@@ -66,33 +90,77 @@ export class SimServer extends Machine {
   /** The `overrides` apply to this start only. */
   start(overrides: ConfigInput['flags'] = {}): void {
     if (this.isRunning) return;
-    const { id, network, violations, settings } = this.#deps;
-    const devices = this.boot();
-    const { life } = this;
-    const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
-    network.restart(this.host);
-    DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
-      ...devices,
-      network: network.host(this.host),
-      diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
-      replicaOptions: this.#deps.replicaOptions,
-      onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
-      onReplicaFailed: ({ failure }) => {
-        // A process that was killed in mid-turn finds its files closed.
-        if (life !== this.life) return;
-        if (this.onReplicaFailed !== undefined) this.onReplicaFailed();
-        else violations.report('no replica fails', String(failure));
-      },
-    }).then(
+    this.#isRunning = true;
+    const life = ++this.#life;
+    this.#deps.network.restart(this.host);
+    this.open(overrides).then(
       (node) => {
         if (life !== this.life) return;
-        node.serveAt(urlOf(id));
+        node.serveAt(urlOf(this.id));
         this.#node = node;
       },
       (error: unknown) => {
-        if (life === this.life) violations.report('a node can reopen its data', stackOf(error));
+        if (life === this.life) this.openFailed(error);
       },
     );
+  }
+
+  protected open(overrides: ConfigInput['flags'], testing?: TestingHooks): Promise<DatabaseNode> {
+    const { id, env, prng, network, violations, settings, segmentBytes = 256 * 1024 } = this.#deps;
+    const { life } = this;
+    const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
+    return DatabaseNode.open(makeConfig({ ...settings, ...overrides, ...own }), {
+      env,
+      log: env.log,
+      drainOperations: this.#deps.drainOperations ?? prng.pick([1, 8, 60, 1000]),
+      openEngine: () => Promise.resolve(this.#engine),
+      openLog: async () =>
+        this.wrapLog(
+          await openWal(env, { directory: 'log', segmentBytes, firstSegmentBytes: 16 * 1024 }),
+        ),
+      network: network.host(this.host),
+      diskGauge: { read: () => this.#diskSpace(), refresh: () => Promise.resolve() },
+      replicaOptions: this.#deps.replicaOptions,
+      testing,
+      onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
+      onReplicaFailed: ({ failure }) => {
+        // A process that was killed in mid-turn finds its files closed.
+        if (life === this.life) this.replicaFailed(String(failure));
+      },
+    });
+  }
+
+  protected openFailed(error: unknown): void {
+    this.#deps.violations.report(
+      'a node can reopen its data',
+      `node ${this.id}: ${stackOf(error)}`,
+    );
+  }
+
+  protected replicaFailed(failure: string): void {
+    if (this.onReplicaFailed !== undefined) this.onReplicaFailed();
+    else this.#deps.violations.report('no replica fails', failure);
+  }
+
+  /** Ends the process. Unsynced files survive a kill, but the engine may lose what it kept in memory. */
+  stop(how: 'kill' | 'power failure'): void {
+    const { env, prng } = this.#deps;
+    if (this.#isRunning) this.disconnect(how);
+    this.#life++;
+    this.#isRunning = false;
+    env.timers.crash();
+    env.scheduler.resume();
+    if (how === 'kill') env.disk.kill();
+    else env.disk.crash(prng);
+    const isFlushed = how === 'kill' && prng.chance(0.5);
+    this.#engine = isFlushed ? this.#engine.crashFlushed(prng) : this.#engine.crash(prng);
+  }
+
+  /** Replaces the disk by an empty one. */
+  wipe(): void {
+    this.stop('power failure');
+    this.env.disk = this.env.makeDisk();
+    this.#engine = this.#makeEngine();
   }
 
   /** Stops as on SIGTERM: transfers leadership, gives requests `graceMs` to finish, and closes the data. */
@@ -142,12 +210,23 @@ export class SimServer extends Machine {
     this.#node.accept({ socket: socket.serverEnd as Socket });
   }
 
+  #makeEngine(): SlowEngine {
+    const { env, prng, engineMs, isEngineOnDisk = false } = this.#deps;
+    return new SlowEngine({
+      scheduler: env.scheduler,
+      prng,
+      writeMs: engineMs,
+      isFull: () => isEngineOnDisk && env.disk.freeBytes() <= 0,
+      onChange: (what) => env.note(`engine ${what}`),
+    });
+  }
+
   #diskSpace(): DiskSpace | undefined {
     const { freeBytes } = this;
     return freeBytes === undefined ? undefined : { free_bytes: freeBytes, total_bytes: 1e12 };
   }
 
-  protected wrapLog(wal: Wal): Wal {
+  protected wrapLog(wal: Wal): Wal | Promise<Wal> {
     const { env, syncMs } = this.#deps;
     if (syncMs === 0) return wal;
     const append: Wal['append'] = (records) =>

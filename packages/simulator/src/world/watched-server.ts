@@ -1,8 +1,13 @@
 import { hasCode, InvariantError, type Prng } from '@themisdb/base';
-import { ShardAccess } from '@themisdb/cluster';
 import type { Replica } from '@themisdb/replication';
-import { embedded, openData, writeShardList, type OpenDataOptions } from '@themisdb/server/node';
+import {
+  writeShardList,
+  type ConfigInput,
+  type DatabaseNode,
+  type TestingHooks,
+} from '@themisdb/server/node';
 import { type Shard } from '@themisdb/storage';
+import type { SimNetwork } from '@themisdb/testing';
 import type { Wal, WalRecord } from '@themisdb/wal';
 import type { CoverageCounters } from '../coverage/marks.ts';
 import type { Settings } from '../config/settings.ts';
@@ -11,11 +16,11 @@ import { stateOf } from './engine-state.ts';
 import type { NodeEnv } from './node-env.ts';
 import { leaderWaitMs, NodeService } from './service.ts';
 import { shardCallsOver } from './shard-calls.ts';
-import { stackOf, type Violations } from './violation.ts';
+import type { Violations } from './violation.ts';
 import type { Watches } from './watches.ts';
 import { entriesIn, hardStateIn, WatchedWal } from './watched-wal.ts';
 import type { Endpoint, Network } from './network.ts';
-import { Machine } from './machine.ts';
+import { SimServer } from './sim-server.ts';
 
 const reopenMs = 300;
 
@@ -27,23 +32,25 @@ export interface NodeDeps {
   readonly prng: Prng;
   readonly settings: Settings;
   readonly network: Network;
+  /** The network on which the server opens its peer port. No peer connects to it. */
+  readonly ports: SimNetwork;
   readonly watches: Watches;
   readonly violations: Violations;
   readonly marks: CoverageCounters;
   readonly enginePrng: Prng;
   /** Whether the disk is full for these records. */
-  readonly refusesAppend: (node: SimNode, records: readonly WalRecord[]) => boolean;
+  readonly refusesAppend: (node: WatchedServer, records: readonly WalRecord[]) => boolean;
   /** Wraps a node's connection to a shard, to add invariant checks and faults. */
-  readonly intercept: (shard: Shard, node: SimNode) => Shard;
+  readonly intercept: (shard: Shard, node: WatchedServer) => Shard;
   /** Called when the log or the state is damaged, so that the node cannot restart. */
-  readonly onDamaged: (node: SimNode) => void;
+  readonly onDamaged: (node: WatchedServer) => void;
 }
 
 /**
- * A server whose data is opened by the server's own code, and whose replicas are watched. Unlike `SimServer` it has
- * no manager, channels or listeners, so that a run can lose, repeat and reorder messages and change members itself.
+ * A server whose log and replicas are watched. The run takes the place of its manager and its channels, so that it can
+ * change members at any time, and lose, repeat and reorder single messages.
  */
-export class SimNode extends Machine {
+export class WatchedServer extends SimServer {
   readonly #parts: NodeDeps;
   #replicas: ReadonlyMap<number, Replica> = new Map();
   #service: NodeService | undefined;
@@ -60,13 +67,27 @@ export class SimNode extends Machine {
   #isQuarantined = false;
 
   constructor(parts: NodeDeps) {
-    const { id, env, settings, enginePrng: prng } = parts;
+    const { id, env, settings, violations, ports, enginePrng: prng } = parts;
     // Some machines are faster than others.
     const engineMs = settings.engineMs * (prng.chance(0.4) ? 0.05 : 1);
     super({
       id,
       env,
       prng,
+      violations,
+      network: ports,
+      settings: {
+        memoryBytes: 2 ** 32,
+        'cluster.shards': settings.shards,
+        'cluster.leaseMs': settings.leaseMs,
+        'cluster.leaderWaitMs': leaderWaitMs,
+      },
+      replicaOptions: {
+        checkpointBytes: settings.checkpointKb * 1024,
+        partBytesMax: settings.partBytes || undefined,
+        indexKinds,
+      },
+      syncMs: 0,
       engineMs,
       isEngineOnDisk: settings.fullEngine > 0,
       segmentBytes: settings.segmentKb * 1024,
@@ -89,13 +110,8 @@ export class SimNode extends Machine {
     return this.#service;
   }
 
-  start(): void {
-    if (this.isRunning || this.isGone) return;
-    const devices = this.boot();
-    const { life } = this;
-    this.#open(devices).catch((error: unknown) => {
-      if (life === this.life) this.#openFailed(error);
-    });
+  override start(): void {
+    if (!this.isGone) super.start();
   }
 
   /** Calls the replica once its process is running. Never settles if the process dies meanwhile. */
@@ -121,7 +137,8 @@ export class SimNode extends Machine {
     this.#parts.watches.forget(this.id);
   }
 
-  protected disconnect(): void {
+  protected override disconnect(how: 'kill' | 'power failure'): void {
+    super.disconnect(how);
     this.#parts.watches.down(this.id);
     this.#replicas = new Map();
     this.#service = undefined;
@@ -129,7 +146,7 @@ export class SimNode extends Machine {
     this.#end = undefined;
   }
 
-  protected async wrapLog(wal: Wal): Promise<Wal> {
+  protected override async wrapLog(wal: Wal): Promise<Wal> {
     const { id, watches, marks, refusesAppend } = this.#parts;
     for (const [shard, watch] of watches.byShard) {
       watch.logOpened(id, await entriesIn(wal, shard), await hardStateIn(wal, shard));
@@ -144,56 +161,50 @@ export class SimNode extends Machine {
     });
   }
 
-  async #open(devices: OpenDataOptions): Promise<void> {
+  protected override async open(overrides: ConfigInput['flags']): Promise<DatabaseNode> {
+    const hooks = this.#connect();
+    if (this.#parts.members.length === 0) await this.#joinAllShards();
+    return super.open(overrides, hooks);
+  }
+
+  #connect(): TestingHooks {
     const { id, env, settings, network, members, intercept } = this.#parts;
     const { life } = this;
     const end = (this.#end = network.connect(id, env.scheduler));
-    if (members.length === 0) await this.#joinAllShards();
     // Limit the message size too, so that the parts of a split command are sent and applied separately.
     const partBytes = settings.partBytes || undefined;
-    let access!: ShardAccess;
-    const data = await openData(`/node${id}`, {
-      ...devices,
-      shards: settings.shards,
-      member: { nodeId: id, members, peers: [] },
-      leaderWaitMs,
-      memoryBytes: 2 ** 32,
-      memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, pageCacheBytes: 1024 * 1024 },
-      segmentLimits,
-      replicaOptions: {
-        checkpointBytes: settings.checkpointKb * 1024,
-        partBytesMax: partBytes,
-        indexKinds,
-      },
-      replication: {
-        transport: end.transport,
-        snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
-        snapshotChunkBytes: settings.snapshotKbPerSecond < 1000 ? 16 * 1024 : undefined,
-        messageBytesMax: partBytes,
-        applyingBytesMax: partBytes && 4 * partBytes,
-        timing: { leaseMs: settings.leaseMs },
-      },
-      connectShards: (replicas) => {
-        this.#watch(replicas, life);
-        access = new ShardAccess({
-          env,
-          nodes: shardCallsOver(network, end, env),
-          replicas,
-          leaderWaitMs,
+    return {
+      shardCalls: shardCallsOver(network, end, env),
+      dataOptions: (options) => ({
+        ...options,
+        member: { nodeId: id, members, peers: [] },
+        memoryPlan: { logCacheBytes: settings.logCacheKb * 1024, pageCacheBytes: 1024 * 1024 },
+        segmentLimits,
+        replication: {
+          ...options.replication,
+          transport: end.transport,
+          snapshotBytesPerSecond: settings.snapshotKbPerSecond * 1000,
+          snapshotChunkBytes: settings.snapshotKbPerSecond < 1000 ? 16 * 1024 : undefined,
+          messageBytesMax: partBytes,
+          applyingBytesMax: partBytes && 4 * partBytes,
+        },
+        connectShards: (replicas, count) => {
+          this.#watch(replicas, life);
+          const shards = [...options.connectShards!(replicas, count)];
+          return new Map(shards.map(([number, shard]) => [number, intercept(shard, this)]));
+        },
+      }),
+      onOpened: ({ data, shards, database }) => {
+        if (life !== this.life) return;
+        this.#replicas = data.shards;
+        this.#service = end.service = new NodeService(data.replica, env, {
+          passOn: (node, ask) => network.call(end, node, ask),
+          store: data.coordinator,
+          database,
+          access: shards,
         });
-        return new Map(
-          [...access.shards].map(([number, shard]) => [number, intercept(shard, this)]),
-        );
       },
-    });
-    if (life !== this.life) return;
-    this.#replicas = data.shards;
-    this.#service = end.service = new NodeService(data.replica, env, {
-      passOn: (node, ask) => network.call(end, node, ask),
-      store: data.coordinator,
-      database: embedded(data),
-      access,
-    });
+    };
   }
 
   /** Prepares the folder of a new node, which would otherwise learn the shards from the manager. */
@@ -219,8 +230,12 @@ export class SimNode extends Machine {
     }
   }
 
-  #openFailed(error: unknown): void {
-    const { violations, marks, onDamaged } = this.#parts;
+  protected override replicaFailed(): void {
+    // Disks fail in these runs, so `logged` judges each failure by its cause.
+  }
+
+  protected override openFailed(error: unknown): void {
+    const { marks, onDamaged } = this.#parts;
     if (hasCode(error, 'LOG_CORRUPT', 'DATA_CORRUPT') && this.isDamaged) {
       marks.hit('damaged log refused');
       this.stop('kill');
@@ -231,7 +246,7 @@ export class SimNode extends Machine {
       error instanceof InvariantError ||
       !hasCode(error, 'DISK_FULL', 'DISK_IO', 'STORE_FAILED')
     ) {
-      violations.report('a node can reopen its data', `node ${this.id}: ${stackOf(error)}`);
+      super.openFailed(error);
       return;
     }
     marks.hit('opened only at the second try');

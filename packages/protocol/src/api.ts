@@ -120,6 +120,8 @@ export interface QueryOptionsBody {
   readonly memoryLimit?: number;
   readonly maxRows?: number;
   readonly failOnWarning?: boolean;
+  /** Returns negative zero as `-0.0` instead of `0`. */
+  readonly signedZeros?: boolean;
   readonly maxWarningCount?: number;
   readonly profile?: boolean;
   /** Cache the result, and reuse a cached result as long as its source data is unchanged. */

@@ -238,6 +238,10 @@ export class ActiveQuery implements QueryRun {
     return this.#execution?.warnings ?? [];
   }
 
+  get signedZeros(): boolean | undefined {
+    return this.#deps.request.options?.signedZeros;
+  }
+
   get fullCount(): number | undefined {
     const counts = this.#prepared.plan.root.some((node) => node.type === 'limit' && node.fullCount);
     if (!counts || this.#state !== 'finished') return undefined;

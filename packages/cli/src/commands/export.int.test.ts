@@ -184,3 +184,20 @@ test("a file of PostgreSQL's COPY loads into a table, whose exports load again",
     ]);
   }
 });
+
+test.each(['jsonl', 'json', 'csv'])(
+  '%s keeps negative zero, and objects that look like Extended JSON',
+  async (format) => {
+    const table = `exact_${format}`;
+    const document = '{"at": {"$date": "2026-01-01T00:00:00Z"}}';
+    await sql(
+      `CREATE TABLE ${table} (f float8, j jsonb)`,
+      `INSERT INTO ${table} VALUES ('-0', '${document}')`,
+    );
+    const path = join(cli.folder, `${table}.${format}`);
+    await cli.run(['export', table, '-o', path]);
+    await sql(`DELETE FROM ${table}`);
+    await cli.run(['import', path]);
+    expect(await sql(`SELECT f::text, j::text FROM ${table}`)).toEqual([['-0', document]]);
+  },
+);

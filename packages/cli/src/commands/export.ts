@@ -96,7 +96,7 @@ function cursorOf(
   query: string | undefined,
   signal: AbortSignal,
 ): QueryCursor {
-  const options = { batchSize: 2000, signal, timeoutMs: 3_600_000 };
+  const options = { batchSize: 2000, signedZeros: true, signal, timeoutMs: 3_600_000 };
   if (collection === undefined) return client.query(query!, {}, options);
   const source = collectionName(collection.name);
   if (collection.columns === undefined)

@@ -38,7 +38,7 @@ function typedJson(text: string, type: CellType): string {
     numeric.test(text) &&
     Number.isFinite(Number(text))
   )
-    return plain(text);
+    return type === 'float' && Object.is(Number(text), -0) ? '-0.0' : plain(text);
   if (type === 'boolean' && booleans.test(text)) return String(/^[t1]/i.test(text));
   if (type === 'json' && isJson(text)) return text.replaceAll(/[\r\n]/g, ' ');
   return JSON.stringify(text);
@@ -53,6 +53,7 @@ function inferred(text: string): string {
 }
 
 function isExact(text: string): boolean {
+  if (text === '-0.0') return true;
   if (text.length > 24) return false;
   const value = Number(text);
   if (!Number.isFinite(value)) return false;

@@ -1,5 +1,5 @@
 import { isArray, isObject, isThemisError, makeObject, type Value } from '@themisdb/base';
-import { parseJson, stringifyJson, themisError, uuidFromBytes } from '@themisdb/protocol';
+import { parseJson, stringifyLosslessly, themisError, uuidFromBytes } from '@themisdb/protocol';
 import { plural } from '../render/words.ts';
 import type { Chunk, LineError } from './chunk.ts';
 
@@ -63,6 +63,11 @@ const mentionsType = new RegExp(
   `"\\$(${[...Object.keys(conversions), ...kept].map((name) => name.slice(1)).join('|')})"`,
 );
 
+/** Spells the same JSON so that an import takes none of its objects for Extended JSON. */
+export function escapeExtendedJson(json: string): string {
+  return mentionsType.test(json) ? json.replaceAll('"$', '"\\u0024') : json;
+}
+
 /** Converts MongoDB's Extended JSON, such as `{"$date": …}`, to plain values, and counts what it has converted. */
 export class ExtendedJson {
   readonly #counts = new Map<string, number>();
@@ -91,7 +96,7 @@ export class ExtendedJson {
         if (!mentionsType.test(line)) return line;
         try {
           return Buffer.from(
-            stringifyJson(this.#plain(parseJson(Buffer.from(line, 'latin1')))),
+            stringifyLosslessly(this.#plain(parseJson(Buffer.from(line, 'latin1')))),
           ).toString('latin1');
         } catch (error) {
           if (!isThemisError(error)) throw error;
@@ -115,7 +120,7 @@ export class ExtendedJson {
       const plain = convert(value[type]!);
       if (plain === undefined)
         throw themisError('INVALID_FIELD', {
-          message: `${stringifyJson(value).slice(0, 100)} has no plain value in JSON; replace it, or load such objects unchanged with --keep-extended-json`,
+          message: `${stringifyLosslessly(value).slice(0, 100)} has no plain value in JSON; replace it, or load such objects unchanged with --keep-extended-json`,
         });
       this.#count(`${type} loaded as ${result}`);
       return plain;

@@ -1,4 +1,4 @@
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyLosslessly } from '@themisdb/protocol';
 import { cellJson } from '../input/csv-cells.ts';
 
 const asImported = { type: 'any', nulls: new Set(['']), quotedIsText: true } as const;
@@ -10,7 +10,7 @@ const asImported = { type: 'any', nulls: new Set(['']), quotedIsText: true } as 
  */
 export function csvCell(value: unknown): string {
   if (value === null || value === undefined) return '';
-  if (typeof value !== 'string') return quoted(stringifyJson(value));
+  if (typeof value !== 'string') return quoted(stringifyLosslessly(value));
   const isPlain = cellJson(value, false, asImported).startsWith('"');
   return isPlain ? quoted(value) : `"${value}"`;
 }

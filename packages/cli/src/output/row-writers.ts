@@ -1,5 +1,6 @@
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyLosslessly } from '@themisdb/protocol';
 import type { CellType } from '../input/csv-cells.ts';
+import { escapeExtendedJson } from '../input/extended-json.ts';
 import { csvCell, csvLine } from './csv.ts';
 import { Spool } from './spool.ts';
 import type { Target } from './target.ts';
@@ -12,9 +13,11 @@ export interface RowWriter {
   discard(): void;
 }
 
+const rowJson = (row: unknown): string => escapeExtendedJson(stringifyLosslessly(row));
+
 export function jsonlWriter(target: Target): RowWriter {
   return {
-    write: (rows) => target.write(rows.map((row) => stringifyJson(row) + '\n').join('')),
+    write: (rows) => target.write(rows.map((row) => rowJson(row) + '\n').join('')),
     finish: () => Promise.resolve([]),
     discard: () => undefined,
   };
@@ -25,7 +28,7 @@ export function jsonWriter(target: Target): RowWriter {
   let before = '[\n';
   return {
     async write(rows) {
-      await target.write(before + rows.map((row) => stringifyJson(row)).join(',\n'));
+      await target.write(before + rows.map(rowJson).join(',\n'));
       before = ',\n';
     },
     async finish() {

@@ -11,7 +11,7 @@ import type { FieldLocation, RootKeys } from '@themisdb/pki';
 import {
   ciphertextName,
   parseJson,
-  stringifyJson,
+  stringifyLosslessly,
   themisError,
   tokenNames,
   type Uuid,
@@ -75,7 +75,7 @@ export class DocumentCipher {
       const searches = encryptionOf(collection, name);
       if (searches === undefined || value === null) return value;
       const out = makeObject();
-      const text = utf8Encode(stringifyJson(value));
+      const text = utf8Encode(stringifyLosslessly(value));
       out[ciphertextName] = this.keyrings
         .cipherOf(collection)
         .encrypt(placeOf(collection, uuid, name), text);

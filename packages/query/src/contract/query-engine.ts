@@ -260,6 +260,7 @@ export interface QueryOptions {
   readonly maxRows?: number | undefined;
   /** The first warning becomes the error AQL_WARNING. */
   readonly failOnWarning?: boolean | undefined;
+  readonly signedZeros?: boolean | undefined;
   /** The maximum number of warnings to return. Defaults to 10. */
   readonly maxWarningCount?: number | undefined;
   /** The maximum number of rows per result batch. Defaults to 1000. */
@@ -305,6 +306,8 @@ export interface QueryRun {
   readonly warnings: readonly QueryWarning[];
   /** Set after the run has finished, if `fullCount` was requested. */
   readonly fullCount: number | undefined;
+  /** Whether the JSON of the results must keep the sign of −0. */
+  readonly signedZeros?: boolean | undefined;
   /** Set when the run is finished and was profiled. */
   readonly profile: QueryProfile | undefined;
   /** The commit timestamp of the query's own transaction, if it modified data. */

@@ -18,6 +18,10 @@ export const queryOptions: z.ZodObject = z
     failOnWarning: z.boolean().optional(),
     maxWarningCount: z.int().min(0).optional(),
     profile: z.boolean().optional(),
+    signedZeros: z
+      .boolean()
+      .optional()
+      .meta({ description: 'Write negative zero as `-0.0` instead of `0`.' }),
     cache: z.boolean().optional().meta({
       description:
         'Cache the result, and reuse a cached result as long as its source data is unchanged.',

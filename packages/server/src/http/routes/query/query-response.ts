@@ -1,6 +1,11 @@
-import { hasCode, type Value } from '@themisdb/base';
+import { hasCode } from '@themisdb/base';
 import type { Page } from '@themisdb/database';
-import { stringifyJson, themisError, type QueryStatsBody } from '@themisdb/protocol';
+import {
+  stringifyJson,
+  stringifyLosslessly,
+  themisError,
+  type QueryStatsBody,
+} from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import { formatTimestamp, type Timestamp } from '@themisdb/storage';
 import type { HttpResponse } from '../../transport/response.ts';
@@ -27,7 +32,7 @@ export function pageText({ run, rows, cursor }: Page): string {
 /** Serialises a body. Throws LIMIT_EXCEEDED if it exceeds the maximum length of a string. */
 export function textOrTooLong(run: QueryRun, body: object): string {
   try {
-    return orTooLong(() => stringifyJson(body));
+    return jsonText(run, body);
   } catch (error) {
     throw run.commitTimestamp === undefined
       ? error
@@ -46,14 +51,10 @@ function withCommittedNotice(error: unknown, timestamp: Timestamp): unknown {
   });
 }
 
-/** Serialises one row. Throws LIMIT_EXCEEDED if it is too long. */
-export function rowText(row: Value): string {
-  return orTooLong(() => stringifyJson(row));
-}
-
-function orTooLong<Result>(run: () => Result): Result {
+/** Serialises results of a query. Throws LIMIT_EXCEEDED if they are too long. */
+export function jsonText({ signedZeros }: QueryRun, value: unknown): string {
   try {
-    return run();
+    return signedZeros === true ? stringifyLosslessly(value) : stringifyJson(value);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw themisError('LIMIT_EXCEEDED', {

@@ -2,7 +2,7 @@ import { stringifyJson } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { problemText } from '../../../requests/problem.ts';
-import { endOf, rowText } from './query-response.ts';
+import { endOf, jsonText } from './query-response.ts';
 
 /** Number of characters to buffer before a piece of the response is sent. */
 const pieceLength = 64 * 1024;
@@ -27,7 +27,7 @@ async function* piecesOf(ctx: RequestContext, run: QueryRun): AsyncGenerator<str
   try {
     for await (const batch of run.batches()) {
       for (const row of batch) {
-        piece += `{"row":${rowText(row)}}\n`;
+        piece += `{"row":${jsonText(run, row)}}\n`;
         if (piece.length < pieceLength) continue;
         yield piece;
         piece = '';

@@ -220,7 +220,8 @@ function* matches(
     isFound;
     isFound = matcher.find()
   ) {
-    spend(context, 2 * elementUnits);
+    // Starting a search takes about two microseconds.
+    spend(context, 8 * elementUnits);
     yield matcher;
   }
 }
